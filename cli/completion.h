@@ -1,7 +1,8 @@
 /* completion.h: completion of commands and options for bash.
  *
- * The script knows every command and its options from their tables; for what
- * begins with s3:// it asks the server that $GODWIT_ENDPOINT names for buckets.
+ * The script takes each command's options from its table, and its subcommands
+ * from its usage line. For a word that begins with s3:// it lists the buckets
+ * of the server at $GODWIT_ENDPOINT.
  *
  * Threads: one.
  */

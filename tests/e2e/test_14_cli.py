@@ -385,6 +385,24 @@ def test_bash_completes_commands_options_and_buckets(server):
     assert complete(server, "godwit", "cp", "/etc/hostn") == ["/etc/hostname"]
 
 
+@pytest.mark.parametrize("typed, offered", [
+    ("user ", "add list policy remove show"),
+    ("node dr", "drain"),
+    ("event ", "ls target"),
+    ("event target ", "add rm"),
+    ("kms root ", "rotate"),
+    ("audit level ", "all denied none writes"),
+    ("policy d", "diff dry-run"),
+    ("clock ", "set-back"),
+    ("erase c", "cancel"),
+    ("user add --pol", "--policy"),
+    ("policy apply /etc/hostn", "/etc/hostname"),
+    ("seal /etc/hostn", "/etc/hostname")])
+def test_bash_completes_subcommands(server, typed, offered):
+    assert set(complete(server, "godwit", *typed.split(" "))) == set(
+        offered.split())
+
+
 def test_output_that_does_not_arrive(server):
     """A full disk is told; a reader that left is not."""
     reader, writer = os.pipe()
