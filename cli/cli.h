@@ -2,9 +2,9 @@
  *
  * A command is a struct cli_command: `godwit help`, `godwit CMD --help` and the
  * man page are printed from it, so that each option is stated once, in its
- * table. Exit codes: 0 done, 1 failed, 2 asked wrongly.
+ * table. Exit codes: 0 success, 1 failure, 2 usage error.
  *
- * Threads: one.
+ * Threads: single-threaded.
  */
 #ifndef GODWIT_CLI_CLI_H
 #define GODWIT_CLI_CLI_H
@@ -29,7 +29,7 @@ struct cli_command {
     const char *name;                  /* "ls" */
     const char *usage;                 /* "[s3://BUCKET[/PREFIX]]" */
     const char *summary;               /* one line, no full stop */
-    const char *details;               /* sentences; blank lines part them */
+    const char *details;               /* blank lines separate paragraphs */
     const struct config_row *table;    /* options; NULL for none */
     int (*run)(int argc, char **argv); /* argv[0] is the name */
 };
@@ -38,8 +38,9 @@ struct cli_command {
 int cmd_server(int argc, char **argv);
 int cmd_verify(int argc, char **argv);
 
-/* Options of a server: defaults, then the file of --config, then the flags.
- * ERR_BAD_INPUT. config_free(server_table, @o) in any case. */
+/* Reads a server's options: defaults, then the --config file, then the flags.
+ * Returns ERR_BAD_INPUT for a bad option. The caller must call
+ * config_free(server_table, @o) even after a failure. */
 int cli_server_options(int argc, char **argv, struct server_options *o,
                        struct err *err);
 
@@ -51,6 +52,7 @@ extern const struct cli_command cli_cp;
 extern const struct cli_command cli_cat;
 extern const struct cli_command cli_rm;
 extern const struct cli_command cli_stat;
+extern const struct cli_command cli_share;
 extern const struct cli_command cli_bench;
 extern const struct cli_command cli_token;
 extern const struct cli_command cli_node;
@@ -82,7 +84,7 @@ extern const struct cli_command cli_open_command;
 
 /* ---- options ---- */
 
-/* Stands first in the options of every command that asks a server. */
+/* The options shared by every command that connects to a server. */
 struct cli_options {
     char *endpoint;
     char *region;
@@ -98,31 +100,31 @@ struct cli_options {
     }
 
 /* Rows of struct cli_options; @type has it as its member `common`. */
-#define CLI_ROWS(type)                                                        \
-    CLI_ROW(type, "endpoint", STRING, common.endpoint, NULL, 0, 0, "URL",     \
-            "Server to ask. Default: $GODWIT_ENDPOINT, or else "              \
-            "http://127.0.0.1:9000."),                                        \
-        CLI_ROW(type, "region", STRING, common.region, NULL, 0, 0, "NAME",    \
-                "Region to sign for. Default: $AWS_REGION, "                  \
-                "$AWS_DEFAULT_REGION, the profile's, or else us-east-1."),    \
-        CLI_ROW(type, "profile", STRING, common.profile, NULL, 0, 0, "NAME",  \
-                "Section of the credentials file. Default: $AWS_PROFILE, or " \
-                "else \"default\"."),                                         \
-        CLI_ROW(                                                              \
-            type, "ca", STRING, common.ca, NULL, 0, 0, "FILE",                \
-            "Trust the certificates in FILE (PEM) and no others. Default: "   \
-            "$GODWIT_CA_BUNDLE, or else the system's."),                      \
-        CLI_ROW(type, "insecure", BOOL, common.insecure, NULL, 0, 0, NULL,    \
-                "Do not check the server's certificate."),                    \
-        CLI_ROW(type, "answer-timeout", DURATION, common.answer_timeout_ms,   \
-                NULL, 0, 86400000, "TIME",                                    \
-                "Wait so long for the next bytes of an answer. Default: "     \
-                "60s; catalogue backup: an hour.")
+#define CLI_ROWS(type)                                                         \
+    CLI_ROW(type, "endpoint", STRING, common.endpoint, NULL, 0, 0, "URL",      \
+            "Server to connect to. Default: $GODWIT_ENDPOINT, or else "        \
+            "http://127.0.0.1:9000."),                                         \
+        CLI_ROW(type, "region", STRING, common.region, NULL, 0, 0, "NAME",     \
+                "Region to sign for. Default: $AWS_REGION, "                   \
+                "$AWS_DEFAULT_REGION, the profile's, or else us-east-1."),     \
+        CLI_ROW(type, "profile", STRING, common.profile, NULL, 0, 0, "NAME",   \
+                "Section of the credentials file. Default: $AWS_PROFILE, or "  \
+                "else \"default\"."),                                          \
+        CLI_ROW(                                                               \
+            type, "ca", STRING, common.ca, NULL, 0, 0, "FILE",                 \
+            "Trust the certificates in FILE (PEM) and no others. Default: "    \
+            "$GODWIT_CA_BUNDLE, or else the system's."),                       \
+        CLI_ROW(type, "insecure", BOOL, common.insecure, NULL, 0, 0, NULL,     \
+                "Do not check the server's certificate."),                     \
+        CLI_ROW(type, "answer-timeout", DURATION, common.answer_timeout_ms,    \
+                NULL, 0, 86400000, "TIME",                                     \
+                "How long to wait for the next bytes of a response. Default: " \
+                "60s, or 1h for catalogue backup.")
 
-/* Of commands for operators; @type has `char *data`. */
-#define CLI_ROW_DATA(type)                                                   \
-    CLI_ROW(type, "data", STRING, data, NULL, 0, 0, "DIR",                   \
-            "Ask the server that runs on this machine over the folder DIR; " \
+/* The --data row of administrative commands; @type must have `char *data`. */
+#define CLI_ROW_DATA(type)                                           \
+    CLI_ROW(type, "data", STRING, data, NULL, 0, 0, "DIR",           \
+            "Connect to the local server whose data folder is DIR; " \
             "no credentials are needed.")
 
 #define CLI_ROWS_END                                 \
@@ -130,7 +132,7 @@ struct cli_options {
         NULL, CONFIG_BOOL, 0, NULL, 0, 0, NULL, NULL \
     }
 
-/* Options of a command for operators that has none of its own. */
+/* The options of an administrative command that has none of its own. */
 struct cli_admin_options {
     struct cli_options common;
     char *data;
@@ -138,53 +140,54 @@ struct cli_admin_options {
 };
 extern const struct config_row cli_admin_table[];
 
-/* "-h" or "--help" before any "--". */
+/* Returns true if "-h" or "--help" appears before any "--". */
 bool cli_wants_help(int argc, char **argv);
-/* Set @options' defaults and read the flags; what is left stands from
- * argv[1] on, @rest words of @rest_min to @rest_max. False: --help was printed
- * or a sentence of complaint; exit with *@code (nothing to free). */
+/* Sets the defaults in @options and parses the flags. The *@rest positional
+ * arguments, between @rest_min and @rest_max of them, are moved to argv[1]
+ * onwards. Returns false if it printed the help or a usage error; the caller
+ * then exits with *@code and has nothing to free. */
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code);
 
-/* All of a command that fails at once or not at all: cli_args, then @act with
- * what is left, then cli_fail with what it gives, and the exit code. */
+/* Runs a command that stops at its first error: calls cli_args, passes the
+ * positional arguments to @act, prints its error, and returns the exit code. */
 int cli_do(const struct cli_command *c, void *options, int argc, char **argv,
            int rest_min, int rest_max,
            int (*act)(void *options, int rest, char **argv, struct err *err));
 
-/* "usage: godwit NAME ..." with details and options. */
+/* Prints "usage: godwit NAME ...", the description and the options. */
 void cli_usage(const struct cli_command *c);
 
-/* Find endpoint, region and credentials and give a client. */
+/* Finds the endpoint, region and credentials, and creates a client. */
 int cli_open(const struct cli_options *o, struct s3_client **out,
              struct err *err);
 
-/* The same for the server on this machine whose folder is @data, by the keys
- * that it keeps there while it runs; as cli_open when @data is NULL. */
+/* Creates a client for the local server whose data folder is @data, using the
+ * keys that a running server keeps there. Calls cli_open if @data is NULL. */
 int cli_open_admin(const struct cli_options *o, const char *data,
                    struct s3_client **out, struct err *err);
 
-/* Ask a path below /-/ (s3_client_ask) for JSON. */
+/* Sends a request to the admin API and appends the JSON response to @json. */
 int cli_ask(const struct cli_options *o, const char *data, const char *method,
             const char *path, const char *const *pairs, struct buf *json,
             struct err *err);
 
-/* The same where the answer says no more than that it was done. */
+/* Like cli_ask, but discards the response body. */
 int cli_order(const struct cli_options *o, const char *data, const char *method,
               const char *path, const char *const *pairs, struct err *err);
 
-/* As cli_ask, by POST with a body. */
+/* Like cli_ask, but sends a POST with a body. */
 int cli_tell(const struct cli_options *o, const char *data, const char *path,
              const char *const *pairs, const void *body, size_t len,
              struct buf *json, struct err *err);
 
-/* As cli_open, but only the keys; region is set. */
+/* Finds the credentials and the region that cli_open would use. */
 int cli_credentials(const struct cli_options *o, struct credentials *out,
                     struct err *err);
 
-/* The endpoint that cli_open_admin would ask; free(). */
+/* Returns the endpoint that cli_open_admin would use; the caller frees it. */
 char *cli_admin_endpoint(const struct cli_options *o, const char *data);
-/* The endpoint that cli_open would ask; borrowed. */
+/* Returns the endpoint that cli_open would use; the caller must not free it. */
 const char *cli_endpoint(const struct cli_options *o);
 
 /* ---- names ---- */
@@ -194,32 +197,33 @@ struct cli_target {
     char *key;    /* "" for none */
 };
 
-/* "s3://bucket/key", or without @scheme "bucket/key" too. ERR_BAD_INPUT. */
+/* Parses "s3://bucket/key". If @scheme is false, "s3://" is optional. Returns
+ * ERR_BAD_INPUT for an invalid name. */
 int cli_target(const char *s, bool scheme, struct cli_target *out,
                struct err *err);
-/* As cli_target, and it must name an object. */
+/* Like cli_target, but requires both a bucket and a key. */
 int cli_object(const char *s, bool scheme, struct cli_target *out,
                struct err *err);
 void cli_target_free(struct cli_target *t);
 bool cli_is_remote(const char *s); /* begins with s3:// */
 
-/* ---- talk ---- */
+/* ---- output ---- */
 
-/* "godwit NAME: sentence" on stderr; gives CLI_FAILED, or CLI_USAGE when @rc
- * is ERR_BAD_INPUT. */
+/* Prints "godwit NAME: message" to stderr. Returns CLI_USAGE if @rc is
+ * ERR_BAD_INPUT, and CLI_FAILED otherwise. */
 int cli_fail(const struct cli_command *c, int rc, const struct err *err);
 
-/* A key or path for people: control bytes become '?' when stdout is a
- * terminal, so that no name moves the cursor. */
+/* Prints a key or path. On a terminal, control bytes become '?', so that a name
+ * cannot move the cursor. */
 void cli_print_name(const char *name);
 
-/* "1.5 GiB" or, not @human, "1610612736". */
+/* Formats a size as "1.5 GiB" if @human, otherwise as "1610612736". */
 char *cli_size(uint64_t bytes, bool human, char out[24]);
 
-/* "2026-11-23 01:02:03" in UTC. */
+/* Formats a time as "2026-11-23 01:02:03", in UTC. */
 char *cli_time(uint64_t time_ms, char out[40]);
 
-/* Ask on the terminal; false unless the answer begins with y. */
+/* Asks a question; returns true if the answer begins with y. */
 bool cli_confirm(const char *question);
 
 #endif

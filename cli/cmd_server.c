@@ -31,45 +31,66 @@ static void usage(FILE *out)
             "Serve S3 from DIR: catalogue, drives and gateway in one "
             "process.\n\n%s\n"
             "  --config FILE           Read options from FILE first, one "
-            "\"key = value\" a line.\n\n"
+            "\"key = value\" per line.\n\n"
             "Root credentials come from GODWIT_ACCESS_KEY_ID and\n"
             "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which "
-            "the first start\nmakes. GODWIT_PREVIOUS_... and the section "
-            "[previous] have a second pair while\nanother takes its place.\n",
+            "the first start\ncreates. During a rotation, GODWIT_PREVIOUS_... "
+            "or the section "
+            "[previous] holds the\nold pair, which is still accepted.\n",
             (const char *)b.data);
     buf_free(&b);
 }
 
+/* Prints @before, and then @word in a form that a shell reads as one word. */
+static void print_word(const char *before, const char *word)
+{
+    static const char safe[] =
+        "abcdefghijklmnopqrstuvwxyz"
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/.:_-";
+
+    fputs(before, stdout);
+    if (word[strspn(word, safe)] == '\0') {
+        fputs(word, stdout);
+        return;
+    }
+    putchar('\'');
+    for (; *word != '\0'; word++) {
+        fputs(*word == '\'' ? "'\\''" : (char[]){*word, '\0'}, stdout);
+    }
+    putchar('\'');
+}
+
+/* The commands call this program as it was called, so they work in the same
+ * folder with nothing else installed. */
 static void say_how_to_use(const struct gateway *g,
                            const struct server_options *o)
 {
     const char *endpoint = gateway_endpoint(g);
+    const char *ca = gateway_ca_file(g);
 
     printf("Godwit serves S3 on %s\nConsole: %s/-/console\n", endpoint,
            gateway_admin_endpoint(g));
-    if (gateway_ca_file(g) != NULL) {
-        printf("CA to trust: %s (curl --cacert)\n", gateway_ca_file(g));
+    if (ca != NULL) {
+        printf("CA to trust: %s (curl --cacert)\n", ca);
     }
     if (getenv("GODWIT_ACCESS_KEY_ID") == NULL) {
         printf("Credentials: %s/credentials%s\n\n", o->data,
-               gateway_made_credentials(g) ? " (made now)" : "");
-        printf(
-            "  export AWS_SHARED_CREDENTIALS_FILE=%s/credentials "
-            "AWS_DEFAULT_REGION=%s\n",
-            o->data, server_region(o));
+               gateway_made_credentials(g) ? " (just created)" : "");
+        print_word("  export AWS_SHARED_CREDENTIALS_FILE=", o->data);
+        print_word("/credentials AWS_DEFAULT_REGION=", server_region(o));
     } else {
         printf("Credentials: from the environment\n\n");
+        print_word("  export AWS_DEFAULT_REGION=", server_region(o));
     }
-    if (gateway_ca_file(g) != NULL) {
-        printf("  export AWS_CA_BUNDLE=%s GODWIT_CA_BUNDLE=%s\n",
-               gateway_ca_file(g), gateway_ca_file(g));
+    if (ca != NULL) {
+        print_word("\n  export AWS_CA_BUNDLE=", ca);
+        print_word(" GODWIT_CA_BUNDLE=", ca);
     }
-    printf(
-        "  export GODWIT_ENDPOINT=%s\n"
-        "  aws --endpoint-url %s s3 mb s3://photos\n"
-        "  aws --endpoint-url %s s3 cp README.md s3://photos/\n"
-        "  aws --endpoint-url %s s3 ls s3://photos\n\n",
-        endpoint, endpoint, endpoint, endpoint);
+    print_word("\n  export GODWIT_ENDPOINT=", endpoint);
+    print_word("\n  ", program_invocation_name);
+    print_word(" mb s3://hello\n  echo hello | ", program_invocation_name);
+    print_word(" cp - s3://hello/first.txt\n  ", program_invocation_name);
+    printf(" ls s3://hello\n\n");
     fflush(stdout);
 }
 

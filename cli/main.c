@@ -22,8 +22,8 @@ static const struct cli_command server_command = {
     "Serve S3 from DIR: catalogue, drives and gateway in one process. Root "
     "credentials come from GODWIT_ACCESS_KEY_ID and "
     "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which the first "
-    "start makes. Every option may stand in a file of \"key = value\" lines "
-    "given by --config FILE; flags win over it.",
+    "start creates. Every option can also be set in a file of "
+    "\"key = value\" lines, given with --config FILE; flags override it.",
     server_table,
     cmd_server,
 };
@@ -32,25 +32,26 @@ static const struct cli_command verify_command = {
     "verify",
     "--data DIR [--repair] [options of godwit server]",
     "check every shard and row of a stopped store",
-    "Check a stopped store: the catalogue's database and references, and for "
-    "each object every shard on every drive. One line for each defect. With "
-    "--repair, what can be is rebuilt and written again. Exits 0 when all is "
-    "well, 1 when there are defects, 2 when it could not look.",
+    "Check a stopped store: the catalogue's database and references, and "
+    "every shard of every object. Prints one line for each defect. With "
+    "--repair, damaged shards are rebuilt where possible. Exits with 0 if "
+    "there "
+    "are no defects, 1 if there are, and 2 if the check could not run.",
     NULL,
     cmd_verify,
 };
 
 static const struct cli_command *const commands[] = {
-    &server_command, &cli_status,       &cli_mb,         &cli_ls,
-    &cli_find,       &cli_cp,           &cli_cat,        &cli_rm,
-    &cli_stat,       &cli_explain,      &cli_user,       &cli_key,
-    &cli_group,      &cli_kms,          &cli_event,      &cli_erase,
-    &cli_receipt,    &cli_audit,        &cli_edge,       &cli_token,
-    &cli_node,       &cli_drive,        &cli_catalogue,  &cli_bucket,
-    &cli_clock,      &cli_cluster,      &cli_job,        &cli_identity,
-    &cli_seal,       &cli_open_command, &verify_command, &cli_bench,
-    &cli_simulate,   &cli_policy,       &cli_remote,     &cli_link,
-    &cli_move,       &cli_provider,
+    &server_command, &cli_status,   &cli_mb,           &cli_ls,
+    &cli_find,       &cli_cp,       &cli_cat,          &cli_rm,
+    &cli_stat,       &cli_share,    &cli_explain,      &cli_user,
+    &cli_key,        &cli_group,    &cli_kms,          &cli_event,
+    &cli_erase,      &cli_receipt,  &cli_audit,        &cli_edge,
+    &cli_token,      &cli_node,     &cli_drive,        &cli_catalogue,
+    &cli_bucket,     &cli_clock,    &cli_cluster,      &cli_job,
+    &cli_identity,   &cli_seal,     &cli_open_command, &verify_command,
+    &cli_bench,      &cli_simulate, &cli_policy,       &cli_remote,
+    &cli_link,       &cli_move,     &cli_provider,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])
@@ -75,11 +76,11 @@ static void print_help(FILE *out)
     }
     fprintf(out,
             "  %-12s%s\n  %-12s%s\n  %-12s%s\n\n"
-            "godwit COMMAND --help tells more. `godwit --version` prints the "
+            "`godwit COMMAND --help` describes a command. `godwit --version` "
+            "prints the "
             "version.\n",
-            "help", "tell about a command", "man",
-            "print the manual page (roff)", "completion",
-            "print the completion for bash");
+            "help", "describe a command", "man", "print the manual page (roff)",
+            "completion", "print the completion script for bash");
 }
 
 /* Text for roff: no line may begin with a control character, '-' and '\' are
@@ -132,9 +133,10 @@ static const char man_head[] =
 
 static const char man_tail[] =
     ".SH EXIT STATUS\n"
-    "0 when done, 1 when it failed, 2 when it was asked wrongly.\n"
+    "0 on success, 1 on failure, 2 on a usage error.\n"
     ".SH ENVIRONMENT\n"
-    ".TP\n.B GODWIT_ENDPOINT\nServer to ask when \\-\\-endpoint is not given.\n"
+    ".TP\n.B GODWIT_ENDPOINT\nServer to connect to when \\-\\-endpoint is not "
+    "given.\n"
     ".TP\n.B GODWIT_CA_BUNDLE\nCertificates to trust when \\-\\-ca is not "
     "given.\n"
     ".TP\n.B GODWIT_ACCESS_KEY_ID, GODWIT_SECRET_ACCESS_KEY\n"
@@ -142,19 +144,20 @@ static const char man_tail[] =
     "ones are not set.\n"
     ".TP\n.B GODWIT_PREVIOUS_ACCESS_KEY_ID, "
     "GODWIT_PREVIOUS_SECRET_ACCESS_KEY\n"
-    "A second pair that the server takes while another takes its place.\n"
+    "The old root credentials, which the server still accepts during a "
+    "rotation.\n"
     ".TP\n.B AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN\n"
-    "Credentials; the token is of those of a session.\n"
+    "Credentials; only temporary credentials have a token.\n"
     ".TP\n.B AWS_PROFILE, AWS_SHARED_CREDENTIALS_FILE\n"
-    "Section and place of the credentials file.\n"
+    "The profile to use, and the path of the credentials file.\n"
     ".TP\n.B AWS_REGION, AWS_DEFAULT_REGION\nRegion to sign for.\n"
     ".TP\n.B http_proxy, https_proxy, all_proxy, no_proxy\n"
-    "Proxies, as curl reads them; none to a server on this machine.\n"
+    "Proxies, as curl reads them. They are not used for a local server.\n"
     ".SH FILES\n"
-    ".TP\n.I ~/.aws/credentials\nCredentials, by section.\n"
+    ".TP\n.I ~/.aws/credentials\nCredentials, one section for each profile.\n"
     ".TP\n.I ./data/credentials\n"
-    "Tried last, and only for a server on this machine: what\n"
-    ".B godwit server \\-\\-data ./data\nwrote at its first start.\n"
+    "Tried last, and only for a local server. This is the file that\n"
+    ".B godwit server \\-\\-data ./data\ncreates at its first start.\n"
     ".SH EXAMPLES\n.nf\n"
     "godwit server \\-\\-data ./data\n"
     "godwit mb s3://photos\n"
@@ -194,7 +197,7 @@ static int unknown_command(const char *name)
     return CLI_USAGE;
 }
 
-/* What has no options of its own; the list of commands tells all of it. */
+/* These commands have no options; the list of commands is their whole help. */
 static bool is_plain(const char *name)
 {
     return strcmp(name, "help") == 0 || strcmp(name, "man") == 0 ||
