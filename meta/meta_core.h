@@ -273,6 +273,8 @@ void meta_entry_free(struct meta_entry *e);
 void meta_on_pump(struct loop_call *call);
 /* Which part this member has at this moment. Loop. */
 struct raft_core_view meta_raft(const struct meta *m);
+/* Updates meta_stats if the term or the leader has changed. Loop. */
+void meta_show_leader(struct meta *m);
 /* Put what another leader did not take in front of the queue; takes @e. */
 void meta_requeue(struct meta *m, struct meta_entry *e);
 /* Is there no other server that could lead? Loop. */

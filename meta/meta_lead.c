@@ -329,6 +329,15 @@ static void show_state(struct meta *m)
     pthread_mutex_unlock(&m->apply_mutex);
 }
 
+void meta_show_leader(struct meta *m)
+{
+    struct raft_core_view v = meta_raft(m);
+
+    if (v.term != m->term || v.leader != m->leader_server) {
+        show_state(m);
+    }
+}
+
 /* What has no commands the database counts when a snapshot is taken. */
 static void io_apply(void *arg, struct raft_entry *logged)
 {

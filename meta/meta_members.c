@@ -152,6 +152,7 @@ void meta_handed_over(struct meta *m, enum raft_outcome outcome)
     struct handover *h = m->handover;
 
     if (h != NULL) {
+        meta_show_leader(m);
         m->handover = NULL;
         h->done = outcome == RAFT_DONE;
         latch_signal(&h->latch);

@@ -164,6 +164,7 @@ static void take_message(struct meta_net *n, struct net_request *r)
         log_errf(LOG_WARN, "raft: message refused", "server %u: %s", r->server,
                  err.text);
     }
+    meta_show_leader(n->m);
     net_reply(n->net, r, 0, NULL, NULL, 0, NULL, 0, NULL, NULL);
 }
 

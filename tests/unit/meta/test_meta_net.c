@@ -125,6 +125,20 @@ static uint32_t await_leader(struct world *w)
     return 0;
 }
 
+/* A leader needs only a majority: member @id may hear of it later. */
+static void await_known_leader(struct world *w, uint32_t id)
+{
+    for (int i = 0; i < 3000; i++) {
+        struct meta_stats s;
+        meta_stats(w->members[id].meta, &s);
+        if (s.leader_server != 0) {
+            return;
+        }
+        clock_sleep_ms(10);
+    }
+    fail_msg("member %u knows no leader", id);
+}
+
 static void change(struct world *w, uint32_t server, enum meta_role role)
 {
     struct err err = {{0}};
@@ -371,17 +385,21 @@ static void a_leader_gives_its_lead_away_and_nothing_is_lost(void **state)
     for (int round = 0; round < 4; round++) {
         uint32_t l = await_leader(w), to = l % MEMBERS + 1;
         struct meta_stats s;
+        uint64_t term;
         bool given = false;
         snprintf(name, sizeof name, "before-%d", round);
         must_make(w, l, name);
+        meta_stats(w->members[l].meta, &s);
+        term = s.term;
         for (int i = 0; i < 20 && !given; i++) { /* it may have to catch up */
             given = meta_give_lead(w->members[l].meta, to);
         }
         assert_true(given);
+        meta_stats(w->members[l].meta, &s);
+        assert_false(s.leader && s.term == term); /* not only at a tick */
         assert_true(meta_give_lead(w->members[l].meta, to)); /* not ours */
         await_leader(w);
-        meta_stats(w->members[l].meta, &s);
-        assert_int_not_equal(s.leader_server, 0);
+        await_known_leader(w, l);
         for (uint32_t on = 1; on <= MEMBERS; on++) {
             assert_int_equal(see_bucket(w, on, name), 0);
         }
