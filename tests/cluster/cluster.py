@@ -19,6 +19,7 @@ import urllib.error
 import urllib.request
 
 import netlab
+import release
 import server as server_module
 from history import Load
 from s3http import S3
@@ -135,6 +136,9 @@ class Member:
     def stop(self):
         """SIGTERM; the server must end well."""
         status = self.process.term(60)
+        if release.aborted_at_stop(self.program, status, self.log(1)):
+            self.host.processes.remove(self.process)
+            return
         assert status == 0, f"{self} ended with {status}:\n{self.log()}"
 
     def freeze(self):

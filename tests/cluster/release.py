@@ -8,6 +8,7 @@ from __future__ import annotations
 import fcntl
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 
@@ -15,6 +16,9 @@ from server import environment
 
 COMMIT = "d6e6513"
 HERE = os.path.dirname(os.path.abspath(__file__))
+# A fault of the release: a request that arrives just as a stop ends makes
+# libmicrohttpd abort the process. All that was acknowledged is durable by then.
+ABORTS_AT_STOP = "MHD_stop_daemon() called while we have suspended connections"
 # Settings of a make that runs the tests are not those of the release.
 OF_MAKE = ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "MAKEOVERRIDES")
 
@@ -53,12 +57,22 @@ def _build(path: str) -> None:
         os.rename(path + ".new", path)
 
 
+def _path() -> str:
+    return os.path.join(os.environ.get("XDG_CACHE_HOME")
+                        or os.path.expanduser("~/.cache"), "godwit",
+                        f"godwit-{COMMIT}")
+
+
+def aborted_at_stop(path: str, status: int | None, log: str) -> bool:
+    """Is the program at @path the release, and did it end by that fault?"""
+    return (path == _path() and status == -signal.SIGABRT
+            and ABORTS_AT_STOP in log)
+
+
 def program() -> str:
     """Returns its path. Whoever comes first builds it, and others wait."""
-    cache = os.path.join(os.environ.get("XDG_CACHE_HOME")
-                         or os.path.expanduser("~/.cache"), "godwit")
-    path = os.path.join(cache, f"godwit-{COMMIT}")
-    os.makedirs(cache, exist_ok=True)
+    path = _path()
+    os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(path):
