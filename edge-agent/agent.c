@@ -347,6 +347,7 @@ static void before_wait(void *arg, int *timeout_ms)
         return;
     }
     a->gathered = 0;
+    intake_tick(a->intake, timeout_ms);
     if (intake_commit(a->intake)) {
         *timeout_ms = 0;
         if (a->sync != NULL) {

@@ -378,11 +378,25 @@ static int read_drop_json(struct edge_policy *p, const struct json_node *n,
     return read_names(n, false, &p->drop_json, err);
 }
 
+static int read_unreadable(struct edge_policy *p, const struct json_node *n,
+                           struct err *err)
+{
+    if (n->kind == JSON_STRING && strcmp(n->text, "refuse") == 0) {
+        p->unreadable = EDGE_UNREADABLE_REFUSE;
+    } else if (n->kind == JSON_STRING && strcmp(n->text, "seal") == 0) {
+        p->unreadable = EDGE_UNREADABLE_SEAL;
+    } else {
+        return bad(err, n->name, "refuse or seal");
+    }
+    return 0;
+}
+
 static int read_redact(struct edge_policy *p, const struct json_node *n,
                        struct err *err)
 {
     static const struct member members[] = {{"metadata", read_drop_metadata},
                                             {"json", read_drop_json},
+                                            {"unreadable", read_unreadable},
                                             {NULL, NULL}};
     int code;
 

@@ -48,6 +48,13 @@ enum edge_full {
 
 enum edge_order { EDGE_ORDER_UNSAID, EDGE_ORDER_OLDEST, EDGE_ORDER_NEWEST };
 
+/* What happens to content that `redact` cannot read. */
+enum edge_unreadable {
+    EDGE_UNREADABLE_UNSAID,
+    EDGE_UNREADABLE_REFUSE,
+    EDGE_UNREADABLE_SEAL,
+};
+
 struct edge_policy_class {
     uint8_t priority; /* the class's own number unless said */
     uint8_t reserved; /* percent of the spool that is for it alone */
@@ -68,6 +75,7 @@ struct edge_policy {
     char *metered_file;    /* says whether the link is metered */
     uint8_t metered_class; /* what goes then: of this priority or more */
     struct config_list drop_metadata, drop_json;
+    enum edge_unreadable unreadable;
     struct edge_policy_class classes[EDGE_CLASSES];
 };
 

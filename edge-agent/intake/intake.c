@@ -155,6 +155,9 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
     in = mem_alloc(sizeof *in);
     list_init(&in->waiting);
     list_init(&in->settled);
+    in->tallies[INTAKE_UNREDACTED] =
+        (struct tally){.level = LOG_WARN,
+                       .message = "sealed an object that redact cannot read"};
     in->age = o->age;
     in->no_zstd = o->no_zstd || o->age;
     in->names = o->names;
@@ -189,6 +192,9 @@ void intake_free(struct intake *in)
     if (in->spool != NULL) {
         (void)spool_save(in->spool, NULL); /* or it is delivered once more */
     }
+    for (size_t i = 0; i < INTAKE_EVENTS; i++) {
+        tally_flush(&in->tallies[i]);
+    }
     spool_close(in->spool);
     seal_segment_free(in->segment);
     seal_segment_free(in->apart);
@@ -222,6 +228,18 @@ void intake_status(struct intake *in, struct buf *out)
                (unsigned long long)today,
                (unsigned long long)in->budget.per_day,
                (unsigned long long)in->budget.refused);
+    buf_printf(out, ",\"unredacted_objects\":%llu",
+               (unsigned long long)in->unredacted);
+}
+
+void intake_tick(struct intake *in, int *timeout_ms)
+{
+    for (size_t i = 0; i < INTAKE_EVENTS; i++) {
+        uint64_t ms = tally_tick(&in->tallies[i]);
+        if (ms != UINT64_MAX && (*timeout_ms < 0 || (int)ms < *timeout_ms)) {
+            *timeout_ms = (int)ms;
+        }
+    }
 }
 
 void intake_watch_keys(struct intake *in,

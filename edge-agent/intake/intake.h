@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 #include "crypto/seal.h"
+#include "edge-agent/intake/redact_stream.h"
 #include "edge-agent/spool/spool.h"
 
 struct buf;
@@ -60,6 +61,7 @@ struct intake_rules {
     /* Left out before sealing: metadata (in small letters), and members of JSON
      * objects. Kept until the next; may be NULL. */
     const struct config_list *drop_metadata, *drop_json;
+    enum redact_unreadable unreadable; /* with drop_json */
 };
 
 /* Open the spool in @disk (kept, not owned). */
@@ -93,8 +95,8 @@ typedef void (*intake_done)(void *arg, int code, const char *why);
  * Their names become small letters. */
 int intake_put_open(struct intake *in, const struct intake_what *what,
                     struct intake_put **out, struct err *err);
-/* ERR_FULL, ERR_BUSY (INTAKE_LARGE_MAX), ERR_LIMIT, ERR_IO. After a failure
- * only abort. */
+/* ERR_FULL, ERR_BUSY (INTAKE_LARGE_MAX), ERR_LIMIT, ERR_IO, and ERR_BAD_INPUT
+ * as for intake_put_finish. After a failure only abort. */
 int intake_put_update(struct intake_put *p, const void *bytes, size_t len,
                       struct err *err);
 /* The MD5 of what came; no update after it. */
@@ -120,6 +122,10 @@ void intake_watch_keys(struct intake *in,
 size_t intake_waiting(const struct intake *in); /* for the next commit */
 /* Make durable what waits and call back; true when there was something. */
 bool intake_commit(struct intake *in);
+
+/* Call before the loop waits: writes the summaries that are due to the log, and
+ * shortens *@timeout_ms (-1: none) to the time of the next. */
+void intake_tick(struct intake *in, int *timeout_ms);
 
 /* ---- looking ---- */
 

@@ -6,8 +6,12 @@
 #include "edge-agent/intake/budget.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/shrink.h"
+#include "edge-agent/intake/tally.h"
 
 #define INTAKE_SECRET 32
+
+/* Events that are logged as summaries. */
+enum intake_event { INTAKE_UNREDACTED, INTAKE_EVENTS };
 
 struct intake {
     struct spool *spool;
@@ -30,6 +34,8 @@ struct intake {
     void (*changed)(void *arg, const char *key, size_t len); /* or NULL */
     void *changed_arg;
     struct budget budget;
+    struct tally tallies[INTAKE_EVENTS];
+    uint64_t unredacted;
     struct shrink *shrink; /* for small texts; NULL: none yet */
     unsigned streams;      /* large texts that are shrunk now */
 };

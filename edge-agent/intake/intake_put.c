@@ -12,7 +12,6 @@
 #include "base/wire.h"
 #include "crypto/age.h"
 #include "edge-agent/intake/intake_internal.h"
-#include "edge-agent/intake/redact.h"
 #include "policy/metadata.h"
 
 #define PART INTAKE_SMALL
@@ -31,12 +30,14 @@ struct intake_put {
     uint8_t digest[PRIM_MD5];
     bool digested;
     bool large;
-    struct shrink *stream; /* of a large one that pays */
-    struct buf shrunk;     /* secret */
-    bool redact;           /* fields are to be left out: it must be whole */
-    struct buf text;       /* secret */
-    struct seal_writer *writer; /* of a large envelope */
-    struct age_writer *age;     /* of a large age file */
+    struct shrink *stream;        /* of a large one that pays */
+    struct buf shrunk;            /* secret */
+    struct redact_stream *redact; /* NULL: no fields are to be left out */
+    struct buf redacted;          /* secret */
+    struct prim_hash kept_md5;    /* of what redaction leaves */
+    struct buf text;              /* secret */
+    struct seal_writer *writer;   /* of a large envelope */
+    struct age_writer *age;       /* of a large age file */
     struct buf sealed;
     struct spool_upload upload;
 };
@@ -166,8 +167,11 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
     p->key_len = what->key_len;
     p->class_id = what->class_id;
     p->upload.unsized = what->size == 0;
-    p->redact = in->rules.drop_json != NULL && in->rules.drop_json->count > 0 &&
-                redact_is_json(what->content_type);
+    if (in->rules.drop_json != NULL && in->rules.drop_json->count > 0) {
+        p->redact = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
+                                      what->content_type);
+        prim_hash_init(&p->kept_md5, PRIM_HASH_MD5);
+    }
     prim_hash_init(&p->md5, PRIM_HASH_MD5);
     *out = p;
     return 0;
@@ -186,6 +190,9 @@ static void put_free(struct intake_put *p)
     age_writer_free(p->age);
     buf_wipe(&p->shrunk);
     prim_hash_free(&p->md5);
+    redact_stream_free(p->redact);
+    buf_wipe(&p->redacted);
+    prim_hash_free(&p->kept_md5);
     buf_wipe(&p->text);
     buf_free(&p->sealed);
     buf_free(&p->meta);
@@ -358,11 +365,6 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
     struct intake *in = p->in;
     int code;
 
-    if (p->redact) {
-        return err_set(err, ERR_LIMIT,
-                       "JSON of which fields are left out has at most %u bytes",
-                       INTAKE_SMALL);
-    }
     if (in->large == INTAKE_LARGE_MAX) {
         return err_set(err, ERR_BUSY, "%d large objects come already",
                        INTAKE_LARGE_MAX);
@@ -379,17 +381,16 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
     return code;
 }
 
-int intake_put_update(struct intake_put *p, const void *bytes, size_t len,
-                      struct err *err)
+/* More of the text as it will be stored. */
+static int keep(struct intake_put *p, const void *bytes, size_t len,
+                struct err *err)
 {
     int code = 0;
 
-    CHECK(!p->digested);
     p->size += len;
     if (p->size > INTAKE_OBJECT_MAX) {
         return err_set(err, ERR_LIMIT, "an object has at most 5 GiB");
     }
-    prim_hash_update(&p->md5, bytes, len);
     if (!p->large && p->text.len + len <= INTAKE_SMALL) {
         buf_append(&p->text, bytes, len);
         return 0;
@@ -398,6 +399,39 @@ int intake_put_update(struct intake_put *p, const void *bytes, size_t len,
         code = become_large(p, bytes, len, err);
     }
     return code == 0 ? take_more(p, bytes, len, err) : code;
+}
+
+static int keep_redacted(struct intake_put *p, struct err *err)
+{
+    int code = 0;
+
+    if (p->redacted.len > 0) {
+        prim_hash_update(&p->kept_md5, p->redacted.data, p->redacted.len);
+        code = keep(p, p->redacted.data, p->redacted.len, err);
+        buf_clear(&p->redacted);
+    }
+    return code;
+}
+
+int intake_put_update(struct intake_put *p, const void *bytes, size_t len,
+                      struct err *err)
+{
+    int code = 0;
+
+    CHECK(!p->digested);
+    prim_hash_update(&p->md5, bytes, len);
+    if (p->redact == NULL) {
+        return keep(p, bytes, len, err);
+    }
+    for (size_t at = 0; code == 0 && at < len; at += PART) {
+        code = redact_stream_update(p->redact, (const uint8_t *)bytes + at,
+                                    len - at < PART ? len - at : PART,
+                                    &p->redacted, err);
+        if (code == 0) {
+            code = keep_redacted(p, err);
+        }
+    }
+    return code;
 }
 
 void intake_put_md5(struct intake_put *p, uint8_t out[PRIM_MD5])
@@ -528,31 +562,31 @@ static int finish_large(struct intake_put *p, struct err *err)
     return code;
 }
 
-/* Leave out what the rules say; its MD5 is that of what stays. */
-static int redact(struct intake_put *p, struct err *err)
+/* Keeps the last record. The stored MD5 is that of what redaction leaves. */
+static int end_redaction(struct intake_put *p, struct err *err)
 {
-    const struct config_list *names = p->in->rules.drop_json;
     uint8_t digest[PRIM_HASH_MAX];
-    struct prim_hash hash;
-    struct buf out = {0};
-    int code;
+    int code = redact_stream_final(p->redact, &p->redacted, err);
 
-    if (!p->redact || names == NULL) {
-        return 0;
+    if (code == 0) {
+        code = keep_redacted(p, err);
     }
-    code = redact_json(p->text.data, p->text.len, names, &out, err);
-    if (code != 0) {
-        return code;
+    if (code == 0) {
+        prim_hash_final(&p->kept_md5, digest);
+        memcpy(p->digest, digest, sizeof p->digest);
     }
-    buf_wipe(&p->text);
-    p->text = out;
-    p->size = out.len;
-    prim_hash_init(&hash, PRIM_HASH_MD5);
-    prim_hash_update(&hash, out.data, out.len);
-    prim_hash_final(&hash, digest);
-    prim_hash_free(&hash);
-    memcpy(p->digest, digest, sizeof p->digest);
-    return 0;
+    return code;
+}
+
+static void note_unredacted(const struct intake_put *p)
+{
+    const char *why =
+        p->redact != NULL ? redact_stream_unchecked(p->redact) : NULL;
+
+    if (why != NULL) {
+        p->in->unredacted++;
+        tally_add(&p->in->tallies[INTAKE_UNREDACTED], p->key, p->key_len, why);
+    }
 }
 
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
@@ -562,7 +596,7 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     int code;
 
     intake_put_md5(p, digest);
-    code = redact(p, err);
+    code = p->redact != NULL ? end_redaction(p, err) : 0;
     if (code == 0) {
         code = p->large     ? finish_large(p, err)
                : p->in->age ? finish_small_age(p, err)
@@ -571,6 +605,7 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     if (code != 0) {
         return code;
     }
+    note_unredacted(p);
     intake_wait(p->in, p->key, p->key_len, done, arg);
     put_free(p);
     return 0;

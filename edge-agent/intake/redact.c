@@ -51,6 +51,17 @@ static bool is_named(const struct config_list *names, const char *name)
     return false;
 }
 
+static bool has_named(const struct json_node *root,
+                      const struct config_list *names)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        if (json_tree_member(root, names->items[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The members as the tree has them stand in the text in the same order. */
 static void copy(const char *p, const struct json_node *object,
                  const struct config_list *names, struct buf *out)
@@ -84,7 +95,7 @@ int redact_json(const void *json, size_t len, const struct config_list *names,
     if (code != 0) {
         return err_wrap(err, code, "its fields cannot be left out");
     }
-    if (json_tree_root(tree)->kind == JSON_OBJECT) {
+    if (has_named(json_tree_root(tree), names)) {
         buf_append(&text, json, len); /* a NUL follows */
         copy((const char *)text.data, json_tree_root(tree), names, out);
         buf_wipe(&text);

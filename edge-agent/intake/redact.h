@@ -2,7 +2,7 @@
  *
  * Only those of the object itself, not of what is in it; their names are
  * compared as they are meant ("g\u0070s" is "gps"). All else stays as it came,
- * to the byte, but blanks between members.
+ * to the byte, but blanks between the members of an object that loses one.
  *
  * Threads: any.
  */

@@ -24,6 +24,11 @@ void rules_make(const struct rules *flags, const struct edge_policy *p,
         [EDGE_FULL_OLDEST] = SPOOL_OLDEST,
         [EDGE_FULL_CLASS] = SPOOL_LOWEST,
     };
+    static const enum redact_unreadable unreadable[] = {
+        [EDGE_UNREADABLE_UNSAID] = REDACT_REFUSE_JSON,
+        [EDGE_UNREADABLE_REFUSE] = REDACT_REFUSE,
+        [EDGE_UNREADABLE_SEAL] = REDACT_COPY,
+    };
 
     *out = *flags;
     if (p->when_full != EDGE_FULL_UNSAID) {
@@ -41,6 +46,7 @@ void rules_make(const struct rules *flags, const struct edge_policy *p,
     out->intake.flash_budget = p->flash_budget;
     out->intake.drop_metadata = &p->drop_metadata;
     out->intake.drop_json = &p->drop_json;
+    out->intake.unreadable = unreadable[p->unreadable];
     if (p->zstd_said) {
         out->intake.zstd = p->zstd;
     }

@@ -16,6 +16,7 @@ import seal_reference
 import test_18_edge
 import test_25_edge_sync
 import test_26_edge_store
+import test_46_edge_mqtt
 from test_26_edge_store import store  # noqa: F401, a fixture
 
 KIB = 1024
@@ -97,6 +98,7 @@ def test_a_policy_is_shown_set_obeyed_and_cleared(device, store):
     ('{"rate":', "line 1, column 9"),
     ({"colour": 1}, "policy: colour: not known"),
     ({"classes": {"3": {"deadline": "soon"}}}, "classes.3.deadline: a time"),
+    ({"redact": {"unreadable": 1}}, "redact.unreadable: refuse or seal"),
     ({"max_bytes": 5}, "max_bytes: 4MiB"),
 ])
 def test_a_bad_policy_is_refused_at_once(device, store, policy, reason):
@@ -257,8 +259,53 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
     body, o = device.read("a")
     assert body == b'{"t": 21.5,"n":{"gps":3}}'
     assert o["Metadata"]["site"] == "north" and "serial" not in o["Metadata"]
-    assert device.read("b")[0] == b'{"gps":1}'
+    assert device.read("b")[0] == b"{}"
     assert device.status()["objects"] == 0
+
+
+def test_fields_are_left_out_on_every_way_in(device, tmp_path):
+    give(device, {"redact": {"json": ["gps"]}})
+    reading = b'{"gps":"52.1,13.4","t":3}'
+    folder, file, login = (tmp_path / n for n in ("cam", "command", "login"))
+    folder.mkdir()
+    login.write_text("edge\nsecret\n")
+    broker = test_46_edge_mqtt.Broker(tmp_path)
+    try:
+        device.stop()
+        device.flags = ["--watch", str(folder), "--mqtt-topic", "s/#", "--mqtt",
+                        f"mqtt://127.0.0.1:{broker.port}", "--mqtt-login-file",
+                        str(login)]
+        device.start()
+        wait_for(lambda: device.status()["mqtt"] == "up")
+        broker.publish("s/x", [reading.decode()])
+        file.write_bytes(reading)
+        assert device.command("put", str(file)).returncode == 0
+        file.rename(folder / "watched")
+        device.give("untyped", reading)
+        device.give("lines", (reading + b"\n") * 20000)
+        wait_for(lambda: device.status()["accepted_objects"] == 5)
+    finally:
+        broker.stop()
+    device.flush()
+    assert sorted(device.read(name)[0] for name in device.versions()) == (
+        [b'{"t":3}'] * 4 + [b'{"t":3}\n' * 20000])
+    assert device.status()["unredacted_objects"] == 0
+
+
+def test_what_redact_cannot_read_is_refused_or_counted(device):
+    image, cut = b"\xff\xd8" + os.urandom(100 * KIB), b'{"gps":1,"t'
+    give(device, {"redact": {"json": ["gps"]}})
+    device.give("image", image)
+    refused(device, "cut", cut, 400, "cannot be left out")
+    assert device.status()["unredacted_objects"] == 1
+    assert "sealed an object that redact cannot read" in device.text()
+    give(device, {"redact": {"json": ["gps"], "unreadable": "refuse"}})
+    refused(device, "other", image[:100], 400, "not JSON")
+    give(device, {"redact": {"json": ["gps"], "unreadable": "seal"}})
+    device.give("cut", cut)
+    assert device.status()["unredacted_objects"] == 2
+    device.flush()
+    device.proper({"image": image, "cut": cut})
 
 
 def test_what_the_bucket_wants_left_out_is_too(device, store, tmp_path):

@@ -16,6 +16,7 @@
 #include "base/config.h"
 #include "base/err.h"
 #include "edge-agent/intake/redact.h"
+#include "edge-agent/intake/redact_stream.h"
 
 static char gps[] = "gps", owner[] = "a.b \"c\"";
 static char *items[] = {gps, owner};
@@ -26,7 +27,7 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
     static const char *const rows[][2] = {
         {"{\"gps\":1}", "{}"},
         {"{}", "{}"},
-        {" { } ", "{}"},
+        {" { \"a\":1, \"b\":2 } ", " { \"a\":1, \"b\":2 } "},
         {"{\"t\": 21.50 ,\"gps\":[1,{\"x\":\"}\"}], \"u\":\"a,b\"}",
          "{\"t\": 21.50 ,\"u\":\"a,b\"}"},
         {"{\"g\\u0070s\":1,\"a\":{\"gps\":2}}", "{\"a\":{\"gps\":2}}"},
@@ -95,11 +96,90 @@ static void json_is_known_by_its_type(void **state)
     assert_false(redact_is_json(NULL));
 }
 
+/* Gives the result for @text in runs of @run bytes: "refused", or the output
+ * with a '?' before it if something was copied unchecked. */
+static void stream(const char *text, size_t run, enum redact_unreadable mode,
+                   struct buf *result)
+{
+    struct redact_stream *r = redact_stream_new(&names, mode, NULL);
+    struct buf out = {0};
+    size_t len = strlen(text);
+    int code = 0;
+
+    for (size_t at = 0; code == 0 && at < len; at += run) {
+        code = redact_stream_update(
+            r, text + at, len - at < run ? len - at : run, &out, NULL);
+    }
+    code = code == 0 ? redact_stream_final(r, &out, NULL) : code;
+    buf_char(&out, '\0');
+    buf_clear(result);
+    buf_printf(result, "%s%s",
+               code == 0 && redact_stream_unchecked(r) ? "?" : "",
+               code == 0 ? (char *)out.data : "refused");
+    buf_free(&out);
+    redact_stream_free(r);
+}
+
+static void records_are_found_wherever_the_stream_is_cut(void **state)
+{
+    static const char *const rows[][2] = {
+        {"", ""},
+        {"21.5", "21.5"},
+        {"{\"gps\":1,\"t\":\"}\\\"\"}\n", "{\"t\":\"}\\\"\"}\n"},
+        {"{\"gps\":1}\r\n{\"a\": 2}{\"gps\":[3]}", "{}\r\n{\"a\": 2}{}"},
+        {"[{\"gps\":1}, 2,\"{\",[{\"gps\":3}],null]",
+         "[{}, 2,\"{\",[{}],null]"},
+        {"\xef\xbb\xbf{\"gps\":1}", "\xef\xbb\xbf{}"},
+        {"\x1e{\"gps\":1}\n", "\x1e{}\n"},
+    };
+    struct buf result = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        for (size_t run = 1; run < 50; run++) {
+            stream(rows[i][0], run, REDACT_REFUSE, &result);
+            assert_string_equal((char *)result.data, rows[i][1]);
+        }
+    }
+    buf_free(&result);
+}
+
+static void unreadable_content_is_refused_or_flagged(void **state)
+{
+    /* The input, and the results of REDACT_REFUSE_JSON and REDACT_COPY. */
+    static const char *const rows[][3] = {
+        {"\xff\xd8 image", "?\xff\xd8 image", "?\xff\xd8 image"},
+        {"[10:15] gps=1", "?[10:15] gps=1", "?[10:15] gps=1"},
+        {"{\x01}x", "?{\x01}x", "?{\x01}x"},
+        {"time,gps\n", "?time,gps\n", "?time,gps\n"},
+        {"{ \"gps\":1", "refused", "?{ \"gps\":1"},
+        {"[{\"gps\":1}", "refused", "?[{}"},
+        {"{\"gps\":1} x", "refused", "?{} x"},
+        {"{\"a\":}\n{\"gps\":1}", "refused", "?{\"a\":}\n{}"},
+    };
+    struct buf result = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        for (size_t run = 1; run < 20; run++) {
+            stream(rows[i][0], run, REDACT_REFUSE, &result);
+            assert_string_equal((char *)result.data, "refused");
+            stream(rows[i][0], run, REDACT_REFUSE_JSON, &result);
+            assert_string_equal((char *)result.data, rows[i][1]);
+            stream(rows[i][0], run, REDACT_COPY, &result);
+            assert_string_equal((char *)result.data, rows[i][2]);
+        }
+    }
+    buf_free(&result);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(named_members_go_and_others_stay_as_they_are),
         cmocka_unit_test(what_cannot_be_judged_is_refused),
+        cmocka_unit_test(records_are_found_wherever_the_stream_is_cut),
+        cmocka_unit_test(unreadable_content_is_refused_or_flagged),
         cmocka_unit_test(json_is_known_by_its_type),
     };
 
