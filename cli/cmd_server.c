@@ -26,18 +26,19 @@ static void usage(FILE *out)
     struct buf b = {0};
 
     config_help(server_table, &b);
-    fprintf(out,
-            "usage: godwit server --data DIR [options]\n\n"
-            "Serve S3 from DIR: catalogue, drives and gateway in one "
-            "process.\n\n%s\n"
-            "  --config FILE           Read options from FILE first, one "
-            "\"key = value\" per line.\n\n"
-            "Root credentials come from GODWIT_ACCESS_KEY_ID and\n"
-            "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which "
-            "the first start\ncreates. During a rotation, GODWIT_PREVIOUS_... "
-            "or the section "
-            "[previous] holds the\nold pair, which is still accepted.\n",
-            (const char *)b.data);
+    fprintf(
+        out,
+        "usage: godwit server --data DIR [options]\n\n"
+        "Serve S3 from DIR: catalogue, drives and gateway in one "
+        "process.\n\n%s"
+        "  --config FILE             Read \"key = value\" lines from FILE; "
+        "flags win.\n\n"
+        "Root credentials come from GODWIT_ACCESS_KEY_ID and "
+        "GODWIT_SECRET_ACCESS_KEY,\n"
+        "or else from DIR/credentials, which the first start creates. During a "
+        "rotation,\n"
+        "GODWIT_PREVIOUS_... or the section [previous] holds the old pair.\n",
+        (const char *)b.data);
     buf_free(&b);
 }
 

@@ -103,7 +103,7 @@ static bool parse_date(const char *s, double *out)
     return strchr(s, '-') == NULL && parse_number(s, out);
 }
 
-static bool parse_ip(const char *s, struct condition_ip *out)
+bool condition_ip_parse(const char *s, struct condition_ip *out)
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     char text[64];
@@ -137,8 +137,8 @@ static bool parse_ip(const char *s, struct condition_ip *out)
     return true;
 }
 
-static bool ip_within(const struct condition_ip *net,
-                      const struct condition_ip *a)
+bool condition_ip_within(const struct condition_ip *net,
+                         const struct condition_ip *a)
 {
     unsigned whole = net->bits / 8, rest = net->bits % 8;
 
@@ -211,7 +211,8 @@ static int make_value(const struct operator* op, struct value *v, const char *s,
             what = parse_date(s, &v->number) ? NULL : "a date";
             break;
         case IP:
-            what = parse_ip(s, &v->ip) ? NULL : "an IP address or network";
+            what = condition_ip_parse(s, &v->ip) ? NULL
+                                                 : "an IP address or network";
             break;
         case BOOL:
         case IS_NULL:
@@ -369,9 +370,9 @@ static bool match_one(const struct operator* op, const struct value *v,
         case IP:
             if (cache->ip_text != s) {
                 cache->ip_text = s;
-                cache->ip_good = parse_ip(s, &cache->ip);
+                cache->ip_good = condition_ip_parse(s, &cache->ip);
             }
-            return cache->ip_good && ip_within(&v->ip, &cache->ip);
+            return cache->ip_good && condition_ip_within(&v->ip, &cache->ip);
         case BOOL:
             return v->truth ? text_ieq(s, "true") : text_ieq(s, "false");
         default:

@@ -23,6 +23,13 @@ struct condition_ip {
     unsigned bits;
 };
 
+/* Parses an address or a network, such as "10.0.0.0/8". An IPv4-mapped IPv6
+ * address becomes IPv4. Returns false if @s is neither. */
+bool condition_ip_parse(const char *s, struct condition_ip *out);
+/* Returns true if the network @net contains @a. */
+bool condition_ip_within(const struct condition_ip *net,
+                         const struct condition_ip *a);
+
 /* What the conditions of one decision share: {0} at its start. */
 struct condition_cache {
     const char *ip_text; /* NULL: none was read */

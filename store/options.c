@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "policy/condition.h"
 #include "store/keys/root_source.h"
 
 #include <stddef.h>
@@ -22,149 +23,136 @@
 
 const struct config_row server_table[] = {
     ROW("data", STRING, data, NULL, 0, 0, "DIR",
-        "Folder of the store; made when missing. Required."),
+        "The server's data folder; created if missing. Required."),
     ROW("listen", STRING, listen, "127.0.0.1:9000", 0, 0, "ADDR:PORT",
-        "Address to serve S3 on; port 0 takes a free one."),
+        "Address to serve S3 on; port 0 picks a free port."),
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
-        "Serve the console and all else below /-/ on this address, beside S3, "
-        "and on --listen no more than /-/live, /-/ready and what devices "
-        "need."),
+        "Serve the console and admin API only here. --listen keeps S3, "
+        "/-/live, /-/ready and devices."),
     ROW("drives", UINT, drives, "6", 1, 64, "N",
-        "Drives to keep under DIR/drives when no --drive is given."),
+        "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",
-        "A folder on a drive of its own; repeat for each, in the same order "
-        "at every start."),
+        "A folder on its own disk. Keep the order at every start."),
     ROW("ec", STRING, ec, NULL, 0, 0, "K+M",
-        "Data and parity shards of each chunk, K 1-16 and M 0-6, such as 4+2, "
-        "or 1+2 for three copies; or K+L+G, such as 6+2+2: L groups with a "
-        "parity each and G 1-2 for all, so that a lost shard is rebuilt from "
-        "K/L others. Chosen at the first start, 4+2 when nothing is said."),
+        "Erasure code, set at the first start; default 4+2. K data shards "
+        "(1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, such as "
+        "6+2+2, has L local and G (1-2) global parity shards."),
     ROW("partitions", UINT, partitions, "0", 0, 256, "N",
-        "Groups that the catalogue is kept in, each with a log and a leader of "
-        "its own. Chosen at the first start, for ever; 1 when nothing is "
-        "said."),
+        "Number of Raft groups for the catalogue; 0 means one. Fixed at the "
+        "first start."),
     ROW("cluster", STRING, cluster, NULL, 0, 0, "ADDR:PORT",
-        "Be a server of a cluster, and talk to the others on this address, "
-        "which they must reach. The first start makes a cluster, or joins one "
-        "(--join)."),
+        "Address for traffic between servers. The first start creates a "
+        "cluster, or joins one with --join."),
     ROW("advertise", STRING, advertise, NULL, 0, 0, "ADDR:PORT",
-        "The address at which the others reach this server's cluster port, "
-        "when it is not the one of --cluster: behind NAT, or with "
-        "--cluster 0.0.0.0:PORT."),
+        "Address at which other servers reach this one, if it differs from "
+        "--cluster."),
     ROW("join", STRING, join, NULL, 0, 0, "ADDR:PORT",
-        "At the first start: join the cluster of the server whose --cluster "
-        "address this is."),
+        "The --cluster address of a server to join at the first start."),
     ROW("token", STRING, token, NULL, 0, 0, "TOKEN",
-        "What `godwit token create` printed, for --join."),
+        "Join token from `godwit token create`."),
     ROW("token-file", STRING, token_file, NULL, 0, 0, "FILE",
-        "A file that has it: others on this machine can read --token."),
+        "File with the join token; safer than --token, which other local users "
+        "can see."),
     ROW("zone", STRING, zone, "default", 0, 0, "NAME",
-        "What fails together with this server: a room, a rack, a site. The "
-        "shards of a chunk are spread over zones."),
+        "The server's failure domain, such as a rack. Shards are spread over "
+        "zones."),
     ROW("name", STRING, name, NULL, 0, 0, "NAME",
-        "Name of this server in the cluster; the host's and four digits when "
-        "nothing is said."),
+        "The server's name; by default the host name and four digits."),
     ROW("roles", STRING, roles, "gateway,node,meta", 0, 0, "LIST",
-        "What this server does in a cluster: take requests (gateway), keep "
-        "shards (node), vote on the catalogue (meta)."),
+        "Serve requests (gateway), store shards (node), vote on the catalogue "
+        "(meta)."),
     ROW("repair-after", DURATION, repair_after_ms, "10m", 1000, 365 * DAY,
         "TIME",
-        "How long a drive may be gone before its shards are rebuilt on "
-        "others."),
+        "How long a drive may be absent before its shards are rebuilt "
+        "elsewhere."),
     ROW("repair-rate", UINT, repair_rate_mib, "0", 0, 1000000, "MIB",
-        "Rebuild and move at most so many MiB of shards a second, each server "
-        "by itself; 0: as fast as the drives go."),
+        "MiB per second that this server may rebuild or move; 0 means "
+        "unlimited."),
     ROW("repair-within", DURATION, repair_within_ms, "0", 0, 365 * DAY, "TIME",
-        "Rebuilding that has gone on for so long is no more held to "
-        "--repair-rate; 0: it always is."),
+        "Lift --repair-rate for a rebuild that has taken this long; 0 means "
+        "never."),
     ROW("recode-rate", UINT, recode_rate_mib, "64", 1, 1000000, "MIB",
-        "Store anew at most so many MiB of objects a second, when a bucket was "
-        "told another erasure code or compression."),
+        "MiB per second rewritten after a bucket's erasure code or compression "
+        "changes."),
     ROW("bundle", SIZE, bundle_bytes, "0", 0, 256 * KIB, "BYTES",
-        "Objects of up to so many bytes that are put at the same time share a "
-        "chunk. At most 256KiB; 0: none do."),
+        "Concurrent uploads up to this size share a chunk; 0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",
-        "Region that signatures must name. Without it they may name any, and "
-        "buckets are in us-east-1."),
+        "Region that signatures must name; by default any is accepted."),
     ROW("domain", STRING, domain, "", 0, 0, "NAME",
-        "Serve virtual-host style too: BUCKET.NAME, where /-/ is no more than "
-        "the beginning of a key."),
+        "Also serve virtual-host style requests at BUCKET.NAME."),
     ROW("website-domain", LIST, website_domain, NULL, 0, 0, "NAME",
-        "Serve buckets as websites: BUCKET.NAME, and at NAME itself the bucket "
-        "of that name; repeat for each. Nothing else is served there."),
+        "Serve buckets as websites at BUCKET.NAME, and the bucket NAME at "
+        "NAME."),
     ROW("tls", STRING, tls, "off", 0, 0, "off|auto",
-        "auto: serve https only, with a certificate that the cluster's own CA "
-        "makes and renews; clients trust DIR/identity/ca.crt."),
+        "With auto, serve only HTTPS, with a certificate from the cluster's "
+        "own authority."),
     ROW("tls-name", LIST, tls_name, NULL, 0, 0, "NAME",
-        "One more name or address that the certificate of --tls auto is for; "
-        "repeat for each."),
+        "Another name or address for the --tls auto certificate."),
     ROW("tls-cert", STRING, tls_cert, NULL, 0, 0, "FILE",
-        "Certificate chain (PEM); with --tls-key serves https only. Both files "
-        "are loaded anew when they change, and on SIGHUP."),
+        "Serve only HTTPS, with this certificate chain (PEM). Reloaded on "
+        "change and on SIGHUP."),
     ROW("tls-key", STRING, tls_key, NULL, 0, 0, "FILE",
         "Private key of --tls-cert (PEM)."),
+    ROW("trusted-proxy", LIST, trusted_proxy, NULL, 0, 0, "CIDR",
+        "Address or network of a reverse proxy whose X-Forwarded-For and "
+        "X-Forwarded-Proto are believed."),
     ROW("master-key", STRING, master_key, NULL, 0, 0, "FILE|none",
-        "The key that wraps the keys of encryption, 64 hex digits; a second "
-        "line may have the one before (see `godwit kms root rotate`). "
-        "DIR/master.key, made at the first start, when nothing is said. "
-        "Without it what is encrypted cannot be read: keep a copy, apart "
-        "from backups. none: serve only what is not encrypted."),
+        "File with the root key (64 hex digits); default DIR/master.key. "
+        "Encrypted objects are lost without it. With none, only unencrypted "
+        "objects are served."),
     ROW("master-key-passphrase", STRING, master_key_passphrase, NULL, 0, 0,
         "FILE",
-        "Make that key from the passphrase that stands in FILE, the same on "
-        "all servers."),
+        "Derive the root key from the passphrase in FILE, identical on all "
+        "servers."),
     ROW("master-key-command", STRING, master_key_command, NULL, 0, 0, "CMD",
-        "Take that key from what CMD, a line for the shell, prints at the "
-        "start: of a vault, say."),
+        "Read the root key from this shell command's output."),
     ROW("log-level", STRING, log_level, "info", 0, 0, "LEVEL",
-        "error, warn, info or debug (debug logs every request)."),
+        "One of error, warn, info and debug; debug logs every request."),
     ROW("memory", SIZE, memory_bytes, "128MiB", 32 * MIB, 1024 * GIB, "BYTES",
-        "Budget for bodies in flight; at it uploads wait."),
+        "Memory for bodies in transit; uploads wait when it is used up."),
     ROW("io-threads", UINT, io_threads, "0", 0, 64, "N",
-        "I/O loops; 0: one for each core."),
+        "Number of I/O loops; 0 means one per core."),
     ROW("workers", UINT, workers, "32", 2, 1024, "N",
         "Threads for requests that wait for drives."),
     ROW("connections", UINT, connections, "10000", 1, 1000000, "N",
-        "Connections at once; more are refused."),
+        "Maximum number of open connections."),
     ROW("connections-per-ip", UINT, connections_per_ip, "0", 0, 1000000, "N",
-        "Connections at once from one address; 0: no bound of its own."),
+        "Maximum connections from one address; 0 means unlimited."),
     ROW("segment-bytes", SIZE, segment_bytes, "0", 0, 4 * GIB, "BYTES",
-        "Size of a drive's segment files, at least 1 MiB; 0: by the size of "
-        "the disk."),
+        "Size of a drive's segment files, at least 1MiB; 0 chooses by disk "
+        "size."),
     ROW("reserve", SIZE, reserve_bytes, "256MiB", 0, 1024 * GIB, "BYTES",
-        "Free space of a disk below which writes are refused."),
+        "Refuse writes when a disk has less free space than this."),
     ROW("header-timeout", DURATION, header_timeout_ms, "30s", 100, DAY, "TIME",
-        "Time for a client to send its headers, and of an idle connection."),
+        "Time limit for sending headers, and for idle connections."),
     ROW("body-timeout", DURATION, body_timeout_ms, "30s", 100, DAY, "TIME",
-        "Time over which a body must keep up --body-rate."),
+        "Period over which --body-rate is measured."),
     ROW("body-rate", SIZE, body_rate_bytes, "1KiB", 0, GIB, "BYTES",
-        "Slowest rate of a body, in bytes a second."),
+        "Minimum transfer rate of a body, in bytes per second."),
     ROW("stop-delay", DURATION, stop_delay_ms, "0", 0, DAY, "TIME",
-        "When told to stop, serve on for so long while /-/ready says no: load "
-        "balancers see it, and no request is lost. Told twice, it stops."),
+        "After SIGTERM, keep serving this long while /-/ready fails. A second "
+        "SIGTERM ends the delay."),
     ROW("gc-interval", DURATION, gc_interval_ms, "5s", 50, DAY, "TIME",
         "How often garbage is collected."),
     ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, 7 * DAY, "TIME",
-        "How long replaced bytes are kept for reads that still use them."),
+        "How long replaced data is kept for reads in progress."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",
-        "Age at which shards that nothing names are collected."),
+        "Age at which unreferenced shards are collected."),
     ROW("upload-expiry", DURATION, upload_expiry_ms, "7d", 100, 3650 * DAY,
         "TIME", "Age at which unfinished multipart uploads are aborted."),
     ROW("lifecycle-interval", DURATION, lifecycle_interval_ms, "1h", 100, DAY,
-        "TIME",
-        "How often what the lifecycle or the policy of a bucket has ended is "
-        "let "
-        "go of."),
+        "TIME", "How often expired objects are removed."),
     ROW("log-interval", DURATION, log_interval_ms, "5m", 100, DAY, "TIME",
-        "How often access logs of buckets are put into their target buckets."),
+        "How often access logs are delivered to their target buckets."),
     ROW("scrub-interval", DURATION, scrub_interval_ms, "30d", 0, 3650 * DAY,
-        "TIME", "Time in which every shard is read and checked; 0: never."),
+        "TIME",
+        "Period in which every shard is read and checked; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
-        "How long a read waits for a drive before it asks one more."),
+        "How long a read waits for a drive before trying another."),
     ROW("put-timeout", DURATION, put_timeout_ms, "30s", 100, DAY, "TIME",
-        "Time for drives to make a chunk durable."),
+        "Time limit for drives to make a chunk durable."),
     ROW("part-min", SIZE, part_min_bytes, "5MiB", 1, 5 * GIB, "BYTES",
-        "Smallest part of a multipart upload but the last."),
+        "Minimum size of every multipart part except the last."),
     {NULL, CONFIG_BOOL, 0, NULL, 0, 0, NULL, NULL},
 };
 
@@ -239,6 +227,21 @@ static int check_websites(const struct server_options *o, struct err *err)
     return 0;
 }
 
+static int check_proxies(const struct server_options *o, struct err *err)
+{
+    struct condition_ip network;
+
+    for (size_t i = 0; i < o->trusted_proxy.count; i++) {
+        if (!condition_ip_parse(o->trusted_proxy.items[i], &network)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "trusted-proxy: \"%s\" is not an IP address or a "
+                           "network such as 10.0.0.0/8",
+                           o->trusted_proxy.items[i]);
+        }
+    }
+    return 0;
+}
+
 int options_check(const struct server_options *o, struct err *err)
 {
     if (o->data == NULL || o->data[0] == '\0') {
@@ -275,7 +278,7 @@ int options_check(const struct server_options *o, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "segment-bytes: at least 1MiB, or 0");
     }
-    if (check_websites(o, err) != 0) {
+    if (check_websites(o, err) != 0 || check_proxies(o, err) != 0) {
         return ERR_BAD_INPUT;
     }
     return check_addresses(o, err);

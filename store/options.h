@@ -1,7 +1,7 @@
 /* options.h: the settings of `godwit server`.
  *
- * One table (options.c) is the parser of flags and files, the help and the
- * documentation of each.
+ * One table in options.c drives the parsing of flags and configuration files,
+ * --help, the man page and docs/CONFIG.md.
  */
 #ifndef GODWIT_STORE_OPTIONS_H
 #define GODWIT_STORE_OPTIONS_H
@@ -63,14 +63,15 @@ struct server_options {
     uint64_t recode_rate_mib;
     char *tls;
     struct config_list tls_name;
+    struct config_list trusted_proxy;
 };
 
 extern const struct config_row server_table[];
-/* Where the server says that its buckets are. */
+/* Returns the region that the server reports for its buckets. */
 const char *server_region(const struct server_options *o);
 
-/* ERR_BAD_INPUT: what cannot be, or not together; the error names the option.
- */
+/* Returns ERR_BAD_INPUT, naming the option, for an invalid value or for options
+ * that conflict. */
 int options_check(const struct server_options *o, struct err *err);
 
 #endif

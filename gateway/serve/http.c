@@ -643,6 +643,7 @@ void *http_on_uri(void *cls, const char *uri, struct MHD_Connection *c)
     conn->asked = true;
     r->conn = conn;
     r->is_private = conn->is_private;
+    r->is_https = gateway_is_https(r->gateway);
     memcpy(r->peer, conn->address, sizeof r->peer);
     drop_query(uri);
     return r;

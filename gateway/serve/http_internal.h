@@ -37,6 +37,13 @@ void http_say_last(struct http_connection *conn, const void *p, size_t len);
 /* Ends connections that are over their deadlines. */
 void http_on_tick(struct loop_timer *t);
 
+/* ---- forwarded.c ---- */
+
+/* If the request comes from a proxy of --trusted-proxy, replaces its address
+ * and scheme by those of the proxy's client. Returns false if an error reply
+ * was made. */
+bool http_judge_forwarded(struct request *r);
+
 /* ---- http_judge.c ---- */
 
 /* Read and judge all that the headers can tell: lengths, target, signature,

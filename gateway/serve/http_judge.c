@@ -444,7 +444,19 @@ static bool is_visit(const struct request *r)
            request_header(r, "authorization") == NULL && http_serves_admin(r);
 }
 
-/* Is this server to answer already, and still? False: a reply was made. */
+/* The path alone could be that of an object in a bucket called "minio", so the
+ * client must also be MinIO's admin library. */
+static bool is_minio_admin(const struct request *r)
+{
+    const char *agent = text_starts(r->path, "/minio/admin/")
+                            ? request_header(r, "user-agent")
+                            : NULL;
+
+    return agent != NULL && strstr(agent, "madmin") != NULL;
+}
+
+/* Returns false, after an error reply, if the server is still starting or was
+ * removed from the cluster. */
 static bool is_serving(struct request *r)
 {
     if (cluster_removed(r->store->cluster)) {
@@ -483,7 +495,7 @@ bool http_judge_headers(struct request *r)
 {
     bool control;
 
-    if (!check_headers(r)) {
+    if (!check_headers(r) || !http_judge_forwarded(r)) {
         return false;
     }
     parse_host(r);
@@ -495,6 +507,13 @@ bool http_judge_headers(struct request *r)
     }
     if (request_is_admin(r)) {
         return parse_admin(r);
+    }
+    if (is_minio_admin(r)) {
+        reply_error(r, S3_NotImplemented,
+                    "This server is Godwit, which does not have MinIO's admin "
+                    "API. Use the godwit command or the console at /-/console "
+                    "instead of `mc admin`");
+        return false;
     }
     if (is_visit(r)) {
         reply(r, 302);
