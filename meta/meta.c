@@ -404,6 +404,7 @@ static int admit(struct meta *m, struct meta_proposal *p)
 
 void meta_propose(struct meta *m, struct meta_proposal *p)
 {
+    bool due = false;
     int rc;
 
     CHECK_OBJ(m, META_MAGIC);
@@ -430,14 +431,15 @@ void meta_propose(struct meta *m, struct meta_proposal *p)
             m->queue_tail = &p->next;
             m->queue_count++;
             m->queue_bytes += p->command_len;
+            due = meta_entry_is_due(m);
         }
         pthread_mutex_unlock(&m->queue_mutex);
     }
     if (rc != 0) {
         p->status = rc;
         meta_refuse(m, p);
-    } else {
-        loop_post_once(m->loop, &m->pump_call);
+    } else if (due) {
+        meta_post_pump(m);
     }
 }
 

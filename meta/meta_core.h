@@ -100,6 +100,7 @@ struct meta {
     pthread_mutex_t queue_mutex;
     struct meta_proposal *queue, **queue_tail;
     size_t queue_count, queue_bytes;
+    size_t flying_count, flying_bytes; /* of commands in flights */
     bool closing;
     struct loop_call pump_call;
     atomic_int room;     /* enum meta_room */
@@ -273,6 +274,11 @@ void meta_entry_free(struct meta_entry *e);
 void meta_on_pump(struct loop_call *call);
 /* Which part this member has at this moment. Loop. */
 struct raft_core_view meta_raft(const struct meta *m);
+/* Returns true if the queue is worth an entry. Each entry costs every member a
+ * sync and two messages, however few commands it has. So the next one follows
+ * those in flight only when it is as large as all of them together; otherwise
+ * it waits until one of them is committed. Call with queue_mutex held. */
+bool meta_entry_is_due(const struct meta *m);
 /* Updates meta_stats if the term or the leader has changed. Loop. */
 void meta_show_leader(struct meta *m);
 /* Put what another leader did not take in front of the queue; takes @e. */

@@ -243,6 +243,29 @@ static void refuse_late(struct meta *m)
                    "no majority of the servers has stored it in time");
 }
 
+bool meta_entry_is_due(const struct meta *m)
+{
+    return m->queue_count >= m->flying_count ||
+           m->queue_bytes >= m->flying_bytes;
+}
+
+/* Tells those who propose how much is in flight. Returns true if the next entry
+ * may follow. */
+static bool weigh_flights(struct meta *m)
+{
+    bool due;
+
+    pthread_mutex_lock(&m->queue_mutex);
+    m->flying_count = m->flying_bytes = 0;
+    for (const struct meta_entry *f = m->flights; f != NULL; f = f->next) {
+        m->flying_count += f->count;
+        m->flying_bytes += f->len;
+    }
+    due = meta_entry_is_due(m);
+    pthread_mutex_unlock(&m->queue_mutex);
+    return due && m->flight_count < FLIGHTS_MAX;
+}
+
 static void pump(struct meta *m)
 {
     struct meta_entry *e;
@@ -252,12 +275,13 @@ static void pump(struct meta *m)
         return;
     }
     if (meta_raft(m).state != RAFT_LEADER) {
+        weigh_flights(m);
         if (m->net != NULL) {
             forward(m);
         }
         return; /* the next tick comes here again */
     }
-    while (m->flight_count < FLIGHTS_MAX && !far_behind(m) &&
+    while (weigh_flights(m) && !far_behind(m) &&
            !meta_raft(m).handing_over && (e = take_queued(m)) != NULL) {
         m->idle_ticks = 0;
         if (!propose_entry(m, e)) {
