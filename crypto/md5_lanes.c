@@ -7,6 +7,9 @@
 
 #define AVX2 __attribute__((target("avx2")))
 #define AVX512 __attribute__((target("avx512f")))
+/* Vectors of AVX2's width, with one instruction for a rotation and one for a
+ * function of three words: each step has four in a row instead of seven. */
+#define AVX512VL __attribute__((target("avx512vl")))
 
 typedef uint32_t lanes8 __attribute__((vector_size(32)));
 typedef uint32_t lanes16 __attribute__((vector_size(64)));
@@ -151,6 +154,7 @@ AVX512 static inline void words_of_16(const struct md5_lane *lanes, size_t at,
     }
 
 DEFINE_UPDATE(update_8, AVX2, lanes8, 8, words_of_8)
+DEFINE_UPDATE(update_8_vl, AVX512VL, lanes8, 8, words_of_8)
 DEFINE_UPDATE(update_16, AVX512, lanes16, 16, words_of_16)
 #endif
 
@@ -174,6 +178,8 @@ void md5_lanes_update(const struct md5_lane *lanes, unsigned count,
 #if defined(__x86_64__)
     if (count > 8) {
         update_16(lanes, count, blocks);
+    } else if (__builtin_cpu_supports("avx512vl")) {
+        update_8_vl(lanes, count, blocks);
     } else {
         update_8(lanes, count, blocks);
     }
