@@ -2,15 +2,15 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "base/check.h"
 #include "base/latch.h"
 #include "base/mem.h"
 
-/* Free buffers that are kept: at most this part of the budget, and as many
- * size classes as the data path has. */
-#define KEEP_FRACTION 4
+/* Free buffers are kept in as many size classes as the data path has. */
 #define CLASSES_MAX 12
+#define HUGE_PAGE ((size_t)2 << 20)
 
 struct free_block {
     struct free_block *next;
@@ -88,6 +88,18 @@ static void trim_locked(struct pool *p)
     p->kept = 0;
 }
 
+/* A large buffer is filled whole, so huge pages save it most of its page faults
+ * and of the work of pinning it for a direct write. The kernel may refuse. */
+static void *new_buffer(size_t size)
+{
+    void *ptr = mem_pages(size);
+
+    if (ptr != NULL && size >= HUGE_PAGE) {
+        madvise(ptr, size, MADV_HUGEPAGE);
+    }
+    return ptr;
+}
+
 /* Memory for @size within the budget, or NULL. What is kept free counts as
  * memory of the process, so it gives way first. */
 static void *take_locked(struct pool *p, size_t size)
@@ -107,7 +119,7 @@ static void *take_locked(struct pool *p, size_t size)
         if (p->used + p->kept + size > p->budget) {
             trim_locked(p);
         }
-        ptr = mem_pages(size);
+        ptr = new_buffer(size);
         if (ptr == NULL) {
             return NULL;
         }
@@ -204,8 +216,7 @@ void pool_put(struct pool *p, void *ptr, size_t size_bytes)
     pthread_mutex_lock(&p->mutex);
     CHECK(p->used >= size);
     p->used -= size;
-    c = p->kept + size <= p->budget / KEEP_FRACTION ? class_of(p, size, true)
-                                                    : NULL;
+    c = class_of(p, size, true);
     if (c != NULL) {
         struct free_block *block = ptr;
         block->next = c->free;

@@ -4,8 +4,8 @@
  * whose budget bounds the server's memory whatever the number of clients.
  * Who asks when nothing is left waits in line: pool_get_wait queues a call that
  * is made, in the order asked, once the bytes are there. Free buffers are kept
- * (by size class) up to a bound, so the data path does not page-fault; an idle
- * pool gives its memory back by pool_trim.
+ * (by size class) within the budget, so the data path does not page-fault; an
+ * idle pool gives its memory back by pool_trim.
  *
  * Threads: any.
  */
