@@ -11,10 +11,11 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from peers import (Godwit, MinIO, Missing, Nginx, Peer, SeaweedFS,
+from peers import (Garage, Godwit, MinIO, Missing, Nginx, Peer, SeaweedFS,
                    SyncedSeaweedFS)
 
-KINDS: list[type[Peer]] = [Godwit, MinIO, SeaweedFS, SyncedSeaweedFS, Nginx]
+KINDS: list[type[Peer]] = [Godwit, MinIO, SeaweedFS, SyncedSeaweedFS, Garage,
+                           Nginx]
 # What is measured, and the flags of godwit bench for it. Objects to get are few,
 # so that they are written soon.
 CASES: dict[str, tuple[str, ...]] = {}

@@ -8,9 +8,12 @@ import re
 import shutil
 import subprocess
 import time
+from collections.abc import Callable
+from typing import TypeVar
 
 from server import GODWIT, Server, environment, free_port
 
+T = TypeVar("T")
 START_S = 60
 ACCESS, SECRET = "benchbench", "bench-secret-key"
 
@@ -63,12 +66,15 @@ class Peer:
 
     def wait(self) -> None:
         """Until it takes an object."""
+        self.once_it_serves(lambda: self.bench(
+            "put", "--size", "1", "--duration", "10ms", "--concurrency", "1"))
+
+    def once_it_serves(self, attempt: Callable[[], T]) -> T:
+        """Repeats @attempt while the server starts."""
         end = time.monotonic() + START_S
         while True:
             try:
-                self.bench("put", "--size", "1", "--duration", "10ms",
-                           "--concurrency", "1")
-                return
+                return attempt()
             except RuntimeError as error:
                 if self.process.poll() is not None or time.monotonic() > end:
                     raise RuntimeError(f"{self.name} does not serve: {error}\n"
@@ -98,19 +104,18 @@ class Peer:
     def bench(self, *flags: str) -> dict[str, float]:
         return bench(self.endpoint, self.keys, *flags, *self.flags())
 
+    def ask(self, *command: str) -> str:
+        return subprocess.run(
+            command, text=True, timeout=20, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, env=environment(HOME=self.folder)).stdout
+
     def says_version(self) -> str:
         """What it prints, or else what `go install` has noted in it."""
-        def ask(*command: str) -> str:
-            return subprocess.run(
-                command, text=True, timeout=20, stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT, env=environment(HOME=self.folder)
-            ).stdout
-
-        said = ask(self.path, *self.version).partition("\n")[0]
+        said = self.ask(self.path, *self.version).partition("\n")[0]
         match = re.search(r"(\d+(?:\.\d+)+|RELEASE\S+)", said)
         if match is None and shutil.which("go"):
             match = re.search(r"\tmod\t\S+\t(\S+)",
-                              ask("go", "version", "-m", self.path))
+                              self.ask("go", "version", "-m", self.path))
         return match[1] if match else "unknown"
 
 
@@ -155,7 +160,7 @@ class Godwit(Peer):
 class MinIO(Peer):
     name = "MinIO"
     program = "minio"
-    install = "go install github.com/minio/minio@latest"
+    install = "conda install -c conda-forge minio-server"
     syncs = "object and its metadata"
     keeps = "4+2 over six folders"
 
@@ -181,7 +186,7 @@ class SeaweedFS(Peer):
 
     name = "SeaweedFS"
     program = "weed"
-    install = "go build github.com/seaweedfs/seaweedfs/weed"
+    install = "conda install -c conda-forge seaweedfs"
     version = ["version"]
     syncs = "nothing"
     keeps = "one copy, in one of six folders"
@@ -200,7 +205,11 @@ class SeaweedFS(Peer):
                "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
                "-master.telemetry=false", "-master.volumeSizeLimitMB=1024",
                "-volume.preStopSeconds=0", "-s3", f"-s3.port={self.port}",
-               f"-s3.config={config}", "-s3.port.iceberg=0", "-s3.port.lance=0"]
+               f"-s3.config={config}"]
+        # Catalogues on fixed ports, which only some of its versions have.
+        known = self.ask(self.path, "server", "-h")
+        out += [f"{flag}=0" for flag in ("-s3.port.iceberg", "-s3.port.lance")
+                if flag in known]
         for part in ("filer", "s3"):
             out.append(f"-{part}.localSocket={self.folder}/{part}.sock")
         self.master, *others = [(part, free_port(), free_port())
@@ -224,6 +233,62 @@ class SyncedSeaweedFS(SeaweedFS):
             input="fs.configure -locationPrefix=/buckets/ -fsync -apply\n",
             check=True, capture_output=True, timeout=START_S, cwd=self.folder,
             env=environment(HOME=self.folder))
+
+
+class Garage(Peer):
+    """One server that keeps one copy, with its settings for fsync on."""
+
+    name = "Garage"
+    program = "garage"
+    install = "conda install -c conda-forge garage"
+    syncs = "object and its metadata"
+    keeps = "one copy, in one of six folders"
+    KEYS = ("GK" + "be" * 12, "5e" * 32)  # it takes keys of this form only
+
+    def command(self) -> list[str]:
+        self.keys = self.KEYS
+        self.config = os.path.join(self.folder, "garage.toml")
+        drives = ", ".join(
+            f'{{ path = "{self.folder}/drive{i}", capacity = "100G" }}'
+            for i in range(6))
+        with open(self.config, "w") as file:
+            file.write(f"""
+metadata_dir = "{self.folder}/meta"
+data_dir = [{drives}]
+metadata_fsync = true
+data_fsync = true
+replication_factor = 1
+compression_level = "none"
+rpc_bind_addr = "127.0.0.1:{free_port()}"
+rpc_secret = "{os.urandom(32).hex()}"
+[s3_api]
+s3_region = "us-east-1"
+api_bind_addr = "127.0.0.1:{self.port}"
+""")
+        return [self.path, "-c", self.config, "server"]
+
+    def settings(self) -> dict[str, str]:
+        return {"RUST_LOG": "warn"}  # else it logs each request
+
+    def order(self, *words: str) -> str:
+        """Runs one of its commands, once the server takes it."""
+        def attempt() -> str:
+            done = subprocess.run(
+                [self.path, "-c", self.config, *words], text=True,
+                capture_output=True, timeout=START_S,
+                env=environment(HOME=self.folder))
+            if done.returncode != 0:
+                raise RuntimeError(done.stderr[-1000:])
+            return done.stdout
+        return self.once_it_serves(attempt)
+
+    def wait(self) -> None:
+        node = self.order("node", "id", "-q").strip().partition("@")[0]
+        self.order("layout", "assign", "-z", "bench", "-c", "600G", node)
+        self.order("layout", "apply", "--version", "1")
+        self.order("key", "import", "--yes", *self.keys)
+        self.order("key", "allow", "--create-bucket", self.keys[0])
+        super().wait()
 
 
 class Nginx(Peer):

@@ -6,7 +6,7 @@
 # encryption seal audit cores bundles peers peers-cluster; none: all of them. Each
 # writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load, bench_wire) are built by `make bench`.
-# peers starts minio and weed if they are on PATH, and writes the README's
+# peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up
 # to 10 GB below /tmp until it ends.
 # BENCH_SECONDS (5; of cores, bundles, peers and peers-cluster 2) is the length of one

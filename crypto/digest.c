@@ -500,25 +500,23 @@ static uint64_t gf2_multiply(uint64_t a, uint64_t b, uint64_t poly,
     return product;
 }
 
-void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
-                        const uint8_t *b, uint64_t b_len, uint8_t *out)
+/* The CRC of A followed by B, from @a, @b and the length of B. */
+static uint64_t crc_join(enum digest_kind kind, uint64_t a, uint64_t b,
+                         uint64_t b_len)
 {
     static const uint64_t polys[DIGEST_KINDS] = {
         [DIGEST_CRC32] = 0xedb88320u,
         [DIGEST_CRC32C] = 0x82f63b78u,
         [DIGEST_CRC64NVME] = CRC64_POLY};
-    size_t size = digest_size(kind);
-    unsigned width = (unsigned)size * 8;
+    unsigned width = (unsigned)digest_size(kind) * 8;
     uint64_t poly = polys[kind];
     uint64_t top = (uint64_t)1 << (width - 1);
     uint64_t shift = top;       /* x^0 */
     uint64_t square = top >> 8; /* x^8, one byte */
-    uint64_t x = 0, y = 0;
 
     CHECK(poly != 0);
-    for (size_t i = 0; i < size; i++) {
-        x = x << 8 | a[i];
-        y = y << 8 | b[i];
+    if (a == 0) {
+        return b;
     }
     for (; b_len > 0; b_len >>= 1) {
         if (b_len & 1) {
@@ -526,7 +524,29 @@ void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
         }
         square = gf2_multiply(square, square, poly, width);
     }
-    x = gf2_multiply(x, shift, poly, width) ^ y;
+    return gf2_multiply(a, shift, poly, width) ^ b;
+}
+
+uint64_t digest_update_crc64(struct digest *d, const void *p, size_t len)
+{
+    uint64_t crc = crc64nvme(0, p, len);
+
+    CHECK(d->kind == DIGEST_CRC64NVME);
+    d->crc = crc_join(d->kind, d->crc, crc, len);
+    return crc;
+}
+
+void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
+                        const uint8_t *b, uint64_t b_len, uint8_t *out)
+{
+    size_t size = digest_size(kind);
+    uint64_t x = 0, y = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        x = x << 8 | a[i];
+        y = y << 8 | b[i];
+    }
+    x = crc_join(kind, x, y, b_len);
     for (size_t i = 0; i < size; i++) {
         out[i] = (uint8_t)(x >> 8 * (size - 1 - i));
     }

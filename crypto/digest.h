@@ -39,6 +39,9 @@ struct digest {
 
 void digest_init(struct digest *d, enum digest_kind kind);
 void digest_update(struct digest *d, const void *p, size_t len);
+/* The same for a digest of kind DIGEST_CRC64NVME. Returns the CRC of these
+ * bytes alone, too, without a second pass over them. */
+uint64_t digest_update_crc64(struct digest *d, const void *p, size_t len);
 /* Write digest_size() bytes and release; gives the size. */
 size_t digest_final(struct digest *d, uint8_t *out);
 /* Release without a result; a final'd or zeroed digest is nothing. */

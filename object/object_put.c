@@ -607,7 +607,7 @@ static uint32_t compress(struct object_put *p, uint8_t *buffer, uint32_t bytes,
     return packed > 0 ? packed : bytes;
 }
 
-static void add_to_manifest(struct object_put *p, const uint8_t *data,
+static void add_to_manifest(struct object_put *p, uint64_t crc64,
                             uint32_t bytes, uint32_t plain)
 {
     struct manifest *m = &p->manifest;
@@ -616,8 +616,8 @@ static void add_to_manifest(struct object_put *p, const uint8_t *data,
         p->capacity = p->capacity > 0 ? p->capacity * 2 : 4;
         m->chunks = mem_realloc(m->chunks, p->capacity * sizeof m->chunks[0]);
     }
-    m->chunks[m->count++] = (struct manifest_chunk){
-        bytes, crc64nvme(0, data, bytes), plain, m->block_count};
+    m->chunks[m->count++] =
+        (struct manifest_chunk){bytes, crc64, plain, m->block_count};
     m->shift = plain > 0 ? PACK_SHIFT : m->shift;
     m->block_count += plain > 0 ? pack_blocks(plain, m->shift) : 0;
 }
@@ -659,6 +659,13 @@ static int widen(struct object_put *p, void *buffer, size_t buffer_bytes,
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err)
 {
+    return object_put_write_summed(p, buffer, buffer_for, bytes, NULL, err);
+}
+
+int object_put_write_summed(struct object_put *p, void *buffer,
+                            uint32_t buffer_for, uint32_t bytes,
+                            const uint64_t *crc64, struct err *err)
+{
     size_t buffer_bytes = object_buffer_bytes(p->store, buffer_for);
     struct object_bytes wide;
     struct chunk_write *w;
@@ -694,7 +701,10 @@ int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
     w->wide = wide;
     w->buffer = wide.p != NULL ? wide.p : buffer;
     w->buffer_bytes = buffer_bytes;
-    add_to_manifest(p, w->buffer, bytes, plain);
+    add_to_manifest(
+        p,
+        crc64 != NULL && plain == 0 ? *crc64 : crc64nvme(0, w->buffer, bytes),
+        bytes, plain);
     w->ref = object_chunk_ref(&p->manifest, p->manifest.count - 1);
     w->shape = geometry_shape(w->ref.policy, w->ref.bytes);
     send_shards(w);

@@ -48,6 +48,11 @@ struct object_put *object_put_open_as(struct object_store *s,
  * (quorum lost), ERR_FULL, ERR_TIMEOUT. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
+/* The same for a caller that may have the CRC64NVME of the bytes already. If
+ * @crc64 is NULL, or the chunk gets compressed, it is computed here. */
+int object_put_write_summed(struct object_put *p, void *buffer,
+                            uint32_t buffer_for, uint32_t bytes,
+                            const uint64_t *crc64, struct err *err);
 
 /* Wait until every chunk has its write quorum on stable media, then append the
  * manifest to @manifest. At least one chunk was written. @bytes is how many the

@@ -180,7 +180,11 @@ void s3_claims_begin(struct s3_claims *c, const void *p, size_t len)
 /* All digests but the MD5. */
 static void update_others(struct s3_claims *c, const void *p, size_t len)
 {
-    digest_update(&c->check, p, len);
+    if (c->kind == DIGEST_CRC64NVME) {
+        c->crc64 = digest_update_crc64(&c->check, p, len);
+    } else {
+        digest_update(&c->check, p, len);
+    }
     if (c->has_sha256) {
         digest_update(&c->sha256, p, len);
     }
@@ -190,6 +194,11 @@ void s3_claims_end(struct s3_claims *c)
 {
     update_others(c, c->p, c->len);
     md5_end(&c->bytes);
+}
+
+const uint64_t *s3_claims_crc64(const struct s3_claims *c)
+{
+    return c->kind == DIGEST_CRC64NVME ? &c->crc64 : NULL;
 }
 
 void s3_claims_cancel(struct s3_claims *c)

@@ -32,6 +32,7 @@ struct s3_claims {
     struct digest md5, sha256, check;
     const void *p; /* the bytes that are taken */
     size_t len;
+    uint64_t crc64; /* of them alone */
     struct md5_bytes bytes;
 };
 
@@ -48,7 +49,10 @@ bool s3_claims_take_kind(struct s3_claims *c, struct request *r,
 void s3_claims_begin(struct s3_claims *c, const void *p, size_t len);
 void s3_claims_end(struct s3_claims *c);
 void s3_claims_cancel(struct s3_claims *c);
-/* The same for bodies that are whole, side by side on this thread. */
+/* After s3_claims_end: the CRC64NVME of the bytes that it took, or NULL if the
+ * checksum is of another kind. */
+const uint64_t *s3_claims_crc64(const struct s3_claims *c);
+/* Takes bodies that are whole, side by side on this thread. */
 #define S3_CLAIMED_MAX 32 /* twice the widest lanes */
 struct s3_claimed {
     struct s3_claims *claims;

@@ -297,7 +297,8 @@ static void job_in_worker(struct work *w)
                 .size_bytes = STORE_PUT_UNKNOWN};
             u->put = store_put_open(u->store, &how);
         }
-        rc = store_put_chunk(u->put, c->data, c->room, c->len, &u->err);
+        rc = store_put_chunk(u->put, c->data, c->room, c->len,
+                             s3_claims_crc64(&u->claims), &u->err);
         if (rc == 0) {
             c->data = NULL; /* taken */
         } else {

@@ -130,7 +130,7 @@ int store_put_room(struct store_put *p, uint8_t **out, size_t *room,
 }
 
 int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
-                    uint32_t len, struct err *err)
+                    uint32_t len, const uint64_t *crc64, struct err *err)
 {
     uint32_t stored;
     int rc = 0;
@@ -142,7 +142,8 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
         p->held_room = room;
         p->body.len = stored;
     } else {
-        rc = object_put_write(p->put, chunk, room, stored, err);
+        rc = object_put_write_summed(p->put, chunk, room, stored,
+                                     p->sse == NULL ? crc64 : NULL, err);
     }
     p->added += rc == 0 ? len : 0;
     return rc;
@@ -150,7 +151,7 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
 
 static int end_chunk(struct store_put *p, struct err *err)
 {
-    int rc = store_put_chunk(p, p->chunk, p->room, p->filled, err);
+    int rc = store_put_chunk(p, p->chunk, p->room, p->filled, NULL, err);
 
     if (rc == 0) {
         p->chunk = NULL; /* taken */

@@ -57,9 +57,10 @@ int store_put_write(struct store_put *p, const void *bytes, size_t len,
 /* The next bytes stand at the start of @chunk, a buffer of the pool that was
  * got for @room bytes (object_buffer_bytes), and leave room there for what
  * encryption adds (sse_room). Takes @chunk if it succeeds. For who fills
- * buffers where nothing may block; not to be mixed with the others. */
+ * buffers where nothing may block; not to be mixed with the others.
+ * @crc64 is the CRC64NVME of the bytes if the caller has it, or NULL. */
 int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
-                    uint32_t len, struct err *err);
+                    uint32_t len, const uint64_t *crc64, struct err *err);
 
 /* Make all bytes durable. @bytes is how many the caller received, counted apart
  * from what was added: the process ends if they differ, before anybody is told

@@ -281,6 +281,24 @@ static void combined_crcs_are_those_of_the_whole(void **state)
     free(p);
 }
 
+static void a_digest_tells_the_crc_of_each_piece(void **state)
+{
+    static const size_t cuts[] = {0, 0, 1, 64, 4095, 4095, 65536, 100000};
+    uint8_t *p = noise(100000), want[DIGEST_MAX], got[DIGEST_MAX];
+    struct digest d;
+
+    (void)state;
+    digest_init(&d, DIGEST_CRC64NVME);
+    for (size_t i = 1; i < sizeof cuts / sizeof cuts[0]; i++) {
+        size_t len = cuts[i] - cuts[i - 1];
+        assert_int_equal(digest_update_crc64(&d, p + cuts[i - 1], len),
+                         crc64nvme(0, p + cuts[i - 1], len));
+    }
+    digest_of(DIGEST_CRC64NVME, p, 100000, want);
+    assert_memory_equal(got, want, digest_final(&d, got));
+    free(p);
+}
+
 /* Zeros of 5 TiB, the largest object, by doubling: a length no test hashes. */
 static void combining_goes_up_to_the_largest_object(void **state)
 {
@@ -382,6 +400,7 @@ int main(void)
         cmocka_unit_test(freeing_twice_or_what_is_zero_is_nothing),
         cmocka_unit_test(threads_have_contexts_of_their_own),
         cmocka_unit_test(combined_crcs_are_those_of_the_whole),
+        cmocka_unit_test(a_digest_tells_the_crc_of_each_piece),
         cmocka_unit_test(combining_goes_up_to_the_largest_object),
         cmocka_unit_test(names_are_those_of_s3_in_any_case),
         cmocka_unit_test(hmac_gives_the_published_values),
