@@ -1,13 +1,12 @@
-/* acceptor.h: takes connections from a listening socket, whatever runs out.
+/* acceptor.h: accepts connections, and keeps working when descriptors run out.
  *
- * Without a free descriptor nothing can be accepted, while the socket stays
- * ready: a loop that waits for it spins, and one that no longer does may stay
- * deaf for ever. So one descriptor is kept in reserve. When all others are in
- * use, it makes room to accept a connection and end it, so that whoever
- * connects knows at once. When even that fails, the acceptor rests for a moment
- * and tries again.
+ * Without a free descriptor, accept fails while the socket stays ready, so an
+ * event loop either spins or stops listening for ever. The acceptor therefore
+ * keeps one descriptor in reserve. When all others are in use, it releases that
+ * one to accept a connection and close it, so that the client learns at once.
+ * If even that fails, it pauses and tries again.
  *
- * Threads: the loop's.
+ * Threads: the loop's thread only.
  */
 #ifndef GODWIT_BASE_ACCEPTOR_H
 #define GODWIT_BASE_ACCEPTOR_H
@@ -36,12 +35,13 @@ struct acceptor {
     int reserve;
 };
 
-/* Accept from the listening socket @fd, which must not block; takes it. */
+/* Starts accepting from the non-blocking listening socket @fd, and takes
+ * ownership of it. */
 void acceptor_start(struct acceptor *a, struct loop *loop, int fd,
                     void (*fn)(struct acceptor *a, const struct accepted *c,
                                bool full));
-/* Hand on those who wait, then close the socket, so that nobody else is
- * connected. Once stopped it does nothing. */
+/* Passes on the connections that are waiting, then closes the socket. Does
+ * nothing if the acceptor is already stopped. */
 void acceptor_stop(struct acceptor *a);
 
 #endif

@@ -1,4 +1,4 @@
-/* buf.h: a growing run of bytes.
+/* buf.h: a growable byte buffer.
  *
  * struct buf b = {0};  is an empty one; buf_free() releases it. After any
  * append data[len] is NUL, so text may be read as a C string.
@@ -29,7 +29,7 @@ void buf_printf(struct buf *b, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void buf_vprintf(struct buf *b, const char *fmt, va_list ap);
 
-/* Give the bytes to the caller (free()) and make @b empty. */
+/* Returns the bytes, which the caller must free, and leaves @b empty. */
 uint8_t *buf_take(struct buf *b, size_t *len);
 
 #endif

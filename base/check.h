@@ -20,7 +20,7 @@ _Noreturn void check_failed(const char *condition, const char *file, int line);
         }                                            \
     } while (0)
 
-/* An object that comes back through a void pointer carries a magic number. */
+/* Checks the magic number of an object that was passed as a void pointer. */
 #define CHECK_OBJ(ptr, number)           \
     do {                                 \
         CHECK((ptr) != NULL);            \

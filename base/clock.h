@@ -1,17 +1,19 @@
-/* clock.h: the seam for time.
+/* clock.h: all access to time, so that tests can replace it.
  *
- * No other file reads a clock or sleeps. A test puts a fake in place with
- * clock_use(); that is done at start, before other threads run.
+ * No other file reads a clock or sleeps. A test installs a fake with
+ * clock_use() before other threads start.
  *
- * Units: clock_real_ms is wall-clock milliseconds since 1970 (may jump). The
- * others never go back, and count from some moment before the start:
+ * clock_real_ms is the wall clock in milliseconds since 1970, and may jump. The
+ * other clocks never go back, and count from an arbitrary moment.
  *
- * clock_mono_ms      stands still while the machine sleeps. For deadlines,
- * pauses, rates, and for how long others have been silent: who slept could ask
- * nobody, and must not take all others for lost. Conditions and epoll wait by
- * this clock; Linux lets them have no other. clock_elapsed_ms   goes on. For
- * what time it is, reckoned from a moment when it was known, and for how old
- * something is that others may have changed meanwhile. Threads: any.
+ * clock_mono_ms stops while the machine is suspended. Use it for deadlines,
+ * pauses, rates and failure detection: a machine that wakes up must not declare
+ * all others dead. Condition variables and epoll use this clock too.
+ *
+ * clock_elapsed_ms keeps running during a suspend. Use it to compute the time
+ * from an earlier known time, and for the age of data that others may change.
+ *
+ * Threads: any.
  */
 #ifndef GODWIT_BASE_CLOCK_H
 #define GODWIT_BASE_CLOCK_H
@@ -30,7 +32,8 @@ struct clock_ops {
     bool (*is_synced)(void *data);
 };
 
-/* Put @ops (kept) in place of the system's clock; NULL for the system's. */
+/* Replaces the system's clock by @ops, which must stay valid. NULL restores the
+ * system's clock. */
 void clock_use(const struct clock_ops *ops);
 
 uint64_t clock_real_ms(void);
@@ -39,11 +42,10 @@ uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
-/* The wall-clock time that this process can vouch for: never more than it had
- * when it was first asked for, what has passed since, and CLOCK_VOUCH_SLACK_MS.
- * A clock that is set ahead while the process runs is not followed, but for
- * once: a machine without a battery starts in the past, and is put right when
- * it first hears a time server. */
+/* Returns the wall-clock time, limited to its value at the first call plus the
+ * time since then plus CLOCK_VOUCH_SLACK_MS. So setting the clock ahead has no
+ * effect on a running process. The one exception is the first correction by a
+ * time server, because a machine without a battery starts in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 

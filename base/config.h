@@ -1,11 +1,11 @@
 /* config.h: one table for every setting.
  *
- * A table row gives key, type, place in the struct, default, bounds, unit and
- * help. The same table reads flags (--listen-address x), reads a file of
- * "key = value" lines ('#' at the start or after a blank starts a comment; a
- * value in double quotes may hold both), checks bounds, and prints --help and
- * the man page. A row is stated once. What comes later replaces what was set
- * before, but for CONFIG_LIST, which grows.
+ * A row gives a setting's key, type, place in the struct, default, bounds, unit
+ * and help. The table drives the parsing of flags and of files with "key =
+ * value" lines, the range checks, --help and the man page. In a file, '#' at
+ * the start of a line or after a space starts a comment, except inside double
+ * quotes. A later value replaces an earlier one, but is appended to a
+ * CONFIG_LIST.
  *
  * Strings are given to the struct and freed by config_free.
  * Threads: at start only.
@@ -65,7 +65,7 @@ int config_args(const struct config_row *table, void *config, int argc,
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
 
-/* Options as --help shows them, and as man's OPTIONS section (roff). */
+/* Append the options as text for --help, or as roff for a man page. */
 void config_help(const struct config_row *table, struct buf *out);
 void config_man(const struct config_row *table, struct buf *out);
 

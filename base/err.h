@@ -1,4 +1,4 @@
-/* err.h: error codes, and one sentence that grows outward.
+/* err.h: error codes, and messages that gain context as they are returned.
  *
  * A function that can fail returns an int: 0 or one of ERR_* below (positive,
  * stable: they travel in logs and on the wire). Its last argument is a
@@ -81,7 +81,7 @@ int err_wrap(struct err *e, int code, const char *fmt, ...)
 int err_errno(struct err *e, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Does @code say that a disk takes nothing more, though it can be read? */
+/* Returns true if @code means that a disk is readable but accepts no writes. */
 bool err_is_no_room(int code);
 
 /* "NOMEM" for ERR_NOMEM; "OK" for 0; "?" for what is not in the table. */

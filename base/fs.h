@@ -1,8 +1,7 @@
-/* fs.h: small files and folders, whole and durable.
+/* fs.h: reads small files, and replaces them atomically and durably.
  *
- * For identities and slots. What a person wrote is read by base/text_file.h;
- * the data path has its own seam
- * (node/drive.h, meta/raft/raft_log.h).
+ * Use base/text_file.h for files that people edit. Object data and the Raft log
+ * have their own I/O (node/drive.h, meta/raft/raft_log.h).
  *
  * Threads: any.
  */
@@ -16,10 +15,11 @@
 struct buf;
 struct err;
 
-/* Make @path and what is missing above it, mode 0700. */
+/* Creates the folder @path and any missing parents, with mode 0700. */
 int fs_mkdirs(const char *path, struct err *err);
 
-/* Append the file's bytes to @out; ERR_LIMIT over @size_max. */
+/* Appends the file's bytes to @out. Returns ERR_LIMIT if it is larger than
+ * @size_max. */
 int fs_read(const char *path, size_t size_max, struct buf *out,
             struct err *err);
 
@@ -28,34 +28,35 @@ int fs_read(const char *path, size_t size_max, struct buf *out,
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
              struct err *err);
 
-/* Write the file's own bytes over it, durably. Another process may have ended
- * because its sync failed: what it wrote can still be read then, but Linux
- * takes it for clean, so that no later sync writes it. ERR_NOT_FOUND. */
+/* Rewrites a file with its own contents and syncs it. This is needed after an
+ * earlier process failed to sync: Linux still returns the data but marks it
+ * clean, so no later sync would write it. Returns ERR_NOT_FOUND if the file is
+ * missing. */
 int fs_rewrite(const char *path, struct err *err);
 
-/* Write zeros over the file, durably, and remove it, also when that failed. One
- * that is not there is no failure. */
+/* Durably overwrites the file with zeros, then removes it even if that failed.
+ * A missing file is not an error. */
 int fs_wipe(const char *path, struct err *err);
 
-/* Two names of one file system change places at once. 0, or -1 and errno:
- * EINVAL or ENOSYS where that cannot be done. */
+/* Atomically swaps two paths on one file system. Returns 0, or -1 with errno
+ * set; EINVAL or ENOSYS means that the system cannot do it. */
 int fs_exchange(const char *a, const char *b);
 
 /* fsync a folder. */
 int fs_sync_dir(const char *path, struct err *err);
 
-/* Take the exclusive lock of @path (made when missing) for as long as the
- * process lives; ERR_LOCKED when another has it. Gives *@fd. A file that is
- * there can be locked on a read-only file system, too. */
+/* Takes an exclusive lock on @path, creating the file if needed, and returns
+ * its descriptor in *@fd. Returns ERR_LOCKED if another process holds the lock.
+ * An existing file can be locked even on a read-only file system. */
 int fs_lock(const char *path, int *fd, struct err *err);
 
-/* Bytes that an unprivileged writer may still use, and the size, of the file
- * system that holds @path. ERR_READ_ONLY: nobody may. */
+/* Returns the size of the file system that holds @path, and the bytes available
+ * to an unprivileged user. Returns ERR_READ_ONLY if it is mounted read-only. */
 int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
              struct err *err);
 
-/* Where the file system of the folder @path is mounted: @path or one above it,
- * absolute and without links; free(). NULL: there is no such folder. */
+/* Returns the mount point that contains the folder @path, as an absolute path
+ * without links, or NULL if the folder does not exist. The caller frees it. */
 char *fs_mount_point(const char *path);
 
 #endif

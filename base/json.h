@@ -1,8 +1,8 @@
-/* json.h: find values in a JSON document by their path; write members.
+/* json.h: finds values in a JSON document by their path, and writes members.
  *
- * For small documents: of the admin interface, of devices. A path is names and
- * indexes with dots between: "drives.0.path". Nothing is built: each look-up
- * scans.
+ * It is meant for small documents, such as those of the admin API. A path is a
+ * list of names and indexes separated by dots: "drives.0.path". No tree is
+ * built; every lookup scans the document.
  *
  * Source: RFC 8259.
  * Threads: any.
@@ -18,29 +18,31 @@ struct buf;
 
 #define JSON_DEPTH_MAX 32
 
-/* The raw text of a value, a string with its quotes; NULL: there is none, or
- * the document is malformed before it. Borrowed from @json. */
+/* Returns a pointer to a value's raw text inside @json, including any quotes.
+ * Returns NULL if the value is missing or the text before it is malformed. */
 const char *json_find(const char *json, const char *path, size_t *len);
 
-/* A whole number that is not negative; 0 when there is none. */
+/* Returns the unsigned integer at @path, or 0 if there is none. */
 uint64_t json_u64(const char *json, const char *path);
-/* A string, its escapes undone; "" when there is none. free(). */
+/* Returns the unescaped string at @path, or "" if there is none. The caller
+ * frees it. */
 char *json_text(const char *json, const char *path);
-/* False when there is none. */
+/* Returns true if the value at @path exists and is true. */
 bool json_true(const char *json, const char *path);
-/* Elements of an array; 0 when there is none. */
+/* Returns the length of the array at @path, or 0 if there is none. */
 size_t json_count(const char *json, const char *path);
-/* The @i-th of them, as json_find. */
+/* Returns the raw text of element @i of the array at @path, or NULL. */
 const char *json_item(const char *json, const char *path, size_t i);
-/* The one behind @item; NULL: that was the last. Finds a long array's in one
- * walk. */
+/* Returns the element after @item, or NULL after the last. Use it to walk a
+ * long array in one pass. */
 const char *json_next(const char *item);
 
 /* ---- writing: appended to a buf ---- */
 
-/* A string with its quotes, escaped. */
+/* Appends @s as a quoted and escaped JSON string. */
 void put_json_text(struct buf *out, const char *s);
-/* "name":"text" and "name":number, with a comma behind unless @last. */
+/* Append one member, such as "name":"text", followed by a comma unless @last.
+ */
 void put_json_member(struct buf *b, const char *name, const char *text,
                      bool last);
 void put_json_u64(struct buf *b, const char *name, uint64_t v, bool last);

@@ -1,10 +1,10 @@
-/* lane.h: which copy a thread uses of what all requests need.
+/* lane.h: per-thread copies of state that every request uses.
  *
- * A lock that every request takes, or a count that every request changes, holds
- * up many cores although nobody waits for long: its cache line wanders from one
- * to the next. So there are LANES copies of such things. Each I/O loop of HTTP
- * has a lane of its own; all other threads share lane 0. What stands in a lane
- * still has a lock, which costs little as long as one thread takes it.
+ * A lock or counter that every request touches is slow on many cores even
+ * without waiting, because its cache line moves between them. Such state
+ * therefore has LANES copies. Each HTTP I/O loop has its own lane; all other
+ * threads share lane 0. A lane's state still has a lock, which is cheap while
+ * only one thread takes it.
  *
  * Threads: any.
  */
@@ -13,9 +13,9 @@
 
 #define LANES 33 /* with more loops, some share */
 
-/* From now on the calling thread has a lane of its own. */
+/* Gives the calling thread a lane of its own. */
 void lane_take(void);
-/* That of the calling thread, below LANES. */
+/* Returns the calling thread's lane, a number below LANES. */
 unsigned lane_of_thread(void);
 
 #endif

@@ -1,9 +1,9 @@
 /* latch.h: wait for a count of completions, with a deadline.
  *
- * The only place but clock_sleep_ms where request code blocks. A latch may be
- * signalled from any thread; one thread waits. latch_close needs that no one
- * will signal any more: who may give up waiting before all completions came
- * keeps the latch in memory that the last completion frees.
+ * Apart from clock_sleep_ms, this is the only place where request code blocks.
+ * Any thread may signal a latch; one thread waits. Call latch_close only when
+ * no more signals can arrive. A waiter that may time out must therefore keep
+ * the latch in memory that the last completion frees.
  *
  * Threads: any.
  */

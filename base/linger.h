@@ -1,13 +1,12 @@
-/* linger.h: ends connections so that the other end can read the last answer.
+/* linger.h: closes connections so that the peer can read the last response.
  *
- * Who closes a TCP socket while bytes of the other end come or lie unread makes
- * the system reset the connection, and the other end may lose an answer that it
- * has not read. So first what is left of the answer is sent and the end told;
- * then whatever comes is thrown away until the other end closes, too, or one of
- * the bounds below is reached.
+ * Closing a TCP socket that has unread input resets the connection, and the
+ * peer may lose a response that it has not read yet. So this sends the rest of
+ * the response, shuts down the write side, and discards input until the peer
+ * closes or one of the limits below is reached.
  *
  * Source: RFC 9112 section 9.6.
- * Threads: the loop's.
+ * Threads: the loop's thread only.
  */
 #ifndef GODWIT_BASE_LINGER_H
 #define GODWIT_BASE_LINGER_H
@@ -20,7 +19,7 @@
 
 #define LINGER_MS 30000     /* for one connection */
 #define LINGER_IDLE_MS 5000 /* without a byte of it */
-/* Many clients read only when they have sent all of a body. */
+/* Many clients read the response only after they have sent the whole body. */
 #define LINGER_BYTES_MAX ((uint64_t)1 << 30)
 #define LINGER_MAX 256 /* connections of one struct */
 
@@ -36,7 +35,7 @@ struct lingers {
 void lingers_init(struct lingers *s, struct loop *loop);
 void lingers_close(struct lingers *s); /* end all now */
 
-/* End the connection @fd, which must not block, after @last was sent. Takes
+/* Sends @last, then closes the non-blocking connection @fd. Takes ownership of
  * @fd. */
 void linger(struct lingers *s, int fd, const void *last, size_t len);
 

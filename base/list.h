@@ -1,7 +1,7 @@
 /* list.h: an intrusive doubly linked list with a head.
  *
- * struct list_node stands inside the element; LIST_OF gives the element back.
- * A node that is in no list points to itself after list_init or list_remove.
+ * A struct list_node is embedded in each element; LIST_OF returns the element.
+ * After list_init or list_remove, a node points to itself.
  *
  * Threads: as the owner of the list says.
  */

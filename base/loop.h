@@ -1,9 +1,9 @@
 /* loop.h: an epoll loop that one thread owns.
  *
- * File descriptors with a handler, calls posted by other threads, and one
- * timer for each struct loop_timer. The loop never blocks but in epoll_wait.
- * Functions that say "owner" may be called only on the thread that is in
- * loop_run (or before it starts); CHECK_ON_LOOP asserts that.
+ * The loop runs handlers of file descriptors, calls posted by other threads,
+ * and timers. It blocks only in epoll_wait. Its owner is the thread inside
+ * loop_run; functions for the owner may also be called before the loop starts.
+ * CHECK_ON_LOOP asserts this.
  *
  * Threads: loop_post, loop_post_once and loop_stop any; the rest owner.
  */
@@ -19,8 +19,8 @@
 
 struct loop;
 
-/* A call that travels to the loop. The caller owns the struct, which must
- * stay until @fn runs; usually it stands inside a larger one. */
+/* A call to run on the loop's thread. The caller owns the struct, which must
+ * stay valid until @fn runs; it is usually embedded in a larger one. */
 struct loop_call {
     void (*fn)(struct loop_call *call);
     struct loop_call *next;
@@ -50,13 +50,14 @@ bool loop_is_owner(const struct loop *l);
 
 /* Run @call->fn on the loop's thread, in the order posted. */
 void loop_post(struct loop *l, struct loop_call *call);
-/* The same, but nothing when it is posted already and @fn has not begun: what
- * was done before this call, @fn will see. Zeroed at first. */
+/* Like loop_post, but does nothing if @call is already queued and has not
+ * started. @fn sees everything done before this call. @call must start zeroed.
+ */
 void loop_post_once(struct loop *l, struct loop_call *call);
 
-/* Between these two, calls that this thread posts wake no loop; at the end each
- * loop that got some is woken once. For who has many completions at hand. Not
- * nested. Any thread. */
+/* Between these two calls, posts from this thread wake no loop; loop_uncork
+ * wakes each affected loop once. Use them around a batch of completions. They
+ * do not nest. Any thread may call them. */
 void loop_cork(void);
 void loop_uncork(void);
 

@@ -22,15 +22,15 @@ struct metric *metric_counter(const char *name, const char *labels,
                               const char *help);
 struct metric *metric_gauge(const char *name, const char *labels,
                             const char *help);
-/* Seconds, with buckets from 100 us to 30 s. */
+/* Registers a histogram of seconds, with buckets from 100 us to 30 s. */
 struct metric_histogram *metric_histogram(const char *name, const char *labels,
                                           const char *help);
-/* A gauge that is read when printed. Given again, @fn and @arg replace the old
- * ones; with a NULL @fn it is no longer read, and @arg may go. @fn is called
- * with the registry locked: it registers nothing. */
+/* Registers a gauge whose value @fn computes at each scrape. Registering it
+ * again replaces @fn and @arg; after a NULL @fn, the old @arg may be freed. @fn
+ * runs with the registry locked, so it must not register metrics. */
 void metric_gauge_fn(const char *name, const char *labels, const char *help,
                      double (*fn)(void *arg), void *arg);
-/* The same, of what only grows. */
+/* Like metric_gauge_fn, for a counter. */
 void metric_counter_fn(const char *name, const char *labels, const char *help,
                        double (*fn)(void *arg), void *arg);
 
@@ -42,7 +42,7 @@ uint64_t metric_value(const struct metric *m);
 /* Add what @h has counted to @counts, bucket by bucket. */
 void metric_histogram_add(const struct metric_histogram *h,
                           uint64_t counts[METRIC_BUCKETS]);
-/* The longest time of bucket @i; UINT64_MAX of the last one. */
+/* Returns the upper bound of bucket @i, or UINT64_MAX for the last bucket. */
 uint64_t metric_bucket_us(unsigned i);
 
 void metrics_print(struct buf *out);

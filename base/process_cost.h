@@ -1,4 +1,4 @@
-/* process_cost.h: what a process has taken of this machine, by /proc.
+/* process_cost.h: a process's use of CPU, memory and disk, read from /proc.
  *
  * Threads: any.
  */
@@ -17,8 +17,8 @@ struct process_cost {
     uint64_t written_bytes;
 };
 
-/* @pid 0: this process, with CPU time finer than the 10 ms that others show.
- * Returns false if there is no such process. */
+/* Reads the figures of @pid, or of this process if @pid is 0; the latter's CPU
+ * time is finer than 10 ms. Returns false if there is no such process. */
 bool process_cost_read(uint64_t pid, struct process_cost *out);
 
 #endif

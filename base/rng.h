@@ -1,4 +1,4 @@
-/* rng.h: the seam for randomness.
+/* rng.h: all access to randomness, so that tests can replace it.
  *
  * rng_bytes is getrandom(2) unless a test puts a seeded generator in place with
  * rng_use() before other threads run. Keys, nonces, ids and credentials all
@@ -21,9 +21,9 @@ void rng_use(const struct rng_ops *ops); /* keeps; NULL for the system's */
 void rng_bytes(void *out, size_t len);   /* CHECKs that the system delivers */
 uint64_t rng_u64(void);
 
-/* How long to wait before the next try, after @fails failures in a row before
- * the last one: @first_ms, twice as long each time, up to @most_ms. Chance
- * takes up to half of it away, so that not all who wait come back at once. */
+/* Returns the delay before a retry, with exponential backoff: @first_ms,
+ * doubled for each of @fails earlier failures, up to @most_ms. Jitter takes off
+ * up to half, so that clients do not all retry at once. */
 uint64_t rng_pause_ms(unsigned fails, uint64_t first_ms, uint64_t most_ms);
 
 #endif

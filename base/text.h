@@ -1,7 +1,7 @@
 /* text.h: numbers, sizes, hex, base64, URI escapes and dates, as text.
  *
- * Parsers take a whole string and refuse what is left over; on failure they
- * return false and leave the output untouched.
+ * Parsers must consume the whole string. On failure they return false and leave
+ * the output untouched.
  *
  * Threads: any.
  */
@@ -14,21 +14,24 @@
 
 struct buf;
 
-/* Decimal digits only (no sign, no blanks), no overflow. */
+/* Parses decimal digits, without sign or spaces. Fails on overflow. */
 bool text_u64(const char *s, uint64_t *out);
 bool text_u64_n(const char *s, size_t len, uint64_t *out);
 
-/* "4096", "64KiB", "8MiB", "1GiB", "2TiB" and K M G T as binary. */
+/* Parses a size such as "4096", "64KiB" or "2TiB". K, M, G and T are binary
+ * units too. */
 bool text_size(const char *s, uint64_t *out);
-/* "250ms", "30s", "10m", "24h", "7d"; a bare number is in seconds. */
+/* Parses a time such as "250ms", "30s", "10m", "24h" or "7d". A bare number
+ * means seconds. */
 bool text_duration_ms(const char *s, uint64_t *out);
-/* "1.5 GiB"; @out needs TEXT_SIZE_MAX bytes. */
+/* Formats a size as "1.5 GiB". @out needs TEXT_SIZE_MAX bytes. */
 #define TEXT_SIZE_MAX 24
 char *text_size_human(uint64_t bytes, char *out);
 
 bool text_starts(const char *s, const char *prefix);
 bool text_ieq_all(const char *a, const char *b);
-/* ASCII case-insensitive; most that are compared differ in the first letter. */
+/* Compares ASCII strings, ignoring case. The first letter is checked inline,
+ * because most strings differ there. */
 static inline bool text_ieq(const char *a, const char *b)
 {
     return ((*a ^ *b) & ~0x20) == 0 && text_ieq_all(a, b);
@@ -52,12 +55,12 @@ bool text_unbase64(const char *s, size_t s_len, void *out, size_t *out_len);
 void text_uri_encode(struct buf *b, const void *s, size_t len, bool keep_slash);
 /* Append @s with %XX decoded ('+' stays '+'); false on a bad escape. */
 bool text_uri_decode(struct buf *b, const char *s, size_t len);
-/* The same of a name or value of a query or form, where '+' is a blank. */
+/* Like text_uri_decode, for a query or form, where '+' means a space. */
 bool text_query_decode(struct buf *b, const char *s, size_t len);
 
 /* Valid UTF-8 by Unicode table 3-7 (no surrogates, no overlong forms). */
 bool text_utf8(const void *p, size_t len);
-/* Is there a byte below blank, other than a tab, or DEL? */
+/* Returns true if @s contains DEL or a control character other than tab. */
 bool text_has_control(const char *s, size_t len);
 
 /* Times are milliseconds since 1970-01-01T00:00:00Z. */
@@ -66,10 +69,10 @@ char *text_iso8601(uint64_t time_ms, char *out); /* 2026-11-23T01:02:03.000Z */
 char *text_basic8601(uint64_t time_ms, char *out); /* 20261123T010203Z */
 char *text_http_date(uint64_t time_ms, char *out); /* Mon, 23 Nov 2026 ... */
 bool text_parse_basic8601(const char *s, uint64_t *time_ms);
-/* 2026-11-23T01:02:03Z, with or without fractions. */
+/* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. */
 bool text_parse_iso8601(const char *s, uint64_t *time_ms);
-/* RFC 9110 section 5.6.7: IMF-fixdate, RFC 850 and asctime forms; the first
- * also with the zones of RFC 5322. */
+/* Parses the three date forms of RFC 9110 section 5.6.7. The IMF-fixdate form
+ * may also have the time zones of RFC 5322. */
 bool text_parse_http_date(const char *s, uint64_t *time_ms);
 
 #endif

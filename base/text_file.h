@@ -1,9 +1,9 @@
 /* text_file.h: text files that people write, as their editors save them.
  *
- * Editors and shells of Windows begin a file with a byte-order mark or write
- * UTF-16, and what is copied from a web page ends in a no-break space. Whatever
- * a person gives Godwit to read comes through here and is UTF-8 without a mark.
- * Bytes that were good stay as they are: ends of lines, too.
+ * Windows editors and shells add a byte-order mark or write UTF-16, and text
+ * copied from a web page may end in a no-break space. Every file that a person
+ * writes for Godwit is read here and converted to UTF-8 without a mark. Valid
+ * UTF-8, including its line ends, is not changed.
  *
  * Source: RFC 3629 (UTF-8), RFC 2781 (UTF-16).
  * Threads: any.
@@ -16,38 +16,35 @@
 struct buf;
 struct err;
 
-/* @comments: where a text may have bytes that are not UTF-8, because nobody
- * reads them: behind any of these characters that begins a line or follows a
- * blank. */
+/* The parameter @comments lists the characters that start a comment, at the
+ * beginning of a line or after a space. Comments may contain invalid UTF-8. */
 #define TEXT_FILE_NO_COMMENTS ""
-/* ... or anywhere: in certificates, whose armour is ASCII and whose titles may
- * be anything, and in names of files. A mark and UTF-16 are undone all the
- * same, and nothing is refused. */
+/* As @comments, this allows invalid UTF-8 anywhere, as in certificate files and
+ * lists of file names. Byte-order marks and UTF-16 are still converted. */
 #define TEXT_FILE_ANY_BYTES NULL
 
-/* Make @text, a whole file, UTF-8 without a mark. What it replaces is wiped.
- * ERR_BAD_INPUT, with the line: it is neither UTF-8 nor UTF-16, or has a NUL;
- * @text is as it was. */
+/* Converts @text, a whole file, to UTF-8 without a mark, and wipes the old
+ * bytes. Returns ERR_BAD_INPUT with the line number, and leaves @text
+ * unchanged, if it is neither UTF-8 nor UTF-16 or contains a NUL. */
 int text_file_decode(struct buf *text, const char *comments, struct err *err);
 
 /* Take a byte-order mark of UTF-8 off, if there is one. */
 void text_file_unmark(struct buf *text);
 
-/* Append the file's text to @out, which is empty. ERR_BAD_INPUT as above, and
- * what fs_read gives; ERR_LIMIT over @size_max bytes of UTF-8. */
+/* Reads and converts a file into the empty buffer @out. Returns the errors of
+ * fs_read and text_file_decode, or ERR_LIMIT if the UTF-8 exceeds @size_max. */
 int text_file_read(const char *path, size_t size_max, const char *comments,
                    struct buf *out, struct err *err);
 
-/* The same of a file that is one value, like a token or a secret: without
- * blanks and ends of lines around it. ERR_BAD_INPUT: there is none. Wipe
- * @out. */
+/* Reads a file that holds one value, such as a token, and trims the whitespace
+ * around it. Returns ERR_BAD_INPUT if it is empty. The caller wipes @out. */
 int text_file_value(const char *path, size_t size_max, struct buf *out,
                     struct err *err);
 
-/* Cut blanks, ends of lines and what looks like a blank or like nothing (as a
- * no-break space) off both ends of @s[0..*len). */
+/* Trims whitespace and invisible characters, such as a no-break space, from
+ * both ends of the *@len bytes at @s. */
 const char *text_file_trim(const char *s, size_t *len);
-/* The same in place, of a string. */
+/* Like text_file_trim, but modifies a NUL-terminated string in place. */
 char *text_file_trim_line(char *s);
 
 #endif

@@ -1,10 +1,9 @@
 /* wire.h: little-endian encoding to a buf and bounded decoding from bytes.
  *
  * Formats on disk and on the wire are written with put_* and read with get_*.
- * A reader never trusts a length it has not bounded: every get_* checks what
- * is left, and the first failure sticks, so a decoder reads all its fields and
- * asks wire_ok() once at the end. After a failure every get_* gives zero,
- * NULL or an empty run.
+ * Every get_* checks how many bytes are left. After the first failure, all
+ * later calls return zero or NULL, so a decoder reads all its fields and calls
+ * wire_ok() once at the end.
  *
  * Threads: any; readers and bufs belong to their caller.
  */
@@ -22,9 +21,10 @@ void put_u16(struct buf *b, uint16_t v);
 void put_u32(struct buf *b, uint32_t v);
 void put_u64(struct buf *b, uint64_t v);
 void put_bytes(struct buf *b, const void *p, size_t len);
-/* u32 length, then the bytes. */
+/* Writes the length as a u32, then the bytes. */
 void put_blob(struct buf *b, const void *p, size_t len);
-/* As put_blob of strlen(@s); NULL is written as length 0xffffffff. */
+/* Writes @s as a blob, without its NUL. NULL is written as length 0xffffffff.
+ */
 void put_text(struct buf *b, const char *s);
 
 struct wire_reader {
@@ -38,19 +38,21 @@ uint8_t get_u8(struct wire_reader *r);
 uint16_t get_u16(struct wire_reader *r);
 uint32_t get_u32(struct wire_reader *r);
 uint64_t get_u64(struct wire_reader *r);
-/* Borrow @len bytes of the input; NULL on failure. */
+/* Returns a pointer to the next @len bytes of the input, or NULL on failure. */
 const uint8_t *get_bytes(struct wire_reader *r, size_t len);
-/* Borrow a blob of at most @max bytes. */
+/* Returns a pointer to the next blob in the input, which may have at most @max
+ * bytes. */
 const uint8_t *get_blob(struct wire_reader *r, size_t max, size_t *len);
-/* Give a NUL-terminated copy (free()) of a text of at most @max bytes that
- * has no NUL inside; NULL for a NULL text and on failure (ask wire_ok). */
+/* Returns a copy of a string of at most @max bytes without NULs; the caller
+ * frees it. Returns NULL both for a stored NULL and on failure; wire_ok tells
+ * which. */
 char *get_text(struct wire_reader *r, size_t max);
 void wire_fail(struct wire_reader *r);
 bool wire_ok(const struct wire_reader *r);
 /* True when nothing failed and nothing is left over. */
 bool wire_done(const struct wire_reader *r);
 
-/* Fixed places in memory, unaligned. */
+/* Store and load integers at addresses that may be unaligned. */
 static inline void store_u16(void *p, uint16_t v)
 {
     __builtin_memcpy(p, &v, sizeof v);

@@ -1,10 +1,10 @@
-/* workers.h: threads that run straight-line request code.
+/* workers.h: a pool of threads for request code that blocks.
  *
- * A fixed number of threads take jobs in the order given. A job may block, but
- * always with a deadline. The queue has a bound: at it workers_run says no and
- * the caller answers 503.
+ * A fixed number of threads run jobs in order. A job may block, but only with a
+ * deadline. When the queue is full, workers_run refuses the job and the caller
+ * answers 503.
  *
- * Threads: workers_run any.
+ * Threads: any thread may call workers_run.
  */
 #ifndef GODWIT_BASE_WORKERS_H
 #define GODWIT_BASE_WORKERS_H
@@ -16,7 +16,7 @@
 
 struct workers;
 
-/* Stands inside the caller's struct; stays until @fn was called. */
+/* A job, embedded in the caller's struct. It must stay valid until @fn runs. */
 struct work {
     void (*fn)(struct work *w);
     struct list_node node;
@@ -31,7 +31,7 @@ void workers_free(struct workers *w);
 /* Queue @work; false when the queue is full. */
 bool workers_run(struct workers *w, struct work *work);
 
-/* How many wait in the queue. */
+/* Returns the number of queued jobs. */
 size_t workers_waiting(struct workers *w);
 
 #endif

@@ -37,27 +37,26 @@ struct credentials {
 
 void credentials_free(struct credentials *c); /* wipes */
 
-/* Find keys. @profile NULL: none was asked for by flag. ERR_NOT_FOUND says
- * where was looked; ERR_BAD_INPUT names the file, the line or the section. */
+/* Finds credentials. @profile is NULL if no flag named one. ERR_NOT_FOUND lists
+ * the places searched; ERR_BAD_INPUT names the file, line or section. */
 int credentials_find(const char *profile, bool loopback,
                      struct credentials *out, struct err *err);
 
-/* Those of two variables of the environment. ERR_NOT_FOUND: both are empty;
- * ERR_BAD_INPUT: one is. */
+/* Reads credentials from two environment variables. Returns ERR_NOT_FOUND if
+ * both are empty, and ERR_BAD_INPUT if only one is. */
 int credentials_of_variables(const char *access_name, const char *secret_name,
                              struct credentials *out, struct err *err);
 
-/* Those of the file @path, section "default". */
+/* Reads the section "default" of the credentials file @path. */
 int credentials_of_file(const char *path, struct credentials *out,
                         struct err *err);
 
-/* Read the section @profile of an ini text: [section], key = value, comments
- * by '#' or ';' at the start of a line or behind a blank. AWS's SDKs read such
- * comments alike; the AWS CLI takes those behind a value for a part of it.
- * Quotes around values are taken off, but for those of a secret that a person
- * chose while the access key has none: they may be a part of it.
- * ERR_NOT_FOUND: no such section; ERR_BAD_INPUT: a line is neither, or a key is
- * missing. */
+/* Reads the section @profile of an INI text. '#' or ';' starts a comment at the
+ * beginning of a line or after a space, as in AWS's SDKs (the AWS CLI treats
+ * the latter as part of the value). Quotes around a value are removed, but a
+ * hand-chosen secret keeps them if the access key has none, because they may
+ * belong to it. Returns ERR_NOT_FOUND if the section is missing, and
+ * ERR_BAD_INPUT for a malformed line or a missing key. */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

@@ -1,17 +1,16 @@
 /* http_client.h: blocking HTTP requests to one endpoint, over libcurl.
  *
- * A request is sent from memory or from a callback; the answer's body is
- * gathered, or for a 2xx handed to a sink as it comes. Connections are kept.
- * All addresses of a name are tried, IPv6 and IPv4. By https it speaks HTTP/2
- * where the server does. Large bodies wait for "100 Continue" (at most
- * HTTP_EXPECT_WAIT_MS), so a refusal costs no upload.
+ * A request body comes from memory or from a callback. The response body is
+ * collected in memory or, for a 2xx status, streamed to a sink. Connections are
+ * reused, and all IPv6 and IPv4 addresses of a name are tried. HTTPS uses
+ * HTTP/2 if the server does. Large bodies wait up to HTTP_EXPECT_WAIT_MS for
+ * "100 Continue", so a refused request uploads nothing.
  *
- * Proxies are those of the environment: http_proxy, https_proxy, all_proxy and
- * no_proxy, as curl reads them; but a server on this machine's loopback is
- * always asked directly. No redirect is followed, and no path is made simpler,
- * as it is signed.
+ * Proxies come from http_proxy, https_proxy, all_proxy and no_proxy, as in
+ * curl, but are never used for a loopback address. Redirects are not followed,
+ * and paths are not normalized, because they are signed.
  *
- * The caller has SIGPIPE ignored: a connection may end while it is written to.
+ * The caller must ignore SIGPIPE.
  *
  * Threads: http_client any; each request runs on its caller's thread.
  */
@@ -47,12 +46,12 @@ struct http_client_options {
     uint64_t whole_timeout_ms;   /* of a request, however it goes; 0: none */
 };
 
-/* ERR_BAD_INPUT: the endpoint or the file of certificates. */
+/* Returns ERR_BAD_INPUT if the endpoint or the certificate file is invalid. */
 int http_client_new(const struct http_client_options *options,
                     struct http_client **out, struct err *err);
 void http_client_free(struct http_client *c); /* no request runs */
-/* What runs and what comes gives ERR_CLOSED, within a second: before the client
- * is freed, when nobody may wait. Any thread. */
+/* Makes running and future requests fail with ERR_CLOSED within a second. Call
+ * it from any thread, to shut down without waiting. */
 void http_client_break(struct http_client *c);
 
 const struct http_endpoint *http_client_endpoint(const struct http_client *c);
@@ -86,11 +85,12 @@ struct http_request {
     bool once, unrepeated;
 };
 
-/* Send and receive; @response is empty before and must be freed after success.
- * Any status is a success here. ERR_UNAVAILABLE: nothing was sent;
- * ERR_DENIED: certificate; ERR_CLOSED, ERR_TIMEOUT, ERR_CORRUPT: no whole
- * answer came, the request may have been done; ERR_LIMIT: the gathered body is
- * too large; what body_read or sink returned. */
+/* Sends a request and receives the response; any HTTP status counts as success.
+ * @response must be empty, and must be freed after success. Returns
+ * ERR_UNAVAILABLE if nothing was sent, ERR_DENIED for a bad certificate,
+ * ERR_LIMIT if the collected body is too large, or the error of a callback.
+ * After ERR_CLOSED, ERR_TIMEOUT or ERR_CORRUPT the response was incomplete, and
+ * the server may have executed the request. */
 int http_client_request(struct http_client *c, const struct http_request *q,
                         struct http_response *response, struct err *err);
 

@@ -1,4 +1,4 @@
-/* http_endpoint.h: the address of a server, as people write it.
+/* http_endpoint.h: parses a server's URL.
  *
  * Threads: any.
  */
@@ -21,13 +21,13 @@ struct http_endpoint {
 int http_endpoint_parse(const char *url, struct http_endpoint *out,
                         struct err *err);
 void http_endpoint_free(struct http_endpoint *e);
-/* "http://host:9000/hook?x=1": what is before the path, as http_endpoint_parse
- * takes it (free()), and the path, within @url. */
+/* Splits a URL such as "http://host:9000/hook?x=1". The caller frees
+ * *@endpoint; *@path points into @url. */
 void http_url_split(const char *url, char **endpoint, const char **path);
-/* As http_endpoint_parse, of a URL that may have a path. */
+/* Like http_endpoint_parse, but the URL may have a path. */
 int http_url_endpoint(const char *url, struct http_endpoint *out,
                       struct err *err);
-/* 127.0.0.0/8, ::1 or localhost. */
+/* Returns true for 127.0.0.0/8, ::1 and localhost. */
 bool http_endpoint_is_loopback(const struct http_endpoint *e);
 
 #endif

@@ -1,9 +1,9 @@
-/* s3_about.h: what an object has beside its bytes, to give it to a copy.
+/* s3_about.h: collects an object's metadata, in order to copy the object.
  *
- * Taken are the headers that S3 keeps as they were sent (Content-Type apart,
- * which s3_put has by itself), user metadata and tags. Not taken is what
- * belongs to the store that an object is in: its version, dates, retention and
- * legal hold, ACL, storage class and encryption.
+ * It collects user metadata, tags, and the headers that S3 stores unchanged,
+ * except Content-Type, which struct s3_put has separately. It leaves out what
+ * belongs to the source store: version, dates, retention, legal hold, ACL,
+ * storage class and encryption.
  *
  * Source: AWS S3 API Reference, PutObject and GetObjectTagging.
  * Threads: as s3_client.h.
@@ -21,16 +21,18 @@ struct s3_about {
     size_t count;
 };
 
-/* Take what the head of an answer to GET or HEAD says; tags are not there. */
+/* Collects the metadata from the headers of a GET or HEAD response. These do
+ * not include tags. */
 void s3_about_take(const struct http_response *r, struct s3_about *out);
-/* Retention and legal hold, for a copy in a bucket with Object Lock. */
+/* Also collects retention and legal hold, for a target bucket with Object Lock.
+ */
 void s3_about_take_lock(const struct http_response *r, struct s3_about *out);
 /* Add a header; at most S3_ABOUT_MORE - 4 times. */
 void s3_about_add(struct s3_about *a, const char *name, const char *value);
 void s3_about_free(struct s3_about *a);
 
-/* Ask for the tags of an object, of @version if that is not NULL, and add them
- * as x-amz-tagging. */
+/* Fetches the tags of an object, or of @version if that is not NULL, and adds
+ * them as x-amz-tagging. */
 int s3_client_take_tags(struct s3_client *c, const char *bucket,
                         const char *key, const char *version,
                         struct s3_about *out, struct err *err);

@@ -5,13 +5,12 @@
  * against the checksum it was stored with. Small bodies over plain HTTP are
  * signed with their SHA-256, others go as UNSIGNED-PAYLOAD.
  *
- * Tried again, with jittered waits and at most attempts_max times: what never
- * reached the server, what it refused with 500, 502, 503 or 504, and what is
- * idempotent and got no answer. A conditional write is tried again only when it
- * was surely not done. A read that breaks goes on where it stopped, with
- * If-Match.
+ * The client retries, with jitter and up to attempts_max times, requests that
+ * never reached the server, those answered with 500, 502, 503 or 504, and
+ * idempotent ones that got no answer. A conditional write is retried only if it
+ * certainly was not executed. An interrupted read resumes with If-Match.
  *
- * An error that S3 sent gives one of ERR_* (s3_client_error) and the sentence
+ * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
  * "NoSuchKey: The specified key does not exist."
  *
  * Source: AWS S3 API Reference.
@@ -49,15 +48,16 @@ struct s3_client_options {
     uint64_t stall_timeout_ms;   /* 0: http_client.h's */
 };
 
-/* Strings are copied. ERR_BAD_INPUT: endpoint or certificates. */
+/* Creates a client and copies the option strings. Returns ERR_BAD_INPUT if the
+ * endpoint or the certificate file is invalid. */
 int s3_client_new(const struct s3_client_options *options,
                   struct s3_client **out, struct err *err);
 void s3_client_free(struct s3_client *c); /* wipes */
-/* As http_client_break. */
+/* Aborts running and future requests, like http_client_break. */
 void s3_client_break(struct s3_client *c);
 
-/* Our code for S3's: ERR_NO_KEY for NoSuchKey; by @status when the code is
- * "" or not known. Never 0. */
+/* Maps an S3 error code to an ERR_* code, such as NoSuchKey to ERR_NO_KEY. Uses
+ * @status if the code is empty or unknown. Never returns 0. */
 int s3_client_error(const char *code, int status);
 
 /* ---- buckets ---- */
@@ -76,7 +76,7 @@ int s3_client_list_buckets(struct s3_client *c, struct s3_buckets *out,
 void s3_buckets_free(struct s3_buckets *b);
 int s3_client_create_bucket(struct s3_client *c, const char *bucket,
                             struct err *err);
-/* With Object Lock, which a bucket can only get when it is created. */
+/* Creates a bucket with Object Lock enabled. */
 int s3_client_create_locked_bucket(struct s3_client *c, const char *bucket,
                                    struct err *err);
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
@@ -111,8 +111,8 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
                            struct s3_page *out, struct err *err);
 void s3_page_free(struct s3_page *p);
 
-/* All versions and delete markers of what @prefix begins, in order of key, the
- * newest of each first. */
+/* One entry of a version listing. Listings are sorted by key, and have the
+ * newest version of each key first. */
 struct s3_version {
     char *key;
     char *version; /* its id */
@@ -142,8 +142,8 @@ void s3_versions_free(struct s3_versions *v);
 
 /* ---- objects ---- */
 
-/* Bytes to send: @size at @data, or those that @read gives, or of the file @fd
- * from @offset. */
+/* A request body of @size bytes. They come from @data, from the callback @read,
+ * or from the file @fd at @offset. */
 struct s3_body {
     const void *data; /* NULL: from @fd */
     int fd;
@@ -169,12 +169,13 @@ struct s3_put {
     struct s3_body body;
 };
 
-/* Gives the ETag (free()) when @etag is not NULL. */
+/* Uploads an object. If @etag is not NULL, it receives the ETag, which the
+ * caller frees. */
 int s3_client_put_object(struct s3_client *c, const struct s3_put *p,
                          char **etag, struct err *err);
 
-/* What HEAD and GET say; the rest stands in response. Texts are borrowed from
- * it. */
+/* An object's attributes from HEAD or GET. The strings point into @response,
+ * which also has all other headers. */
 struct s3_info {
     uint64_t size; /* of the whole object */
     uint64_t time_ms;
@@ -188,7 +189,7 @@ int s3_client_head_object(struct s3_client *c, const char *bucket,
                           const char *key, struct s3_info *out,
                           struct err *err);
 
-/* As above of a version; NULL the current one. */
+/* Like s3_client_head_object, for @version; NULL means the current version. */
 int s3_client_head_version(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            struct s3_info *out, struct err *err);
@@ -207,19 +208,20 @@ struct s3_get {
     void *arg;
 };
 
-/* ERR_MISMATCH: a whole object does not match its checksum (all bytes were
- * handed out before that is known). */
+/* Downloads an object. Returns ERR_MISMATCH if a whole object does not match
+ * its checksum; all bytes have been delivered by then. */
 int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
                          struct err *err);
 
 int s3_client_delete_object(struct s3_client *c, const char *bucket,
                             const char *key, struct err *err);
-/* For good; NULL is as s3_client_delete_object. */
+/* Permanently deletes @version. With NULL, it acts like
+ * s3_client_delete_object. */
 int s3_client_delete_version(struct s3_client *c, const char *bucket,
                              const char *key, const char *version,
                              struct err *err);
-/* Delete at most S3_CLIENT_DELETE_MAX keys. @failed (may be NULL) hears of each
- * that was not. Gives the number of failures in *@failures. */
+/* Deletes up to S3_CLIENT_DELETE_MAX keys. Calls @failed, unless it is NULL,
+ * for each key that was not deleted, and counts these in *@failures. */
 int s3_client_delete_objects(struct s3_client *c, const char *bucket,
                              const char *const *keys, size_t count,
                              void (*failed)(void *arg, const char *key,
@@ -229,13 +231,13 @@ int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
                           const char *from_key, const char *bucket,
                           const char *key, bool no_clobber, struct err *err);
 
-/* Put the document that a version (NULL: the current one) has as @sub:
- * "tagging" and so on. */
+/* Uploads a subresource, such as "tagging", of an object version. A NULL
+ * @version means the current one. */
 int s3_client_put_document(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            const char *sub, const char *document,
                            struct err *err);
-/* The document that a bucket has as @sub; free(). */
+/* Fetches the bucket's subresource @sub into *@out, which the caller frees. */
 int s3_client_get_document(struct s3_client *c, const char *bucket,
                            const char *sub, char **out, struct err *err);
 
@@ -260,8 +262,8 @@ struct s3_client_upload {
     const char *crc64nvme; /* that the whole must have, in base64; or NULL */
 };
 
-/* Begin an upload of @p, whose conditions and body do not count. Gives its id
- * (free()). */
+/* Starts a multipart upload, ignoring the conditions and body of @p. The caller
+ * frees *@id. */
 int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
                             char **id, struct err *err);
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
@@ -279,16 +281,16 @@ int s3_client_abort_upload(struct s3_client *c,
 
 /* ---- beside S3 ---- */
 
-/* A signed request of a path on the endpoint ("/-/status"); appends the body.
- * @pairs: names and values of the query in turn, ended by NULL, or NULL; a pair
- * whose value is NULL is left out. */
+/* Send a signed request for a path such as "/-/status", and append the response
+ * body to @out. @pairs is NULL or a NULL-terminated list of query names and
+ * values; a pair with a NULL value is left out. */
 int s3_client_tell(struct s3_client *c, const char *path,
                    const char *const *pairs, const void *body, size_t len,
                    struct buf *out, struct err *err); /* POST with @body */
 int s3_client_ask(struct s3_client *c, const char *method, const char *path,
                   const char *const *pairs, struct buf *out, struct err *err);
 
-/* The same, GET and once: bytes go to @sink as they come. */
+/* Sends a signed GET without retries, and streams the response to @sink. */
 int s3_client_fetch(struct s3_client *c, const char *path,
                     int (*sink)(void *arg, const void *p, size_t len,
                                 struct err *err),

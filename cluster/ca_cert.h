@@ -1,9 +1,10 @@
-/* ca_cert.h: the CA's certificate, for all threads while it may be exchanged.
+/* ca_cert.h: the CA's certificate, replaceable while other threads read it.
  *
- * Those that were before stay until the end, since somebody may be reading
- * them: they are few and small.
+ * Replaced certificates are kept until shutdown, because a thread may still be
+ * using one. They are few and small.
  *
- * Threads: newest any; add one at a time; free when nobody reads.
+ * Threads: any thread may call ca_certs_newest. Only one may add at a time.
+ * Free the list only when nobody reads it.
  */
 #ifndef GODWIT_CLUSTER_CA_CERT_H
 #define GODWIT_CLUSTER_CA_CERT_H
@@ -23,7 +24,7 @@ struct ca_certs {
     _Atomic(struct ca_cert *) newest; /* NULL: none yet */
 };
 
-/* @pem is one that pki_cert_read takes. */
+/* Makes @pem the newest certificate. It must be valid for pki_cert_read. */
 void ca_certs_add(struct ca_certs *all, const struct buf *pem);
 const struct ca_cert *ca_certs_newest(const struct ca_certs *all);
 void ca_certs_free(struct ca_certs *all);

@@ -1,9 +1,9 @@
-/* cluster.h: this server among the others.
+/* cluster.h: this server's membership in a cluster.
  *
- * Opens the identity (founds a cluster, or joins one by token), the cluster
- * port, and keeps what the catalogue says of servers true here: whom to call
- * where, who votes. Leading, it lets servers with the meta role vote, up to
- * CLUSTER_VOTERS, one change at a time (cluster/members.h).
+ * It loads the server's identity, founding or joining a cluster if needed,
+ * opens the cluster port, and keeps peer addresses in step with the catalogue.
+ * On the leader it makes up to CLUSTER_VOTERS servers with the meta role
+ * voters, one change at a time (cluster/members.h). Call it in this order:
  *
  *     cluster_open      identity and net, not started
  *     meta_open         with cluster_net, cluster_server
@@ -56,7 +56,7 @@ struct cluster_keys {
 };
 #define CLUSTER_KEYS 2
 
-/* "gateway,node"; ERR_BAD_INPUT names the word that is no role. */
+/* Parses a list such as "gateway,node". ERR_BAD_INPUT names an unknown role. */
 int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
 struct cluster_options {
@@ -85,11 +85,14 @@ struct cluster_options {
     void *arg;
 };
 
-/* Join or found if that has not been done. ERR_DENIED: the token is not good,
- * or this server was removed; ERR_EXISTS: another server has its name, address
- * or drive; ERR_LIMIT; ERR_UNAVAILABLE: the member at @join cannot be reached;
- * ERR_TIMEOUT, ERR_UNKNOWN: it may have joined, and asks for the same again;
- * ERR_IO, ERR_BAD_INPUT: the port cannot be listened on. ERR_CORRUPT. */
+/* Opens the identity, and founds or joins a cluster at the first start. Errors:
+ * ERR_DENIED: the token is invalid, or this server was removed.
+ * ERR_EXISTS: another server has the same name, address or drive.
+ * ERR_UNAVAILABLE: the server at @join cannot be reached.
+ * ERR_TIMEOUT, ERR_UNKNOWN: the join may have succeeded; the next start repeats
+ * it.
+ * ERR_IO, ERR_BAD_INPUT: the port cannot be opened.
+ * ERR_LIMIT and ERR_CORRUPT are possible too. */
 int cluster_open(const struct cluster_options *options, struct cluster **out,
                  struct err *err);
 
@@ -98,24 +101,26 @@ uint32_t cluster_server(const struct cluster *c);
 const uint8_t *cluster_id(const struct cluster *c); /* 16 bytes */
 unsigned cluster_partitions(const struct cluster *c);
 const char *cluster_address(const struct cluster *c);
-/* Is the catalogue to be made here? Else meta_options.join: the founder of more
- * than itself that lost its catalogue must not make another. Before
- * cluster_start. */
+/* Returns true if this server must create the catalogue, and false if it must
+ * fetch it (meta_options.join). A founder that has peers and lost its catalogue
+ * must not create a second one. Call it before cluster_start. */
 bool cluster_founds(const struct cluster *c);
 
-/* Let drives that @r has be asked where they are, before the objects that lie
- * there are opened by its layout. Any thread, after cluster_use_drives. */
+/* Registers the locations of the drives in @r, so that objects can be opened
+ * with its layout. Any thread may call it, after cluster_use_drives. */
 void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
-/* The drives of this server, and by their peers those of others: kept true to
- * the registry. Before cluster_start; kept. */
+/* Hands over the table of local and remote drives, which the cluster then keeps
+ * in step with the registry. Call it before cluster_start; @d must stay valid.
+ */
 void cluster_use_drives(struct cluster *c, struct drives *d);
-/* The objects, once they are open: their groups are kept true to the layout,
- * and where the catalogue is led, slots are moved. NULL, before they are
- * closed: waits until nothing uses them. */
+/* Hands over the open object store. The cluster keeps its placement groups in
+ * step with the layout, and on the leader moves slots. Call it with NULL before
+ * closing the store; that waits until the store is no longer in use. */
 void cluster_use_objects(struct cluster *c, struct object_store *s);
 
-/* The root keys of encryption (crypto/root_key.h), ROOT_KEY bytes each, the
- * newest first: servers that take requests or keep the catalogue have them. */
+/* Callbacks that read and store the root keys (crypto/root_key.h), which are
+ * ROOT_KEY bytes each, newest first. Servers with the role gateway or meta have
+ * them. */
 struct cluster_root_keys {
     void *arg;
     /* Append all that this server has, for who joins. */
@@ -124,42 +129,42 @@ struct cluster_root_keys {
      * start. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
-/* Before cluster_start. */
+/* Installs the callbacks. Call it before cluster_start. */
 void cluster_use_root_keys(struct cluster *c,
                            const struct cluster_root_keys *keys);
-/* Have all others take a new key and the present one; *@revision is that of the
- * registry that was gone by. The error names the server that did not. Waits. */
+/* Sends a new root key and the current one to all other servers, and waits for
+ * them. *@revision is the revision of the server list that was used. The error
+ * names a server that did not accept the keys. */
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
                             uint64_t *revision, struct err *err);
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint);
-/* The ids of this server's drives, in the order of its options, as soon as it
- * is open. ERR_NOT_FOUND: one of them came after the join, and the cluster has
- * not named it yet (its id is JOIN_NO_DRIVE). */
+/* Returns the ids of this server's drives, in the order of its options. Returns
+ * ERR_NOT_FOUND if a drive was added after the join and has no id yet
+ * (JOIN_NO_DRIVE). */
 int cluster_drive_ids(struct cluster *c, uint16_t *ids, struct err *err);
-/* The same of a server that is stopped; gives how many it has of at most
+/* Reads the drive ids of a stopped server; there are at most
  * CLUSTER_DRIVES_MAX. */
 int cluster_stopped_drives(const char *data, uint16_t *ids, size_t *count,
                            struct err *err);
-/* Before this server ends: another voter that is heard leads the catalogue, if
- * this one does. Nothing else has been stopped yet. */
+/* If this server is the leader, transfers leadership to a reachable voter. Call
+ * it before stopping anything else. */
 void cluster_hand_over(struct cluster *c);
 void cluster_stop(struct cluster *c);
 void cluster_close(struct cluster *c);
 
-/* Of the layout that the objects go by; 0: none yet. */
+/* Returns the epoch of the layout in use, or 0 if there is none yet. */
 uint32_t cluster_epoch(struct cluster *c);
-/* The objects go by the newest layout from now on. They do so by themselves as
- * soon as this server's copy of the catalogue has it; what is said of where
- * shards are must not be older than the question. Waits for the leader.
- * ERR_UNAVAILABLE. */
+/* Waits for the leader and switches to the newest layout. That also happens
+ * automatically, but a report on shard locations must not use a layout older
+ * than the request. Can return ERR_UNAVAILABLE. */
 int cluster_follow_now(struct cluster *c, struct err *err);
 
 /* Has @server answered within the last seconds? */
 bool cluster_hears(struct cluster *c, uint32_t server);
 
-/* Has this server started so lately that others may not have been heard for
- * that reason alone? */
+/* Returns true if this server started so recently that it may not have heard
+ * from the others yet. */
 bool cluster_is_starting(const struct cluster *c);
 
 /* Returns true if @server has not answered yet, but only because it or this
@@ -174,21 +179,22 @@ void cluster_version(struct cluster *c, uint32_t server,
  * they should (not cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 
-/* Is a put of this run (chunk id with the low 24 bits of @lo clear) in flight
- * at another server, or may it be, as one does not answer? Blocks. */
+/* Returns true if another server is still writing this run, or may be because
+ * it does not answer. The run's id is a chunk id with the low 24 bits of @lo
+ * clear. Blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
-/* Slots that are being copied to drives where the layout does not have them yet
- * (@out has room for OBJECT_ARRIVALS_MAX). One that is not among them has been
- * written down by now, or was given up. ERR_*: nobody can say. Blocks. */
+/* Lists the slots that are being copied to drives that the layout does not name
+ * yet. @out needs room for OBJECT_ARRIVALS_MAX. A move that is not listed was
+ * either committed or abandoned. After an error the list is unknown. Blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
-/* The others, or the registry, say that this server was removed: it may serve
- * nobody any more. */
+/* Returns true if this server was removed from the cluster, and so must not
+ * serve requests. */
 bool cluster_removed(const struct cluster *c);
 
-/* Of the moves that are under way; only where the catalogue is led. */
+/* Progress of the current shard moves. Only the leader has it. */
 struct cluster_progress {
     uint64_t since_ms; /* clock_mono_ms at the plan's start */
     uint64_t moves_made, moves_left, bytes;
@@ -201,7 +207,8 @@ void cluster_progress(struct cluster *c, struct cluster_progress *out);
  * cluster_start. Errors of pki_issue_*; ERR_UNAVAILABLE: nobody who could is
  * heard. */
 
-/* The CA's own, as clients are to have it; it may be another the next time. */
+/* Returns the current CA certificate for clients. A later call may return a
+ * newer one. */
 const struct ca_cert *cluster_ca(const struct cluster *c);
 int cluster_issue_https(struct cluster *c, const struct buf *request,
                         const char *const *names, size_t count,
@@ -209,22 +216,21 @@ int cluster_issue_https(struct cluster *c, const struct buf *request,
 int cluster_issue_device(struct cluster *c, const void *request,
                          size_t request_len, uint64_t number, struct buf *cert,
                          struct err *err);
-/* pki_sign_policy; at most PKI_PEM_MAX bytes. */
+/* Signs a device policy of at most PKI_PEM_MAX bytes; see pki_sign_policy. */
 int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
                         struct buf *signature, struct err *err);
 
 /* ---- tokens, for the command line and the admin API ---- */
 
-/* A token good for @uses joins until @expires_ms; its text, free() and wipe.
- * @by: who asked, for the audit log, or NULL.
- * ERR_BAD_INPUT: uses, time or note are over their limits
- * (meta/command/command.h); ERR_PRECONDITION: the cluster is just being
- * founded; ERR_LIMIT; ERR_UNAVAILABLE. */
+/* Creates a token for @uses joins until @expires_ms. The caller wipes and frees
+ * *@out. @by is the requester for the audit log, or NULL. Returns ERR_BAD_INPUT
+ * if a value exceeds its limit (meta/command/command.h), ERR_PRECONDITION while
+ * the cluster is being founded, ERR_LIMIT or ERR_UNAVAILABLE. */
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);
-/* The same for @for_ms from now, appended to @out as the object that the admin
- * API answers: token, expires_ms, uses. Wipe @out. */
+/* Creates a token that is valid for @for_ms, and appends the admin API's JSON
+ * response to @out. The caller wipes @out. */
 int cluster_token_json(struct cluster *c, uint64_t for_ms, uint32_t uses,
                        const char *note, const struct command_actor *by,
                        struct buf *out, struct err *err);

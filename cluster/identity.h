@@ -10,19 +10,19 @@
  *     DATA/identity/https.key    of the port that S3 is served on, when the
  *     DATA/identity/https.crt    cluster's CA certifies that (--tls auto)
  *
- * A store that stands alone has a CA, too, once it needs one; when it becomes
- * the first server of a cluster, its CA becomes the cluster's.
+ * A standalone server also creates a CA when it needs one. If it later founds a
+ * cluster, that CA becomes the cluster's.
  *
- * Beside them stand drives (own_drives.c) and servers, "<id> <address>" lines
- * of whom to call before the catalogue can be asked.
+ * The folder also has the files "drives" (own_drives.c) and "servers", whose
+ * "<id> <address>" lines name the peers to call before the catalogue is
+ * readable.
  *
- * All PEM, mode 0600. server.crt is written last: with it the identity is
- * complete; without it the server has yet to join, with the same key and
- * request if it was cut off in between, and so as the same server.
+ * Keys and certificates are PEM files with mode 0600. server.crt is written
+ * last and completes the identity. An interrupted join is repeated with the
+ * same key and request, and so yields the same server.
  *
- * A renewed certificate is for the key that is there: one file takes the place
- * of another, so a crash leaves a pair that works, old or new; with a new key
- * there would be two. And who lost its certificate can repeat its join.
+ * Renewal keeps the key, so only one file is replaced and a crash always leaves
+ * a matching pair. A server that lost its certificate can repeat its join.
  *
  * Threads: one at a time.
  */
@@ -48,46 +48,50 @@ struct identity {
     struct buf https_key, https_cert;
 };
 
-/* Read DATA/identity; what is not there is empty, and server is 0.
- * ERR_CORRUPT names the file that is damaged, or of another cluster. */
+/* Reads DATA/identity. Missing files leave their fields empty, and server 0.
+ * ERR_CORRUPT names a file that is damaged or belongs to another cluster. */
 int identity_load(const char *data, struct identity *out, struct err *err);
 void identity_free(struct identity *id); /* wipes */
 
-/* A new cluster of id @cluster, and in it server 1. Errors of identity_ca. */
+/* Creates the identity of server 1 of the new cluster @cluster. Returns the
+ * errors of identity_ca. */
 int identity_found(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                    uint64_t now_s, struct err *err);
-/* The CA of cluster @cluster, made here when there is none yet, and with a
- * certificate that is good (identity_ca_renew). ERR_CORRUPT: it
- * is another's, or half of it is missing. */
+/* Creates the CA of @cluster if it is missing, and renews its certificate if
+ * needed (identity_ca_renew). Returns ERR_CORRUPT if the CA belongs to another
+ * cluster or lacks its key or certificate. */
 int identity_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                 uint64_t now_s, struct err *err);
-/* If the CA's certificate is not good at @now_s (it was made by a wrong clock,
- * or has ended) or ends within a year, and its key is here, make another for
- * the same key. In a cluster one server does so, and gives it to the others. */
+/* Issues a new CA certificate for the same key if the current one is invalid at
+ * @now_s or expires within a year, and this server has the key. In a cluster
+ * one server does this and sends the result to the others. */
 int identity_ca_renew(struct identity *id, uint64_t now_s, bool *renewed,
                       struct err *err);
-/* Exchange the CA's certificate for another. ERR_BAD_INPUT: it is not for the
- * same key and cluster; then nothing is written. */
+/* Replaces the CA's certificate. Returns ERR_BAD_INPUT, and writes nothing, if
+ * @cert is for another key or cluster. */
 int identity_ca_take(struct identity *id, const struct buf *cert,
                      struct err *err);
-/* A request for the https port, by its key, which is made when missing. */
+/* Creates a certificate request for the HTTPS port, and its key if that is
+ * missing. */
 int identity_https_request(struct identity *id, struct buf *request,
                            struct err *err);
-/* The answer to it, kept. ERR_BAD_INPUT: not for an https port by this key. */
+/* Stores the HTTPS certificate. Returns ERR_BAD_INPUT if it is not an HTTPS
+ * certificate for this key. */
 int identity_https_accept(struct identity *id, const struct buf *cert,
                           struct err *err);
-/* Key and request for a join, kept over a crash. */
+/* Creates the key and certificate request for a join, and stores them durably.
+ */
 int identity_request(struct identity *id, struct err *err);
-/* The answer to it. @ca_key may be empty. ERR_BAD_INPUT when its parts do not
- * belong together; then nothing is written. */
+/* Stores the answer to a join. @ca_key may be empty. Returns ERR_BAD_INPUT, and
+ * writes nothing, if the parts do not match. */
 int identity_accept(struct identity *id, const struct buf *ca_cert,
                     const struct buf *ca_key, const struct buf *cert,
                     struct err *err);
-/* Exchange the certificate for a newer one. ERR_BAD_INPUT: it is not for this
- * server, its key and its cluster; then nothing is written. ERR_IO. */
+/* Replaces the server's certificate. Returns ERR_BAD_INPUT, and writes nothing,
+ * if @cert is for another server, key or cluster. Can return ERR_IO. */
 int identity_renew(struct identity *id, const struct buf *cert,
                    struct err *err);
-/* What the cluster port speaks with. */
+/* Creates the TLS context of the cluster port. */
 int identity_tls(const struct identity *id, struct tls_context **out,
                  struct err *err);
 

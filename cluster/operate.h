@@ -1,12 +1,13 @@
-/* operate.h: what an operator may have done to the cluster.
+/* operate.h: operators' actions on servers, drives and tokens.
  *
- * Each is one or a few commands to the catalogue; the mover and the keepers of
- * all servers see to the rest. Errors say what stands in the way:
- * ERR_NOT_FOUND (no such server or drive), ERR_PRECONDITION, ERR_UNAVAILABLE.
+ * Each action commits one or a few catalogue commands; background threads on
+ * all servers then carry it out. Errors are ERR_NOT_FOUND (no such server or
+ * drive), ERR_PRECONDITION and ERR_UNAVAILABLE, with a message that gives the
+ * reason.
  *
- * @by: who asked, for the audit log; NULL: the store itself.
+ * @by is the requester for the audit log; NULL means the store itself.
  *
- * Threads: any but the cluster's own; calls block.
+ * Threads: any except the cluster's own; calls block.
  */
 #ifndef GODWIT_CLUSTER_OPERATE_H
 #define GODWIT_CLUSTER_OPERATE_H
@@ -25,9 +26,9 @@ struct err;
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
                         struct err *err);
 
-/* Move everything off its drives, or (!@on) let it take data again. @warning
- * says what the cluster will not bear any more once it is empty; "" when that
- * is as much as before. */
+/* Start draining a server or drive or, if @on is false, cancel that. @warning
+ * says which failures the cluster will no longer survive afterwards, or is
+ * empty. */
 #define CLUSTER_WARNING_MAX 512
 int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
                          const struct command_actor *by,
@@ -44,7 +45,7 @@ enum cluster_remove {
     CLUSTER_REMOVE_LOSING, /* also when they are too few */
 };
 
-/* Let go of it for ever; ERR_PRECONDITION as above, and then nothing has
+/* Remove a server or drive permanently. After ERR_PRECONDITION nothing has
  * changed. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
                           enum cluster_remove how,
@@ -53,33 +54,36 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
                          enum cluster_remove how,
                          const struct command_actor *by, struct err *err);
 
-/* Have the layout planned anew from the drives as they are now, where the
- * catalogue is led. ERR_UNAVAILABLE: nobody leads. */
+/* Asks the leader to plan the layout again from the current drives. Returns
+ * ERR_UNAVAILABLE if there is no leader. */
 int cluster_rebalance(struct cluster *c, struct err *err);
 
-/* ERR_NOT_FOUND. @id: the first 8 to 32 bytes of the hash, in hex. */
+/* Revokes the token whose hash begins with @id, 8 to 32 bytes in hex. Returns
+ * ERR_NOT_FOUND if there is none. */
 int cluster_token_revoke(struct cluster *c, const char *id,
                          const struct command_actor *by, struct err *err);
 
-/* Zones by name, and the number that they go by (erasure/map.h). */
+/* A set of zone names, and the number that identifies the set (erasure/map.h).
+ */
 struct cluster_zones {
     uint32_t realm; /* 0: any zone */
     const char *const *names;
     size_t count;
 };
 
-/* See to it that the layout has groups of @policy within @zones, or, with
- * @look_only, that it could have them. ERR_NOT_FOUND: there is no such zone.
- * ERR_PRECONDITION: the drives that there are cannot hold it, and the error
- * says what it would survive; ERR_LIMIT; ERR_UNAVAILABLE. */
+/* Ensures that the layout has placement groups for the code @policy within
+ * @zones. With @look_only, it only checks that this is possible. Returns
+ * ERR_NOT_FOUND for an unknown zone, ERR_PRECONDITION if the drives cannot hold
+ * the code (the message says what it would survive), ERR_LIMIT or
+ * ERR_UNAVAILABLE. */
 int cluster_add_policy(struct cluster *c, struct ec_policy policy,
                        const struct cluster_zones *zones, bool look_only,
                        struct err *err);
 
 struct map_list;
 
-/* How a drive is at this moment, for people. @maps is the layout of @r, or
- * empty when there is none yet. */
+/* The current state of a drive, for display. @maps is the layout of @r, or
+ * empty if there is none yet. */
 struct cluster_drive {
     const struct meta_drive *row;
     uint32_t slots; /* of the layout, on it */
@@ -94,7 +98,8 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);
 
-/* How the layout is: what it survives, from the drives as they are now. */
+/* The state of the layout, and which failures it survives with the current
+ * drives. */
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
@@ -104,8 +109,8 @@ struct cluster_layout {
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
                          const struct map_list *maps,
                          struct cluster_layout *out);
-/* The layout of @r, decoded; empty when there is none. map_list_free it.
- * ERR_CORRUPT, ERR_VERSION. */
+/* Decodes the layout of @r; it is empty if there is none. Free it with
+ * map_list_free. Can return ERR_CORRUPT or ERR_VERSION. */
 int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
                         struct err *err);
 

@@ -26,26 +26,27 @@ struct err;
 
 #define AGE_RECIPIENTS_MAX SEAL_RECIPIENTS_MAX
 #define AGE_NONCE 16
-/* First line, stanzas, MAC line, nonce of a file with @n recipients. */
+/* The size of the header and nonce of a file with @n recipients. */
 #define AGE_OPENING(n) (22 + (size_t)(n) * (54 + 44) + 48 + AGE_NONCE)
 #define AGE_OPENING_MAX AGE_OPENING(AGE_RECIPIENTS_MAX)
-/* A header that is read: room for a hundred X25519 stanzas, or ten post-quantum
- * ones. */
+/* The longest header accepted: enough for a hundred X25519 stanzas, or ten
+ * post-quantum ones. */
 #define AGE_HEADER_MAX 16384
 
-/* It begins like an age file; 21 bytes tell. */
+/* Returns true if the bytes begin like an age file. It needs 21 bytes. */
 bool age_is_file(const void *p, size_t len);
-/* Bytes of a file with @recipients for a text of @size. */
+/* Returns the file size for @size bytes of plaintext and this many recipients.
+ */
 uint64_t age_file_size(size_t recipients, uint64_t size);
 
 struct age_writer;
-/* ERR_BAD_INPUT: no recipient, too many, or a key of low order. */
+/* Returns ERR_BAD_INPUT for no recipient, too many, or a low-order key. */
 int age_writer_new(const struct seal_recipient *recipients, size_t count,
                    struct age_writer **out, struct err *err);
-void age_writer_free(struct age_writer *w); /* wipes; NULL is nothing */
+void age_writer_free(struct age_writer *w); /* wipes; accepts NULL */
 #define AGE_UPDATE_MAX(len) (AGE_OPENING_MAX + CHUNK_UPDATE_MAX(len))
 #define AGE_FINAL_MAX (AGE_OPENING_MAX + CHUNK_SEALED)
-/* As chunk_writer_*. */
+/* These work like chunk_writer_update and chunk_writer_final. */
 int age_writer_update(struct age_writer *w, const void *in, size_t len,
                       uint8_t *out, size_t *out_len, struct err *err);
 void age_writer_final(struct age_writer *w, uint8_t *out, size_t *out_len);
@@ -53,10 +54,10 @@ void age_writer_final(struct age_writer *w, uint8_t *out, size_t *out_len);
 struct age_reader;
 struct age_reader *age_reader_new(const struct seal_identity *identities,
                                   size_t count); /* copies */
-void age_reader_free(struct age_reader *r);      /* wipes; NULL is nothing */
-/* As chunk_reader_*, and for the header ERR_CORRUPT (also too long),
- * ERR_VERSION, ERR_DENIED (for none of the identities), ERR_MISMATCH (its
- * HMAC). */
+void age_reader_free(struct age_reader *r);      /* wipes; accepts NULL */
+/* These work like chunk_reader_update and chunk_reader_final. The header can
+ * also cause ERR_CORRUPT (malformed or too long), ERR_VERSION, ERR_DENIED (no
+ * identity matches) or ERR_MISMATCH (wrong HMAC). */
 int age_reader_update(struct age_reader *r, const void *in, size_t len,
                       uint8_t *out, size_t *out_len, struct err *err);
 int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,

@@ -39,9 +39,9 @@ struct err;
 #define AWS_CHUNKED_TRAILERS_MAX 8
 #define AWS_CHUNKED_CHUNK_MAX ((uint64_t)5 << 30)
 
-/* For a body of @auth->payload, one of the three streaming kinds. @auth and
- * @signing_key (NULL for the unsigned kind) are copied. @trailers is the value
- * of x-amz-trailer or NULL. */
+/* Creates a decoder for one of the three streaming kinds of @auth->payload. It
+ * copies @auth and @signing_key, which is NULL for an unsigned body. @trailers
+ * is the value of x-amz-trailer, or NULL. */
 struct aws_chunked *aws_chunked_new(const struct sigv4_auth *auth,
                                     const uint8_t signing_key[32],
                                     const char *trailers);
@@ -55,9 +55,10 @@ void aws_chunked_free(struct aws_chunked *c);
 int aws_chunked_decode(struct aws_chunked *c, const void *in, size_t *len,
                        void *out, size_t out_max, size_t *out_len,
                        struct err *err);
-/* The end was seen, and nothing is missing. */
+/* Returns true if the complete body has been decoded. */
 bool aws_chunked_done(const struct aws_chunked *c);
-/* The value of a trailing header by name (any case), after done; or NULL. */
+/* Returns the value of a trailing header, or NULL. @name may have any case.
+ * Call it after the body is complete. */
 const char *aws_chunked_trailer(const struct aws_chunked *c, const char *name);
 
 #endif

@@ -33,10 +33,12 @@ struct canonical_param {
 /* Take the next parameter from *@p; false at the end. */
 bool canonical_next_param(const char **p, struct canonical_param *out);
 
-/* True when @name is @other in any case; fast when it is not. */
+/* Returns true if @name equals @other, ignoring case. A mismatch is found
+ * quickly. */
 bool canonical_same_name(const char *name, const char *other, size_t len);
 
-/* @names are the signed headers, joined by ';'. */
+/* Hashes the canonical request. @names are the signed headers, joined by ';'.
+ */
 void canonical_hash(const struct sigv4_request *r, const char *names,
                     const char *payload, char hex[65]);
 

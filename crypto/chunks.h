@@ -1,9 +1,9 @@
-/* chunks.h: a long text sealed in chunks, as it comes.
+/* chunks.h: streaming encryption of a long plaintext in chunks.
  *
- * Chunks of CHUNK bytes, each with its tag; the last is empty only when the
- * text is. nonce = 7 bytes of prefix, u32 big-endian chunk number, 1 byte that
- * is 1 for the last. With a prefix of zeros that is the payload of age; with
- * one of its own, Tink's streaming: crypto/seal.c and crypto/age.c stand on it.
+ * Each chunk has CHUNK bytes and a tag; the last is empty only if the plaintext
+ * is. The nonce is a 7-byte prefix, the big-endian u32 chunk number, and a byte
+ * that is 1 for the last chunk. With a zero prefix this is age's payload format
+ * (crypto/age.c); otherwise it is Tink's streaming format (crypto/seal.c).
  *
  * The writer holds back what may be the last chunk, the reader, too; nothing is
  * allocated for a chunk. In all functions @out does not overlap @in.
@@ -26,51 +26,53 @@ struct err;
 #define CHUNK_PREFIX 7
 #define CHUNKS_MAX UINT32_MAX
 
-/* The key of a text; the caller wipes it. */
+/* The key of one stream. The caller wipes it. */
 struct chunk_key {
     enum prim_algorithm algorithm;
     uint8_t key[PRIM_KEY];
     uint8_t prefix[CHUNK_PREFIX];
 };
 
-/* Chunks of a text, sealed bytes of a text, and the reverse: ERR_CORRUPT when
- * no text has so many. */
+/* Convert a plaintext size to a number of chunks or an encrypted size, and
+ * back. ERR_CORRUPT means that no plaintext has this encrypted size. */
 uint64_t chunks_count(uint64_t size);
 uint64_t chunks_sealed_size(uint64_t size);
 int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err);
 
-/* A whole text: @out gets chunks_sealed_size(@len) bytes. */
+/* Encrypts a whole plaintext into chunks_sealed_size(@len) bytes at @out. */
 void chunks_seal(const struct chunk_key *key, const void *in, size_t len,
                  uint8_t *out);
 
 struct chunk_writer;
 struct chunk_writer *chunk_writer_new(void);
-void chunk_writer_free(struct chunk_writer *w); /* wipes; NULL is nothing */
-/* Begin a text; what was not ended is dropped. */
+void chunk_writer_free(struct chunk_writer *w); /* wipes; accepts NULL */
+/* Starts a new stream, and discards an unfinished one. */
 void chunk_writer_init(struct chunk_writer *w, const struct chunk_key *key);
 #define CHUNK_UPDATE_MAX(len) (((len) / CHUNK + 1) * CHUNK_SEALED)
-/* Both give the bytes written. ERR_LIMIT: over CHUNKS_MAX. */
+/* Encrypts more bytes and sets *@out_len to the number written. Returns
+ * ERR_LIMIT beyond CHUNKS_MAX chunks. */
 int chunk_writer_update(struct chunk_writer *w, const void *in, size_t len,
                         uint8_t *out, size_t *out_len, struct err *err);
-/* Up to CHUNK_SEALED bytes; forgets the key. */
+/* Writes the last chunk, up to CHUNK_SEALED bytes, and wipes the key. */
 void chunk_writer_final(struct chunk_writer *w, uint8_t *out, size_t *out_len);
 
 struct chunk_reader;
 struct chunk_reader *chunk_reader_new(void);
-void chunk_reader_free(struct chunk_reader *r); /* wipes; NULL is nothing */
+void chunk_reader_free(struct chunk_reader *r); /* wipes; accepts NULL */
 void chunk_reader_init(struct chunk_reader *r, const struct chunk_key *key);
-/* Only bytes [@offset, @offset + @len) of the text, @len > 0: the caller feeds
- * bytes [*from, *to) of the @sealed_size. ERR_RANGE: not in the text;
- * ERR_CORRUPT. Right after init. */
+/* Restricts the reader to @len > 0 bytes of plaintext at @offset. The caller
+ * must then feed it the encrypted bytes [*@from, *@to). Call it right after
+ * init. Returns ERR_RANGE if the range is outside the plaintext, or
+ * ERR_CORRUPT. */
 int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
                        uint64_t offset, uint64_t len, uint64_t *from,
                        uint64_t *to, struct err *err);
 #define CHUNK_OPEN_UPDATE_MAX(len) (((len) / CHUNK_SEALED + 1) * CHUNK)
-/* ERR_MISMATCH: changed, reordered, cut, or longer than sealed; the reader then
- * fails for good. */
+/* Decrypts more bytes. Returns ERR_MISMATCH if they were changed, reordered,
+ * truncated or extended; all later calls then fail too. */
 int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
                         uint8_t *out, size_t *out_len, struct err *err);
-/* Up to CHUNK bytes; forgets the key. */
+/* Writes the last plaintext, up to CHUNK bytes, and wipes the key. */
 int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
                        struct err *err);
 

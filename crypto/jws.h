@@ -24,13 +24,14 @@ struct err;
 /* Append the token; no line end. */
 void jws_sign(const uint8_t seed[JWS_KEY], const void *payload, size_t len,
               struct buf *out);
-/* Append the payload of a good token, and give the key that signed it.
- * ERR_BAD_INPUT: it is none; ERR_MISMATCH: the signature is not of it. */
+/* Verifies a token, appends its payload, and returns the key that signed it.
+ * Returns ERR_BAD_INPUT if it is malformed, and ERR_MISMATCH for a wrong
+ * signature. */
 int jws_open(const char *token, size_t len, struct buf *payload,
              uint8_t key[JWS_KEY], struct err *err);
 
-/* Append the bytes that @text is: base64url without padding. False: it is none,
- * or not in the one form that those bytes have. */
+/* Decodes unpadded base64url and appends it to @out. Returns false if @text is
+ * invalid or not canonical. */
 bool jws_bytes(const char *text, size_t len, struct buf *out);
 
 void jws_key_text(const uint8_t key[JWS_KEY], char out[JWS_KEY_TEXT]);

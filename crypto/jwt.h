@@ -1,4 +1,4 @@
-/* jwt.h: signed tokens of other parties, and the public keys that judge them.
+/* jwt.h: verifies tokens that other parties have signed.
  *
  * JSON Web Signature, compact, by RS256 (RSA of 2,048 to 8,192 bits) or ES256
  * (P-256). What the JSON says is for the caller.
@@ -26,18 +26,20 @@ struct jwt {
     size_t signed_len;
 };
 
-/* The parts of @token. ERR_BAD_INPUT. jwt_free, on failure too. */
+/* Splits and decodes @token, or returns ERR_BAD_INPUT. Call jwt_free even after
+ * a failure. */
 int jwt_read(const char *token, struct jwt *out, struct err *err);
 void jwt_free(struct jwt *t);
 
-/* Public keys, from base64url as a JSON Web Key has them. ERR_BAD_INPUT. */
+/* Create public keys from the base64url fields of a JSON Web Key, or return
+ * ERR_BAD_INPUT. */
 int jwt_key_rsa(const char *n, const char *e, struct jwt_key **out,
                 struct err *err);
 int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,
                  struct err *err);
-void jwt_key_free(struct jwt_key *k); /* NULL is nothing */
+void jwt_key_free(struct jwt_key *k); /* accepts NULL */
 enum jwt_algorithm jwt_key_algorithm(const struct jwt_key *k);
-/* Is the token signed by it? */
+/* Returns true if @k signed the token. */
 bool jwt_is_by(const struct jwt *t, const struct jwt_key *k);
 
 #endif

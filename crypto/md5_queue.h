@@ -1,13 +1,13 @@
-/* md5_queue.h: MD5 of bytes that several threads have at hand, hashed side by
- * side by one of them (md5_lanes.h).
+/* md5_queue.h: lets one thread compute the MD5 of several threads' buffers in
+ * parallel SIMD lanes (md5_lanes.h).
  *
  *     md5_begin    queues the bytes
  *     md5_end      returns when they are hashed
  *
- * Nobody waits for company: a thread that comes to md5_end and finds no other
- * at work hashes what is queued, its own bytes first, and takes in what comes
- * meanwhile. When its own are done it returns, and the owner of the next bytes
- * goes on with the rest. So one stream alone is as fast as without a queue.
+ * No thread waits for lanes to fill. A thread that calls md5_end while nobody
+ * is hashing works through the queue, its own bytes first, and picks up new
+ * arrivals. It returns when its own bytes are done, and the owner of the next
+ * entry takes over. So a single stream is as fast as without the queue.
  *
  * INVARIANT: while bytes are queued and another thread could hash, an owner of
  * such bytes is on the way to md5_end, or was woken there.
@@ -26,8 +26,8 @@
 
 struct digest;
 
-/* Bytes for a digest of the kind DIGEST_MD5. It is the caller's, who leaves
- * digest and bytes alone from md5_begin to md5_end or md5_cancel. */
+/* Input for an MD5 digest. The caller owns it, and must not touch the digest or
+ * the bytes between md5_begin and md5_end or md5_cancel. */
 struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* what is left of them */
@@ -41,12 +41,12 @@ struct md5_bytes {
 void md5_begin(struct md5_bytes *b, struct digest *digest, const void *data,
                size_t len);
 void md5_end(struct md5_bytes *b);
-/* Instead of md5_end, when nobody wants the digest any more: waits for who
- * hashes the bytes just then, for some microseconds. */
+/* Call this instead of md5_end if the digest is no longer needed. It waits some
+ * microseconds if another thread is hashing the bytes. */
 void md5_cancel(struct md5_bytes *b);
 
-/* digest_update of each by its bytes, side by side, on this thread: for who has
- * many at once. Only the first three fields are given, and no digest twice. */
+/* Updates several different digests in parallel on this thread. Only the first
+ * three fields of each entry need to be set. */
 void md5_update_each(struct md5_bytes *bytes, size_t count);
 
 #endif

@@ -5,20 +5,19 @@
  * cluster/renew.c) that names cluster and server. Another certificate for the
  * CA's key takes the place of the first in time (cluster/ca.c).
  *
- * The clock may have been wrong when a certificate was made, and that of who
- * looks at it may be behind. So the CA is good since 2000, all others since 90
- * days before they were made, and none ends as if it had been made before
- * PKI_FLOOR_S. Servers and devices of this version do not look at the beginning
- * at all, nor at the CA's end (x509_dates.h).
+ * Clocks may be wrong when a certificate is issued or checked. So the CA is
+ * valid from 2000, other certificates from 90 days before their issue, and
+ * lifetimes never count from before PKI_FLOOR_S. Servers and devices of this
+ * version ignore all start dates, and the CA's end date (x509_dates.h).
  *
  *     of        subject                               good for
  *     a server  O = <cluster id, 32 hex>, CN = server-<id>   both ends of TLS
  *     a device  ...                       CN = device-<number>   a client only
  *     https     ...                       CN = https             a server only
  *
- * One kind never passes for another: the kind is in the name and in the
- * purpose, and both are looked at. A device is to be known by its number and
- * its key; whether it is still let in the catalogue says.
+ * One kind cannot pass for another, because both the name and the key usage are
+ * checked. A device is identified by its number and key; the catalogue says
+ * whether it has been revoked.
  *
  * Join tokens pin the CA, so a server that joins needs no trust in the network;
  * a device's enrolment code alike, with gwe1:
@@ -45,54 +44,56 @@ struct err;
 #define PKI_FINGERPRINT 32
 #define PKI_PEM_MAX ((size_t)16 << 10)
 #define PKI_CERT_DAYS 90
-/* A device may be out of reach for long, and can be revoked at once. */
+/* Device certificates last longer: a device may be offline for months, and can
+ * be revoked at once. */
 #define PKI_DEVICE_DAYS 365
 #define PKI_NAMES_MAX 32 /* addresses and names of an https server */
 #define PKI_TOKEN_SECRET 16
 #define PKI_SECRET_TEXT 23 /* base64url of the secret, with its NUL */
 #define PKI_TOKEN_TEXT 72  /* with its NUL */
 
-/* 2026-01-01: an earlier clock is not set. */
+/* 2026-01-01. A clock that shows an earlier time is treated as not set. */
 #define PKI_FLOOR_S ((uint64_t)1767225600)
 
-/* @now_s is the time in seconds since 1970. */
+/* Creates a CA key and certificate. @now_s is in seconds since 1970. */
 int pki_ca_new(const uint8_t cluster[PKI_CLUSTER_ID], uint64_t now_s,
                struct buf *key, struct buf *cert, struct err *err);
-/* Another certificate for the CA's key: who believes the key needs no other,
- * and what was issued before stays good. ERR_BAD_INPUT: @key is none. */
+/* Issues a new certificate for the existing CA key, so certificates issued
+ * earlier stay valid. Returns ERR_BAD_INPUT if @key is invalid. */
 int pki_ca_again(const struct buf *key, const uint8_t cluster[PKI_CLUSTER_ID],
                  uint64_t now_s, struct buf *cert, struct err *err);
-/* A server's key and the request for its certificate. The names in the request
- * are not looked at: who issues says what the certificate holds. */
+/* Creates a server's key and certificate request. The issuer ignores the names
+ * in the request and chooses its own. */
 int pki_request_new(struct buf *key, struct buf *request, struct err *err);
-/* A request with a key that is there. ERR_BAD_INPUT: it is none of P-256. */
+/* Creates a request for an existing key. Returns ERR_BAD_INPUT unless it is a
+ * P-256 key. */
 int pki_request_again(const struct buf *key, struct buf *request,
                       struct err *err);
-/* ERR_BAD_INPUT: the request is none, is over PKI_PEM_MAX, its key is not
- * P-256, or its signature is not by its own key. */
+/* Issues a server's certificate. Returns ERR_BAD_INPUT if the request is
+ * malformed, exceeds PKI_PEM_MAX, has no P-256 key, or is not signed by that
+ * key. */
 int pki_issue(const struct buf *ca_key, const struct buf *ca_cert,
               const void *request, size_t request_len, uint32_t server,
               uint64_t now_s, struct buf *cert, struct err *err);
 
-/* For device @number > 0. Errors as pki_issue. */
+/* Like pki_issue, for the device @number, which is greater than 0. */
 int pki_issue_device(const struct buf *ca_key, const struct buf *ca_cert,
                      const void *request, size_t request_len, uint64_t number,
                      uint64_t now_s, struct buf *cert, struct err *err);
-/* For the https port of a server that is reached by @names: addresses ("::1"),
- * names ("s3.example.org", "*.s3.example.org"). ERR_BAD_INPUT, too: one of them
- * is neither. */
+/* Like pki_issue, for an HTTPS port. @names are addresses ("::1") or host names
+ * ("*.s3.example.org"); anything else gives ERR_BAD_INPUT. */
 int pki_issue_https(const struct buf *ca_key, const struct buf *ca_cert,
                     const void *request, size_t request_len,
                     const char *const *names, size_t count, uint64_t now_s,
                     struct buf *cert, struct err *err);
-/* The CA's word on a document that is no certificate: a device's policy
- * (fleet/edge_policy.h). Appends ECDSA with SHA-256, in DER, of
- * PKI_POLICY_DOMAIN and the bytes. ERR_BAD_INPUT: @ca_key is no key. */
+/* Signs a device policy (fleet/edge_policy.h) with the CA's key. Appends the
+ * DER-encoded ECDSA SHA-256 signature of PKI_POLICY_DOMAIN and the bytes.
+ * Returns ERR_BAD_INPUT if @ca_key is invalid. */
 #define PKI_POLICY_DOMAIN "godwit edge policy 1\n"
 #define PKI_SIGNATURE_MAX 80
 int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
                     struct buf *signature, struct err *err);
-/* ERR_DENIED: the signature is not by this CA, or of other bytes. */
+/* Returns ERR_DENIED unless this CA signed exactly these bytes. */
 int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
                       const void *signature, size_t signature_len,
                       struct err *err);
@@ -108,21 +109,22 @@ struct pki_cert {
     bool ca, https;               /* the CA's itself; of an https port */
     uint8_t key[PKI_FINGERPRINT]; /* as pki_key_fingerprint */
 };
-/* ERR_BAD_INPUT: not a certificate, or not of this shape. */
+/* Parses a certificate. Returns ERR_BAD_INPUT unless it is of a kind listed
+ * above. */
 int pki_cert_read(const void *pem, size_t len, struct pki_cert *out,
                   struct err *err);
-/* Is a certificate good at @now_s? */
+/* Returns true if a certificate with these dates is valid at @now_s. */
 bool pki_is_good(uint64_t not_before_s, uint64_t not_after_s, uint64_t now_s);
-/* Should a server's be renewed: the last third of its 90 days has begun, or it
- * is not good? */
+/* Returns true if a server's certificate is invalid or in the last third of its
+ * 90 days. */
 bool pki_renewal_due(uint64_t not_before_s, uint64_t not_after_s,
                      uint64_t now_s);
-/* A device's certificate (DER, as it comes by TLS): is it by this CA, of its
- * cluster, for a device, good at @now_s? ERR_DENIED says what is wrong. */
+/* Checks that a DER certificate was issued by this CA to a device of its
+ * cluster, and is valid at @now_s. ERR_DENIED gives the reason if not. */
 int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
                       uint64_t now_s, struct pki_cert *out, struct err *err);
-/* SHA-256 of the public key (SubjectPublicKeyInfo in DER) in @pem, a request
- * that proves its key or a certificate. ERR_BAD_INPUT. */
+/* Computes the SHA-256 of the public key (SubjectPublicKeyInfo in DER) of a
+ * certificate or a correctly signed request. Can return ERR_BAD_INPUT. */
 int pki_key_fingerprint(const void *pem, size_t len,
                         uint8_t out[PKI_FINGERPRINT], struct err *err);
 
@@ -132,18 +134,19 @@ struct pki_token {
 };
 void pki_token_new(const uint8_t ca[PKI_FINGERPRINT], struct pki_token *out);
 void pki_token_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT]);
-/* ERR_BAD_INPUT says what is wrong with it; never repeats the token. */
+/* Parses a join token. ERR_BAD_INPUT gives the reason, but never quotes the
+ * token. */
 int pki_token_parse(const char *text, struct pki_token *out, struct err *err);
 
-/* A device's enrolment code: a token by another prefix. */
+/* A device's enrolment code is a token with a different prefix. */
 void pki_code_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT]);
 int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
-/* The secret alone, as a device sends it. */
+/* Format and parse only the secret, which is what a device sends. */
 void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
                        char out[PKI_SECRET_TEXT]);
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
-/* A names key (crypto/seal_name.h) that goes with a code, behind a '.': for the
- * device alone, no server is told it. */
+/* Formats a key for sealing names (crypto/seal_name.h). It follows an enrolment
+ * code after a '.', and is never sent to a server. */
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);
 

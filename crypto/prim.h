@@ -1,13 +1,13 @@
 /* prim.h: the few primitives that agent and server share.
  *
- * One header, two implementations behind it, judged by the same unit test:
+ * There are two implementations, which pass the same unit test:
  *
  *     crypto/prim.c        libcrypto; part of libcrypto.a, for servers
  *     crypto/mbed/prim.c   mbedtls; part of libcrypto_mbed.a, for the agent
  *
- * What is written on top (crypto/seal.c, crypto/age.c) knows neither. Random
- * comes from base/rng.h, wiping from base/mem.h. In all AEAD functions @out is
- * @in or does not overlap it.
+ * Code above this header (crypto/seal.c, crypto/age.c) works with either.
+ * Randomness comes from base/rng.h, wiping from base/mem.h. In all AEAD
+ * functions, @out must either equal @in or not overlap it.
  *
  * Source: FIPS 180-4, RFC 1321, RFC 2104, RFC 5869, RFC 7748, RFC 8439, NIST SP
  * 800-38D.
@@ -41,9 +41,9 @@ struct prim_hash {
 
 void prim_hash_init(struct prim_hash *h, enum prim_hash_kind kind);
 void prim_hash_update(struct prim_hash *h, const void *p, size_t len);
-/* Write PRIM_SHA256 or PRIM_MD5 bytes and release; gives the size. */
+/* Writes PRIM_SHA256 or PRIM_MD5 bytes, releases @h, and returns the size. */
 size_t prim_hash_final(struct prim_hash *h, uint8_t out[PRIM_HASH_MAX]);
-/* Release without a result; a final'd or zeroed hash is nothing. */
+/* Releases @h without a result. It is safe on a finished or zeroed hash. */
 void prim_hash_free(struct prim_hash *h);
 
 void prim_sha256(const void *p, size_t len, uint8_t out[PRIM_SHA256]);
@@ -66,7 +66,8 @@ void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
 void prim_x25519_public(const uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
-/* ERR_BAD_INPUT: the public key is of low order, the secret would be zero. */
+/* Returns ERR_BAD_INPUT for a low-order public key, whose shared secret would
+ * be zero. */
 int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
                        const uint8_t public_key[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err);
@@ -76,24 +77,25 @@ int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
 /* The values are HPKE's AEAD identifiers (RFC 9180, section 7.3). */
 enum prim_algorithm { PRIM_AES_256_GCM = 2, PRIM_CHACHA20_POLY1305 = 3 };
 
-/* Seal @len bytes: @out gets @len + PRIM_TAG. A nonce is used once with a
- * key. */
+/* Encrypts @len bytes into @len + PRIM_TAG bytes. Never reuse a nonce with the
+ * same key. */
 void prim_seal(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
                const uint8_t nonce[PRIM_NONCE], const void *ad, size_t ad_len,
                const void *in, size_t len, void *out);
-/* Open @len bytes, tag included; @out gets @len - PRIM_TAG. ERR_MISMATCH, also
- * for less than a tag, leaves nothing of the text in @out. */
+/* Decrypts @len bytes, including the tag, into @len - PRIM_TAG bytes. On
+ * ERR_MISMATCH, which includes input shorter than a tag, @out holds no
+ * plaintext. */
 int prim_open(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
               const uint8_t nonce[PRIM_NONCE], const void *ad, size_t ad_len,
               const void *in, size_t len, void *out, struct err *err);
 
-/* The same with a key whose schedule is kept: nothing is allocated after
- * prim_aead_new. */
+/* Like prim_seal and prim_open, but with a cached key schedule. Only
+ * prim_aead_new allocates. */
 struct prim_aead;
 struct prim_aead *prim_aead_new(enum prim_algorithm algorithm,
                                 const uint8_t key[PRIM_KEY]);
 void prim_aead_set_key(struct prim_aead *a, const uint8_t key[PRIM_KEY]);
-void prim_aead_free(struct prim_aead *a); /* wipes; NULL is nothing */
+void prim_aead_free(struct prim_aead *a); /* wipes; accepts NULL */
 void prim_aead_seal(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
                     const void *ad, size_t ad_len, const void *in, size_t len,
                     void *out);

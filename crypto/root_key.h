@@ -1,12 +1,13 @@
-/* root_key.h: the keys that wrap the master keys, which no catalogue has.
+/* root_key.h: the keys that encrypt the master keys.
  *
- * They come as text, a key a line, up to ROOT_KEYS_MAX: 64 hex digits, or a
- * passphrase of which scrypt makes one (RFC 7914; N = 2^17, r = 8, p = 1; salt:
- * the cluster's id). Blank lines are none. The newest stands first; the others
- * open what it does not wrap yet, while it takes their place.
+ * They are read from text with one key per line, up to ROOT_KEYS_MAX; empty
+ * lines are skipped. A line is 64 hex digits, or a passphrase from which scrypt
+ * derives the key (RFC 7914; N = 2^17, r = 8, p = 1; the salt is the cluster's
+ * id). The newest key comes first; older ones are needed only during a
+ * rotation.
  *
- * Who has them and the catalogue has the master keys; either alone opens
- * nothing, so they are never part of a backup of the catalogue.
+ * Root keys and the catalogue together reveal the master keys, so root keys are
+ * never stored in the catalogue or its backups.
  *
  * Threads: any.
  */
@@ -30,26 +31,27 @@ struct root_keys {
     uint8_t key[ROOT_KEYS_MAX][ROOT_KEY];
 };
 
-/* Read lines of hex digits, or (@salt not NULL) of passphrases. @from begins
- * the error. ERR_CORRUPT: a line is no key, or there is none, or too many. */
+/* Parses lines of hex digits, or of passphrases if @salt is not NULL. Error
+ * messages begin with @from. Returns ERR_CORRUPT for an invalid line, no key,
+ * or too many keys. */
 int root_keys_parse(const char *from, const void *text, size_t len,
                     const uint8_t *salt, struct root_keys *out,
                     struct err *err);
-/* The same of a file (ERR_NOT_FOUND), and of what a command of the shell
- * prints (ERR_IO: it fails); waits until that ends. */
+/* Read keys from a file (ERR_NOT_FOUND if it is missing), or from the output of
+ * a shell command (ERR_IO if it fails). The latter waits for the command. */
 int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
                    struct err *err);
 int root_keys_ask(const char *command, struct root_keys *out, struct err *err);
 
-/* Put @key behind the others, unless it is there or there is no room. */
+/* Appends @key, unless it is already present or the list is full. */
 void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 
-/* As lines of hex digits, mode 0600. What the file had before is overwritten
- * once the new one is durable. */
+/* Writes the keys as lines of hex digits, with mode 0600. The old file's
+ * contents are overwritten once the new file is durable. */
 int root_keys_save(const char *path, const struct root_keys *keys,
                    struct err *err);
 
-/* What a key is known by, and nothing is learned from. */
+/* Computes a fingerprint that identifies a key without revealing it. */
 void root_key_mark(const uint8_t key[ROOT_KEY], uint8_t out[ROOT_MARK]);
 
 #endif

@@ -49,9 +49,11 @@ struct err;
 #define SEAL_FLAG_ZSTD 1u /* the text is a zstd frame */
 #define SEAL_FLAGS_KNOWN SEAL_FLAG_ZSTD
 
-/* Bytes of the body for a text of @size, salt included. */
+/* Returns the size of the body, including the salt, for @size bytes of
+ * plaintext. */
 uint64_t seal_body_size(uint64_t size);
-/* The reverse; ERR_CORRUPT when no text has such a body. */
+/* Returns the plaintext size for a body, or ERR_CORRUPT if the size is
+ * impossible. */
 int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err);
 
 /* ---- sealing ---- */
@@ -61,24 +63,24 @@ int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err);
 size_t seal_head_write(uint8_t flags, uint32_t link, const void *header,
                        size_t header_len, uint8_t *out);
 
-/* A whole text at hand: @out gets seal_body_size(@len) bytes and may not
- * overlap @in. Wipes @key. */
+/* Seals a whole plaintext into seal_body_size(@len) bytes at @out, which must
+ * not overlap @in. Wipes @key. */
 void seal_body(struct seal_key *key, uint8_t flags, const void *in, size_t len,
                uint8_t *out);
 
-/* A text that comes in runs of any length, its size unknown. One writer serves
- * many objects, one after the other; nothing is allocated but by new. */
+/* Creates a writer that seals streams of unknown size. It can be reused for
+ * many objects, and allocates nothing after this call. */
 struct seal_writer;
 struct seal_writer *seal_writer_new(void);
-void seal_writer_free(struct seal_writer *w); /* wipes; NULL is nothing */
-/* Begin a body; wipes @key. What was not ended is dropped. */
+void seal_writer_free(struct seal_writer *w); /* wipes; accepts NULL */
+/* Starts a new body, discards an unfinished one, and wipes @key. */
 void seal_writer_init(struct seal_writer *w, struct seal_key *key,
                       uint8_t flags);
 /* Room that seal_writer_update with @len bytes may need. */
 #define SEAL_UPDATE_MAX(len) (SEAL_SALT + CHUNK_UPDATE_MAX(len))
 #define SEAL_FINAL_MAX (SEAL_SALT + SEAL_CHUNK_SEALED)
-/* Both give the bytes written to @out, which does not overlap @in.
- * ERR_LIMIT: over SEAL_CHUNKS_MAX (256 TiB). */
+/* Seals more bytes into @out, which must not overlap @in, and sets *@out_len.
+ * Returns ERR_LIMIT beyond SEAL_CHUNKS_MAX chunks (256 TiB). */
 int seal_writer_update(struct seal_writer *w, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
 /* Seal the last chunk and wipe the key. */
@@ -93,49 +95,53 @@ struct seal_head {
     size_t header_len;
     size_t size; /* of head and header: the body follows */
 };
-/* It begins like an envelope; 4 bytes tell. */
+/* Returns true if the bytes begin like an envelope. It needs 4 bytes. */
 bool seal_is_envelope(const void *p, size_t len);
-/* From the first @len bytes of an envelope; SEAL_HEAD + SEAL_HEADER_MAX are
- * always enough. Borrows from @p. ERR_CORRUPT, ERR_VERSION, ERR_UNSUPPORTED. */
+/* Parses the start of an envelope; SEAL_HEAD + SEAL_HEADER_MAX bytes are always
+ * enough. @out points into @p. Can return ERR_CORRUPT, ERR_VERSION or
+ * ERR_UNSUPPORTED. */
 int seal_head_parse(const void *p, size_t len, struct seal_head *out,
                     struct err *err);
 
-/* A body, or a range of it, that comes in runs of any length. */
+/* Creates a reader that decrypts a body, or a range of it, as a stream. */
 struct seal_reader;
 struct seal_reader *seal_reader_new(void);
-void seal_reader_free(struct seal_reader *r); /* wipes; NULL is nothing */
+void seal_reader_free(struct seal_reader *r); /* wipes; accepts NULL */
 /* Begin a body with @salt, its first SEAL_SALT bytes; wipes @key. */
 void seal_reader_init(struct seal_reader *r, struct seal_key *key,
                       uint8_t flags, const uint8_t salt[SEAL_SALT]);
-/* Only bytes [@offset, @offset + @len) of the text, @len > 0, of a body of
- * @body_size bytes: the caller feeds bytes [*from, *to) of the body.
- * ERR_RANGE: not in the text. Right after init. */
+/* Restricts the reader to @len > 0 bytes of plaintext at @offset. The caller
+ * must then feed it the bytes [*@from, *@to) of the body. Call it right after
+ * init. Returns ERR_RANGE if the range is outside the plaintext. */
 int seal_reader_range(struct seal_reader *r, uint64_t body_size,
                       uint64_t offset, uint64_t len, uint64_t *from,
                       uint64_t *to, struct err *err);
 #define SEAL_OPEN_UPDATE_MAX(len) CHUNK_OPEN_UPDATE_MAX(len)
-/* Feed what follows the salt. Writes only what is proved genuine; that the text
- * is whole is proved by final alone. @out does not overlap @in. ERR_MISMATCH:
- * changed, reordered, of another object, or longer than sealed; the reader then
- * fails for good. */
+/* Decrypts the bytes after the salt into @out, which must not overlap @in. Only
+ * authenticated bytes are written, but only seal_reader_final detects
+ * truncation. Returns ERR_MISMATCH if the body was changed, reordered, mixed
+ * with another or extended; all later calls then fail too. */
 int seal_reader_update(struct seal_reader *r, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
-/* The rest, at most SEAL_CHUNK bytes. ERR_MISMATCH: as above, or cut. */
+/* Writes the rest, at most SEAL_CHUNK bytes. Returns ERR_MISMATCH if the body
+ * was changed or truncated. */
 int seal_reader_final(struct seal_reader *r, uint8_t *out, size_t *out_len,
                       struct err *err);
 
-/* A whole envelope as it comes, by the first of @count identities that it is
- * sealed to. */
+/* Creates a streaming reader for a whole envelope. It uses the first of the
+ * @count identities that is a recipient. */
 struct seal_opener;
 struct seal_opener *seal_opener_new(const struct seal_identity *identities,
                                     size_t count); /* copies */
 void seal_opener_free(struct seal_opener *o);      /* wipes */
-/* As seal_reader_*, and what seal_head_parse and seal_open_root give. */
+/* These work like seal_reader_update and seal_reader_final, and can also return
+ * the errors of seal_head_parse and seal_open_root. */
 int seal_opener_update(struct seal_opener *o, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
 int seal_opener_final(struct seal_opener *o, uint8_t *out, size_t *out_len,
                       struct err *err);
-/* Flags of the envelope, once any text came or final succeeded. */
+/* Returns the envelope's flags. They are known once some plaintext was
+ * produced, or seal_opener_final succeeded. */
 uint8_t seal_opener_flags(const struct seal_opener *o);
 
 #endif

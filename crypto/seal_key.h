@@ -1,10 +1,10 @@
-/* seal_key.h: to whom objects are sealed, and the keys that follow from it.
+/* seal_key.h: recipients of sealed objects, and the derivation of object keys.
  *
- * A device seals but cannot open: for each segment of its spool it makes a
- * fresh root, seals that by HPKE to each recipient, and keeps only the first
- * link of a ratchet. Each object takes the next link's key and wipes the link:
- * no public-key operation for each object, and who later takes the device reads
- * nothing that was sealed before.
+ * A device can seal objects but not open them. For each segment of its spool it
+ * creates a random root, encrypts it to each recipient with HPKE, and keeps
+ * only the first link of a hash ratchet. Each object uses the next link's key
+ * and wipes the link. So objects need no public-key operation, and a stolen
+ * device reveals nothing that was sealed earlier.
  *
  *     root    = 32 random bytes, in the segment header, sealed
  *     link 0  = HKDF-Extract(salt = SHA-256(segment header), root)
@@ -42,7 +42,7 @@ struct seal_segment;
 #define SEAL_STANZA (SEAL_RECIPIENT_ID + 32 + 48)
 #define SEAL_HEADER(n) (8 + (size_t)(n)*SEAL_STANZA)
 #define SEAL_HEADER_MAX SEAL_HEADER(SEAL_RECIPIENTS_MAX) /* 712 */
-/* An opener walks this many links at most: 20 ms of HMAC. */
+/* The longest ratchet; following it takes 20 ms of HMAC. */
 #define SEAL_LINKS_MAX 65536
 
 #define SEAL_RECIPIENT_TEXT 63 /* "age1..." and NUL */
@@ -59,14 +59,15 @@ struct seal_identity {
 };
 
 void seal_identity_new(struct seal_identity *out);
-/* Of a private key that is kept, or follows from something else. */
+/* Creates an identity from a stored or derived private key. */
 void seal_identity_from(const uint8_t private_key[PRIM_X25519],
                         struct seal_identity *out);
 void seal_identity_recipient(const struct seal_identity *identity,
                              struct seal_recipient *out);
 void seal_recipient_id(const struct seal_recipient *r,
                        uint8_t out[SEAL_RECIPIENT_ID]);
-/* Whole strings, all upper or all lower case. ERR_BAD_INPUT says why. */
+/* Parse a whole string, which must be all upper case or all lower case.
+ * ERR_BAD_INPUT gives the reason. */
 int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err);
 int seal_identity_parse(const char *text, struct seal_identity *out,
@@ -76,7 +77,7 @@ char *seal_recipient_format(const struct seal_recipient *r,
 char *seal_identity_format(const struct seal_identity *identity,
                            char out[SEAL_IDENTITY_TEXT]);
 
-/* The key of one object, good for one text. Whoever takes it wipes it. */
+/* The key of one object. Use it for one plaintext only, then wipe it. */
 struct seal_key {
     enum prim_algorithm algorithm;
     uint32_t link;
@@ -85,32 +86,35 @@ struct seal_key {
 
 /* ---- sealing ---- */
 
-/* A fresh root for @count recipients. ERR_BAD_INPUT: none, too many, or a
- * public key of low order. */
+/* Creates a segment with a random root for @count recipients. Returns
+ * ERR_BAD_INPUT for no recipient, too many, or a low-order public key. */
 int seal_segment_new(const struct seal_recipient *recipients, size_t count,
                      enum prim_algorithm algorithm, struct seal_segment **out,
                      struct err *err);
-void seal_segment_free(struct seal_segment *s); /* wipes; NULL is nothing */
-/* Borrowed until seal_segment_free; at most SEAL_HEADER_MAX bytes. */
+void seal_segment_free(struct seal_segment *s); /* wipes; accepts NULL */
+/* Returns the segment's header, at most SEAL_HEADER_MAX bytes. It is valid
+ * until seal_segment_free. */
 const uint8_t *seal_segment_header(const struct seal_segment *s, size_t *len);
 uint32_t seal_segment_links(const struct seal_segment *s); /* that are used */
-/* The next link's key; the link is wiped. ERR_LIMIT after SEAL_LINKS_MAX: a new
- * segment is due. */
+/* Returns the next link's key and wipes the link. After SEAL_LINKS_MAX keys it
+ * returns ERR_LIMIT, and the caller must create a new segment. */
 int seal_segment_next(struct seal_segment *s, struct seal_key *out,
                       struct err *err);
 
 /* ---- opening ---- */
 
-/* What a header says without any key. */
+/* The fields of a header that can be read without a key. */
 struct seal_header {
     enum prim_algorithm algorithm;
     size_t count;
     uint8_t recipients[SEAL_RECIPIENTS_MAX][SEAL_RECIPIENT_ID];
 };
-/* ERR_CORRUPT, ERR_VERSION, ERR_UNSUPPORTED (algorithm). */
+/* Parses a header. Returns ERR_CORRUPT, ERR_VERSION, or ERR_UNSUPPORTED for an
+ * unknown algorithm. */
 int seal_header_parse(const void *header, size_t len, struct seal_header *out,
                       struct err *err);
-/* It is sealed to @r (by what it says: only opening proves it). */
+/* Returns true if the header lists @r as a recipient. Only decryption can prove
+ * that claim. */
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 
@@ -123,11 +127,12 @@ struct seal_root {
     uint32_t at_link;
 };
 
-/* ERR_DENIED: not sealed to @identity. ERR_MISMATCH: changed. Or as
+/* Decrypts a segment's root. Returns ERR_DENIED if @identity is not a
+ * recipient, ERR_MISMATCH if the header was changed, or an error of
  * seal_header_parse. */
 int seal_open_root(const struct seal_identity *identity, const void *header,
                    size_t len, struct seal_root *out, struct err *err);
-/* The key of @link. ERR_CORRUPT: no such link. */
+/* Derives the key of @link. Returns ERR_CORRUPT if there is no such link. */
 int seal_root_key(struct seal_root *root, uint32_t link, struct seal_key *out,
                   struct err *err);
 

@@ -1,7 +1,7 @@
-/* seal_name.h: keys of objects that only their owner reads, and still lists.
+/* seal_name.h: encrypts object keys so that their owner can still list them.
  *
- * Each component of a path is sealed by itself, always to the same text in the
- * same folder, so the owner lists a prefix of whole components by sealing it:
+ * Each path component is encrypted separately and deterministically. So the
+ * owner can list a prefix of whole components by encrypting it:
  *
  *     sealed "a/b/" is the beginning of sealed "a/b/c"
  *
@@ -10,13 +10,13 @@
  *     stream  = HKDF-Expand(HMAC(stream key, tag i), "", length)
  *     sealed  = base64url, no padding, of tag i || component ^ stream
  *
- * The tag is over the folders above, too (as in SIV, RFC 5297): the same name
- * in two folders gives two texts, and a component that was moved does not open.
- * Empty components stay empty. A component of n bytes becomes
+ * The tag also covers the parent folders (as in SIV, RFC 5297), so the same
+ * name encrypts differently in two folders, and a moved component does not
+ * decrypt. Empty components stay empty. A component of n bytes becomes
  * SEAL_NAME_LEN(n).
  *
- * The names key is symmetric: a device that seals names can read them. It shows
- * lengths, depth and which names are the same. Order is lost.
+ * The key is symmetric, so a device that seals names can also read them. Sealed
+ * names reveal lengths, depth and equality. They do not keep their sort order.
  *
  * Threads: any.
  */
@@ -44,24 +44,24 @@ struct seal_names {
     uint8_t stream[PRIM_SHA256];
 };
 
-/* The names key that belongs to an identity: HKDF of its private key, so that
- * it need not be kept beside it. */
+/* Derives the names key from an identity's private key by HKDF, so it needs no
+ * separate storage. */
 void seal_names_key(const struct seal_identity *identity,
                     uint8_t key[SEAL_NAMES_KEY]);
 void seal_names_init(const uint8_t key[SEAL_NAMES_KEY], struct seal_names *out);
 
-/* Bytes of the sealed form. */
+/* Returns the length of the sealed form of @name. */
 size_t seal_name_size(const char *name, size_t len);
-/* Append the sealed form of @len bytes; on failure @out is as it was.
- * ERR_LIMIT: over SEAL_NAME_MAX. */
+/* Appends the sealed form of @name. Returns ERR_LIMIT, and leaves @out
+ * unchanged, if it would exceed SEAL_NAME_MAX. */
 int seal_name(const struct seal_names *n, const char *name, size_t len,
               struct buf *out, struct err *err);
-/* The reverse. ERR_BAD_INPUT: no sealed name; ERR_MISMATCH: of another key,
- * changed or moved. */
+/* Decrypts a sealed name. Returns ERR_BAD_INPUT if it is malformed, and
+ * ERR_MISMATCH if it has another key or was changed or moved. */
 int seal_name_open(const struct seal_names *n, const char *sealed, size_t len,
                    struct buf *out, struct err *err);
-/* Has each component the form of a sealed one? Without the key that is all that
- * can be told. */
+/* Returns true if every component looks sealed. Nothing more can be checked
+ * without the key. */
 bool seal_name_formed(const char *name, size_t len);
 
 #endif

@@ -1,9 +1,9 @@
-/* sigv2.h: AWS Signature Version 2, for what still signs by it.
+/* sigv2.h: AWS Signature Version 2, for older clients.
  *
- * boto3 presigns so unless it is told otherwise, and so do older tools, SDKs
- * and forms. In a header, "AWS KEY:SIGNATURE"; in a query, AWSAccessKeyId,
- * Expires and Signature. The body is not signed, only its Content-MD5.
- * HMAC-SHA1 is over
+ * boto3 presigns with it by default, and older tools and forms use it too. The
+ * header form is "AWS KEY:SIGNATURE"; the query form has AWSAccessKeyId,
+ * Expires and Signature. The body is covered only through Content-MD5.
+ * HMAC-SHA1 is computed over:
  *
  *     METHOD \n Content-MD5 \n Content-Type \n Date or Expires \n
  *     each x-amz-* header, "name:values\n" \n resource
@@ -28,25 +28,27 @@ struct sigv2_auth {
     uint64_t time_ms;                    /* made at; presigned: good until */
 };
 
-/* Is @r signed so, well or badly? */
+/* Returns true if @r has a version 2 signature, valid or not. */
 bool sigv2_is(const struct sigv4_request *r);
 
-/* SIGV4_OK, SIGV4_MALFORMED, SIGV4_BAD_SCHEME or SIGV4_BAD_DATE. */
+/* Parses the signature. Returns SIGV4_OK, SIGV4_MALFORMED, SIGV4_BAD_SCHEME or
+ * SIGV4_BAD_DATE. */
 enum sigv4_status sigv2_parse(const struct sigv4_request *r,
                               struct sigv2_auth *out, struct err *err);
 
-/* Is this parameter of a query signed? Most are not. */
+/* Returns true if the signature covers this query parameter; most are not
+ * covered. */
 bool sigv2_signs(const char *param);
 
-/* Judge time and signature. @bucket is the one that the host names, NULL when
- * the path does. */
+/* Checks the time and the signature. @bucket is the bucket named by the host,
+ * or NULL for a path-style request. */
 enum sigv4_status sigv2_verify(const struct sigv4_request *r,
                                const struct sigv2_auth *auth,
                                const char *bucket, const char *secret,
                                uint64_t now_ms, struct err *err);
 
-/* The signature of a request with @date (or Expires) there, and of a text, as
- * the policy of a form. */
+/* sigv2_sign signs a request whose Date or Expires is @date. sigv2_sign_text
+ * signs any text, such as the policy of a form. */
 void sigv2_sign(const struct sigv4_request *r, const char *bucket,
                 const char *date, const char *secret,
                 char out[SIGV2_SIGNATURE + 1]);

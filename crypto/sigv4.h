@@ -1,8 +1,7 @@
-/* sigv4.h: AWS Signature Version 4, both ends, as pure functions.
+/* sigv4.h: creates and verifies AWS Signature Version 4, as pure functions.
  *
- * Time is an argument; nothing is read from the system. Header and query
- * (presigned) forms; the seed of aws-chunked streams and the signatures of
- * their chunks and trailers.
+ * It covers signatures in headers, presigned URLs, and the chunks and trailers
+ * of aws-chunked streams. The caller passes the time.
  *
  * Source: AWS "Authenticating Requests (AWS Signature Version 4)": header,
  * query string, "Signature calculations for the authorization header:
@@ -26,7 +25,8 @@ struct err;
 #define SIGV4_EXPIRES_MAX_S 604800 /* seven days */
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
-/* S3 takes at most 8 KiB of headers; a signed name stands in them twice. */
+/* S3 accepts at most 8 KiB of headers, and each signed name appears there
+ * twice. */
 #define SIGV4_SIGNED_HEADERS_MAX 4096
 
 struct sigv4_header {
@@ -54,7 +54,7 @@ enum sigv4_payload {
     SIGV4_PAYLOAD_UNSIGNED_TRAILER, /* STREAMING-UNSIGNED-PAYLOAD-TRAILER */
 };
 
-/* Each has an S3 code that the gateway answers with. */
+/* The gateway maps each status to an S3 error code. */
 enum sigv4_status {
     SIGV4_OK,
     SIGV4_ANONYMOUS,       /* no signature at all */
@@ -95,19 +95,19 @@ static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
            a->payload == SIGV4_PAYLOAD_UNSIGNED_TRAILER;
 }
 
-/* Find and parse the signature of @r. The error says which field and why.
- * Presigned: UNSIGNED-PAYLOAD is what was signed unless X-Amz-Content-Sha256
- * stands in the query or in a signed header; a hash in an unsigned header is
- * still one that the body must have, a streaming form there is refused. */
+/* Finds and parses the signature of @r; an error names the field and the
+ * reason. A presigned URL signs UNSIGNED-PAYLOAD, unless X-Amz-Content-Sha256
+ * is in the query or in a signed header. If that header is unsigned, the body
+ * must still match its hash, and streaming values are refused. */
 enum sigv4_status sigv4_parse(const struct sigv4_request *r,
                               struct sigv4_auth *out, struct err *err);
 
-/* What x-amz-content-sha256 says of the body, into @a. */
+/* Parses the value of x-amz-content-sha256 into @a. */
 enum sigv4_status sigv4_parse_payload(const char *text, struct sigv4_auth *a,
                                       struct err *err);
 
-/* Judge what sigv4_parse found: scope, time, signature. @region must be the
- * scope's. @signing_key is of sigv4_signing_key for the scope. */
+/* Verifies the scope, time and signature that sigv4_parse found. The scope must
+ * name @region. @signing_key comes from sigv4_signing_key for that scope. */
 enum sigv4_status sigv4_verify(const struct sigv4_request *r,
                                const struct sigv4_auth *auth,
                                const char *region,
@@ -126,8 +126,8 @@ void sigv4_keys_get(struct sigv4_keys *keys, const char *access_key,
                     const char *secret, const char *date, const char *region,
                     const char *service, uint8_t out[32]);
 
-/* Chunk signatures: each chunk's is over the one before, the first over the
- * request's. @previous is replaced. */
+/* Computes a chunk's signature and stores it in @previous. Each signature
+ * covers the one before; the first covers the request's. */
 void sigv4_chunk_signature(const struct sigv4_auth *auth,
                            const uint8_t signing_key[32],
                            char previous[SIGV4_SIGNATURE_HEX + 1],

@@ -24,19 +24,19 @@
 struct err;
 struct codec;
 
-/* The codec of @pieces data and @m parity shards. Made once for the process,
- * kept for ever; @pieces 1..GEOMETRY_K_MAX, @m 0..GEOMETRY_M_MAX. */
+/* Returns the codec for @pieces (1..GEOMETRY_K_MAX) data and @m
+ * (0..GEOMETRY_M_MAX) parity shards. Codecs are cached and never freed. */
 const struct codec *codec_get(unsigned pieces, unsigned m);
 
-/* The codec of k data shards in @l local groups with @g global parity shards,
- * which must be a policy (geometry.h); m is l + g. */
+/* Returns the codec for k data shards in @l local groups with @g global parity
+ * shards. The numbers must form a valid policy (geometry.h) with m = l + g. */
 const struct codec *codec_get_local(unsigned k, unsigned l, unsigned g);
 
-/* The codec of a chunk of that shape: either of the above. */
+/* Returns the right codec for a chunk of this shape. */
 const struct codec *codec_of(const struct chunk_shape *shape);
 
-/* Which shards of @have codec_rebuild reads to fill @want: a smallest set.
- * ERR_UNAVAILABLE when they do not suffice. */
+/* Chooses a smallest subset of the shards in @have from which codec_rebuild can
+ * compute @want. Returns ERR_UNAVAILABLE if there is none. */
 int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
                uint32_t *read, struct err *err);
 
@@ -45,12 +45,11 @@ int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
 void codec_encode(const struct codec *c, size_t len, const uint8_t *const *data,
                   uint8_t *const *parity);
 
-/* Rebuild shards. @shards has pieces + m pointers (data, then parity);
- * @have is a bit mask of those that hold valid bytes, @want of those to
- * fill, which must be disjoint from @have and non-NULL. Reads what codec_plan
- * says, so only those of @have need be there. ERR_UNAVAILABLE when they do not
- * suffice: without local groups, when @have has fewer than pieces bits. To want
- * nothing is 0. */
+/* Rebuilds shards. @shards has pieces + m pointers, data first. The bit mask
+ * @have marks valid shards, and @want those to compute; the masks must not
+ * overlap, and wanted pointers must not be NULL. Only the shards that
+ * codec_plan chooses are read. Returns ERR_UNAVAILABLE if @have is not
+ * sufficient, and 0 if nothing is wanted. */
 int codec_rebuild(const struct codec *c, size_t len, uint8_t *const *shards,
                   uint32_t have, uint32_t want, struct err *err);
 

@@ -1,20 +1,19 @@
-/* durability.h: how long data lives while drives and nodes fail.
+/* durability.h: simulates data loss while drives and nodes fail.
  *
- * They fail at random and for good, each at a rate; then Godwit's own planner
- * (map_plan.h) decides what is rebuilt where, drives rebuild at a given pace,
- * the most endangered groups first, and after a while new hardware takes the
- * place of the old and gets its share.
+ * Drives and nodes fail permanently at random, at given rates. Godwit's real
+ * planner (map_plan.h) decides what is rebuilt where, most endangered groups
+ * first and at a given speed. Later, new hardware replaces the old.
  *
- * Losses are too rare to be counted: eleven nines are one group in 10^11 years.
- * So the time is added up in which the loss of one slot more would have been
- * too much, and multiplied by the rate at which slots are lost. Where not even
- * that was seen, it is calculated from what was: a group of n slots that misses
- * j for a time t comes to miss one more with a probability of (n - j) * rate *
- * t.
+ * Losses are too rare to count: eleven nines mean one group in 10^11 years. So
+ * the simulation adds up the time in which one more lost slot would lose data,
+ * and multiplies it by the failure rate of slots. If even that state never
+ * occurs, it is extrapolated: a group of n slots that misses j for a time t
+ * loses another with probability (n - j) * rate * t.
  *
- * Not in it: damaged blocks (scrub finds them), whole sites, and mistakes.
+ * Damaged blocks, the loss of whole sites and human error are not modelled.
  *
- * The same input gives the same output. Pure function. Threads: any.
+ * It is a pure function: the same input gives the same output.
+ * Threads: any.
  */
 #ifndef GODWIT_ERASURE_DURABILITY_H
 #define GODWIT_ERASURE_DURABILITY_H
@@ -57,7 +56,8 @@ struct durability {
     double growth, growth_excess;
 };
 
-/* ERR_BAD_INPUT, ERR_LIMIT: more than PLACEMENT_DRIVES_MAX drives. */
+/* Returns ERR_BAD_INPUT for invalid input, and ERR_LIMIT for more than
+ * PLACEMENT_DRIVES_MAX drives. */
 int durability_simulate(const struct durability_input *in,
                         struct durability *out, struct err *err);
 

@@ -41,8 +41,9 @@ struct err;
 #define GEOMETRY_GLOBALS_MAX 2 /* of a policy with local groups: codec.h */
 #define GEOMETRY_LOCAL_MAX 15  /* data shards of a local group: codec.h */
 
-/* With l > 0: l >= 2; l divides k in groups of 2..GEOMETRY_LOCAL_MAX; of the m
- * parity shards 1..GEOMETRY_GLOBALS_MAX are not local. */
+/* An erasure code. With local groups, l is at least 2 and divides k into groups
+ * of 2..GEOMETRY_LOCAL_MAX, and 1..GEOMETRY_GLOBALS_MAX of the m parity shards
+ * are global. */
 struct ec_policy {
     uint8_t k; /* 1..GEOMETRY_K_MAX */
     uint8_t m; /* 0..GEOMETRY_M_MAX, all parity shards */
@@ -57,29 +58,28 @@ struct chunk_shape {
     uint8_t l; /* that of the policy when pieces is k, else 0 */
 };
 
-/* "4+2", "6+2+2". ERR_BAD_INPUT says what is wrong. */
+/* Parses a code such as "4+2" or "6+2+2". ERR_BAD_INPUT gives the reason. */
 int ec_policy_parse(const char *text, struct ec_policy *out, struct err *err);
-/* The same text again; @out needs EC_POLICY_TEXT_MAX bytes. */
+/* Formats a code as text. @out needs EC_POLICY_TEXT_MAX bytes. */
 #define EC_POLICY_TEXT_MAX 12
 char *ec_policy_text(struct ec_policy policy, char *out);
 
 bool ec_policy_same(struct ec_policy a, struct ec_policy b);
-/* Whether the fields keep their bounds. */
+/* Returns true if all fields are within their bounds. */
 bool ec_policy_is_valid(struct ec_policy policy);
 
-/* How many shards of a chunk may be lost, whichever they are: m; with local
- * groups one more than there are global parity shards (of more, most). */
+/* Returns how many arbitrary shards of a chunk may be lost: m or, with local
+ * groups, the number of global parity shards plus one. */
 unsigned ec_policy_tolerates(struct ec_policy policy);
 
-/* How many shards must be on stable media before a chunk counts as written: all
- * but half, rounded down, of what ec_policy_tolerates says may be lost, so that
- * what is acknowledged still bears the other half, whichever shards are missing
- * and whichever are lost next:
- *     Reed-Solomon  pieces + ceil(m / 2), which bears ceil(m / 2) more losses;
- *     local groups  k + m - 1, which bears g more, g being the global ones. For
- *                   g + 1 is 2 or 3, and half of it 1. With two missing there
- *                   are patterns that g more would make too many: k of so many
- *                   shards give the rest only if they are the right ones. */
+/* Returns how many shards must be durable before a write is acknowledged. Up to
+ * half of ec_policy_tolerates, rounded down, may be missing, so an acknowledged
+ * chunk survives the loss of the other half.
+ *
+ * For Reed-Solomon that is pieces + ceil(m / 2) shards. With local groups it is
+ * k + m - 1, which survives g more losses, g being the number of global parity
+ * shards. With two shards missing, some patterns of g more losses could not be
+ * decoded. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,

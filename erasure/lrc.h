@@ -1,4 +1,4 @@
-/* lrc.h: local reconstruction codes: the matrix, and what must be read.
+/* lrc.h: local reconstruction codes: the matrix, and which shards to read.
  *
  * k data shards in l local groups of k/l, then l local parity shards, the XOR
  * of each group, then g = 1 or 2 global ones. With c(i, j) = 2^(j + 17 i) for
@@ -32,7 +32,7 @@
 
 struct err;
 
-/* What @want can be had from. */
+/* The shards to read in order to rebuild the wanted ones. */
 struct lrc_plan {
     uint32_t read; /* a smallest set of shards; none of @want */
     unsigned reads;
@@ -40,19 +40,21 @@ struct lrc_plan {
     bool local;
 };
 
-/* The (k + l + g) x k matrix, the identity on top. k, l and g are a policy. */
+/* Writes the (k + l + g) x k matrix, with the identity on top. k, l and g must
+ * form a valid policy. */
 void lrc_matrix(unsigned k, unsigned l, unsigned g, uint8_t *out);
 
-/* The shards of the local group of @shard, its parity among them, as a mask; 0
- * for a global one. */
+/* Returns the mask of all shards in the local group of @shard, including its
+ * parity, or 0 for a global parity shard. */
 uint32_t lrc_group(unsigned k, unsigned l, unsigned shard);
 
-/* Whether the shards in @have give all others; with l = 0 any k do. */
+/* Returns true if all shards can be computed from those in @have. With l = 0,
+ * any k are enough. */
 bool lrc_decodes(unsigned k, unsigned l, unsigned g, uint32_t have);
 
-/* What to read of @have to get @want, both masks of shards; what is in both is
- * had already. With l = 0 any k shards will do, and data comes first.
- * ERR_UNAVAILABLE when @have does not suffice. */
+/* Chooses which shards of the mask @have to read in order to compute @want;
+ * shards in both need no work. With l = 0, any k do, and data shards are
+ * preferred. Returns ERR_UNAVAILABLE if @have is not sufficient. */
 int lrc_plan(unsigned k, unsigned l, unsigned g, uint32_t have, uint32_t want,
              struct lrc_plan *out, struct err *err);
 

@@ -1,10 +1,10 @@
 /* map.h: the placement map of a cluster: which drive has which slot.
  *
- * A map is a list of placement groups of one policy; group i has id i and
- * n = k + m slots, each on one drive. It changes one slot at a time: the
- * planner (map_plan.h) gives moves, who carries them out copies or rebuilds the
- * shards of the slot and then proposes the move, and map_apply writes it down.
- * Every change raises the epoch of the group and of the map by one.
+ * A map is a list of placement groups with one erasure code. Group i has id i
+ * and n = k + m slots, each on one drive. A map changes one slot at a time: the
+ * planner (map_plan.h) produces a move, the mover copies or rebuilds the slot's
+ * shards and proposes the move, and map_apply records it. Each change
+ * increments the epochs of the group and the map.
  *
  * As bytes (little-endian), version 2:
  *
@@ -50,7 +50,7 @@ enum map_drive_state {
     MAP_DRIVE_GONE,     /* what it held is lost */
 };
 
-/* A drive as it is now. A node is known by zone and node together. */
+/* A drive's current state. The pair of zone and node identifies a node. */
 struct map_drive {
     uint16_t id; /* unique, never used again, not PLACEMENT_NO_DRIVE */
     uint16_t node;
@@ -62,9 +62,8 @@ struct map_drive {
 
 #define MAP_ZONES_MAX 16
 
-/* The zones that the slots of a map must be in. They are known by a number of
- * whoever names them (a hash of their names), so that it can be told without a
- * map which one is meant. */
+/* The zones to which a map's slots are restricted. The realm is a hash of the
+ * zones' names, so a caller can refer to the set without having a map. */
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
@@ -79,7 +78,7 @@ struct placement_map {
     struct placement_group *groups;
 };
 
-/* One slot from one drive to another. */
+/* A move of one slot from one drive to another. */
 struct map_move {
     uint32_t group;
     uint8_t slot;
@@ -87,9 +86,8 @@ struct map_move {
     uint32_t wave; /* map_plan.h */
 };
 
-/* How much may be lost at once, whatever it is, without losing data: the worst
- * case over all groups. Slots on drives that are gone or not in the list count
- * as lost already. */
+/* How many arbitrary zones, nodes or drives may fail at once without data loss,
+ * in the worst group. Slots on lost or unknown drives count as already lost. */
 struct map_survival {
     unsigned zones, nodes, drives;
     uint32_t groups_degraded; /* miss a slot, and can be read */
@@ -101,34 +99,37 @@ void map_copy(const struct placement_map *map, struct placement_map *out);
 unsigned map_slots(const struct placement_map *map); /* n */
 
 void map_encode(const struct placement_map *map, struct buf *out);
-/* Any version. ERR_VERSION for another, ERR_CORRUPT when it is not valid. */
+/* Decodes any known version. Returns ERR_VERSION for an unknown one, and
+ * ERR_CORRUPT for an invalid map. */
 int map_decode(const void *p, size_t len, struct placement_map *out,
                struct err *err);
 
-/* The drives as they are for the map: those outside its zones must become
- * empty. free(). */
+/* Returns a copy of @drives in which those outside @zones are to be drained.
+ * The caller frees it. */
 struct map_drive *map_drives(const struct map_zones *zones,
                              const struct map_drive *drives, size_t count);
 
-/* Write down a move that was carried out; its wave does not matter.
- * ERR_BAD_INPUT for a slot that does not exist or no drive, ERR_PRECONDITION
- * when the slot is not on @move->from (any more). */
+/* Records a completed move, whatever its wave. Returns ERR_BAD_INPUT for an
+ * invalid slot or drive, and ERR_PRECONDITION if the slot is not on
+ * @move->from. */
 int map_apply(struct placement_map *map, const struct map_move *move,
               struct err *err);
 
-/* Exact: of each group the fullest zones, nodes and drives go first; with local
- * groups every choice of them is tried, as it matters which shards they hold.
- */
+/* Computes the exact worst case. In each group, the zones, nodes and drives
+ * with most slots fail first. With local groups every combination is tried,
+ * because it matters which shards are lost. */
 struct map_survival map_survives(const struct placement_map *map,
                                  const struct map_drive *drives, size_t count);
 
-/* "survives the loss of any 2 drives, or any 1 node, or any 1 zone"; of a
- * map with lost groups, how many. @out needs MAP_SURVIVES_MAX bytes. */
+/* Formats text such as "survives the loss of any 2 drives, or any 1 node, or
+ * any 1 zone", or the number of lost groups. @out needs MAP_SURVIVES_MAX bytes.
+ */
 #define MAP_SURVIVES_MAX 160
 char *map_survives_text(const struct map_survival *s, char *out);
 
-/* Slots for each weight of the fullest drive over the mean: 1.0 is perfect.
- * Over drives that are up and have weight; 0 when there is none. */
+/* Returns the load (slots per weight) of the fullest drive divided by the mean
+ * load; 1.0 is perfect. Only drives that are up and have a weight count.
+ * Returns 0 if there are none. */
 double map_balance(const struct placement_map *map,
                    const struct map_drive *drives, size_t count);
 

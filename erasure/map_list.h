@@ -1,14 +1,12 @@
-/* map_list.h: the layout: a placement map for each erasure policy in use, and
- * for each set of zones that what is so coded must keep to.
+/* map_list.h: the layout, which has a placement map for each combination of
+ * erasure code and allowed zones that is in use.
  *
- * The first map is that of the policy that the store was made with; one is
- * added when a bucket is given another policy, and one more for the same policy
- * when the cluster has outgrown its groups. None is ever taken away or gets
- * more groups, as manifests name them. Within a map groups count from 0; in
- * manifests, shards and all that knows no maps they count on through the list:
- * group i of a map is map_list_first() + i. Each map is planned and balanced by
- * itself (map_plan.h): what is near the share of a drive in each is near it in
- * sum.
+ * The first map is for the code that the store was created with. A map is added
+ * when a bucket gets another code, or when the cluster outgrows a code's
+ * groups. Maps are never removed or extended, because manifests refer to their
+ * groups. Within a map, groups count from 0; everywhere else they are numbered
+ * through the whole list, so group i of a map is map_list_first() + i. Each map
+ * is balanced separately (map_plan.h), which also balances their sum.
  *
  * As bytes a list of one map is that map (map.h, version 2, or 1 to be read),
  * and a longer one is version 3:
@@ -37,42 +35,43 @@ struct map_list {
 void map_list_free(struct map_list *l); /* make it empty */
 
 void map_list_encode(const struct map_list *l, struct buf *out);
-/* Any version. As map_decode. */
+/* Decodes any known version, with the errors of map_decode. */
 int map_list_decode(const void *p, size_t len, struct map_list *out,
                     struct err *err);
 
-/* The first map of @policy within @realm; -1: there is none. */
+/* Returns the index of the first map for @policy and @realm, or -1. */
 int map_list_find(const struct map_list *l, struct ec_policy policy,
                   uint32_t realm);
-/* The realm that a group, by its number in all, keeps to; from the bytes of a
- * list, of which only the heads are looked at. False: there is no such group.
- */
+/* Finds the realm of a group, given by its list-wide number, by reading only
+ * the headers of an encoded list. Returns false if there is no such group. */
 bool map_list_realm(const void *p, size_t len, uint32_t group, uint32_t *realm);
 uint32_t map_list_groups(const struct map_list *l); /* of all maps */
-/* The number, in all, of the first group of map @i. */
+/* Returns the list-wide number of the first group of map @i. */
 uint32_t map_list_first(const struct map_list *l, unsigned i);
-/* All groups with the numbers that they have in all; gives, free(). */
+/* Returns an array of all groups with their list-wide numbers. The caller frees
+ * it. */
 struct placement_group *map_list_flat(const struct map_list *l);
 
-/* One more, for @policy within @zones, of as many groups as the first.
- * ERR_EXISTS: there is one; ERR_LIMIT; ERR_PRECONDITION: over these drives it
- * would not survive the loss of as many as the policy is for, and the error
- * says what it would, or other zones have this realm; as map_make. */
+/* Adds a map for @policy within @zones, with as many groups as the first.
+ * Returns ERR_EXISTS if there is one, ERR_LIMIT, or an error of map_make.
+ * Returns ERR_PRECONDITION if other zones have the same realm, or if on these
+ * drives the map would survive fewer losses than the code promises; the message
+ * says how many. */
 int map_list_add(struct map_list *l, struct ec_policy policy,
                  const struct map_zones *zones, const struct map_drive *drives,
                  size_t count, struct err *err);
 
-/* How many groups of @slots slots a policy should have over @drives drives:
- * @have, if that is enough. With few slots for each drive shares are coarse,
- * and a lost drive is rebuilt by few others. */
+/* Returns how many groups of @slots slots are needed for @drives drives, or
+ * @have if that is enough. With too few slots per drive, load is uneven and few
+ * drives take part in a rebuild. */
 uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives);
 
-/* Add a map for a policy and its zones that have too few groups for the drives
- * that there are; false: none has, or there is no room. */
+/* Adds a map for a code that has too few groups for the current drives. Returns
+ * false if none needs it or the list is full. */
 bool map_list_grow(struct map_list *l, const struct map_drive *drives,
                    size_t count);
 
-/* The worst of all maps; the counts of groups are sums. */
+/* Returns the worst case over all maps, with the group counts summed. */
 struct map_survival map_list_survives(const struct map_list *l,
                                       const struct map_drive *drives,
                                       size_t count);

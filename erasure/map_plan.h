@@ -1,4 +1,4 @@
-/* map_plan.h: a first map, and the moves that lead from one to the next.
+/* map_plan.h: creates a first map, and plans the moves to a better one.
  *
  * A plan leads to a map in which
  * 1. no slot is on a drive that is draining, gone or unknown;
@@ -13,10 +13,10 @@
  * from a drive above its share to one below; where the caps leave no straight
  * way, over a third drive.
  *
- * A group makes one move in a wave. Who carries out a plan finishes the moves
- * of a group in the order of their waves; then a group never misses more slots
- * than it misses already plus the one on its way. Waves begin with what is lost
- * (gone), then draining, then the rest.
+ * Each group makes at most one move per wave, and the mover must finish a
+ * group's moves in wave order. Then at most one slot of a group is in transit.
+ * Slots on lost drives move first, then those on draining drives, then the
+ * rest.
  *
  * The same map and drives, in any order, give the same plan.
  *
@@ -46,13 +46,14 @@ struct map_plan {
     size_t homeless, uneven;
 };
 
-/* A map of @groups groups (1..PLACEMENT_GROUPS_MAX) over the drives that are
- * up, at epoch 1. ERR_UNAVAILABLE when there is none; as map_shares_new. */
+/* Creates a map of @groups groups (1..PLACEMENT_GROUPS_MAX), at epoch 1, on the
+ * drives that are up. Returns ERR_UNAVAILABLE if none is, or an error of
+ * map_shares_new. */
 int map_make(struct ec_policy policy, uint32_t groups,
              const struct map_drive *drives, size_t count,
              struct placement_map *out, struct err *err);
 
-/* What to move in @map now that the drives are @drives. Errors as
+/* Plans the moves that adapt @map to @drives. Returns the errors of
  * map_shares_new. */
 int map_plan(const struct placement_map *map, const struct map_drive *drives,
              size_t count, struct map_plan *out, struct err *err);

@@ -40,9 +40,9 @@ struct placement_group {
     uint16_t slots[GEOMETRY_SLOTS_MAX]; /* drive ids; k+m of them */
 };
 
-/* Fill @group->slots for @group->id and @group->policy. With fewer drives than
- * k+m drives are used more than once, as evenly as can be, and
- * *@distinct says how many differ. ERR_UNAVAILABLE when there is no drive. */
+/* Fills @group->slots for @group->id and @group->policy. With fewer than k+m
+ * drives, drives are reused as evenly as possible; *@distinct is the number of
+ * different ones. Returns ERR_UNAVAILABLE if there is no drive. */
 int placement_choose(const struct placement_drive *drives, size_t count,
                      struct placement_group *group, unsigned *distinct,
                      struct err *err);

@@ -11,26 +11,26 @@ struct err;
 struct gateway;
 struct server_options;
 
-/* Open everything in @options->data (kept) and listen. Gives a server that
- * answers. Errors say which part could not start and why. */
+/* Opens the store in @options->data and starts serving. @options must stay
+ * valid. An error says which part could not start, and why. */
 int gateway_start(const struct server_options *options, struct gateway **out,
                   struct err *err);
-/* Load the certificate of https anew, if there is one, and root's keys: the
- * server goes on, and no connection ends. The log tells what came of it. */
+/* Reloads the HTTPS certificate, if any, and root's keys, without closing
+ * connections. The result is logged. */
 void gateway_reload(struct gateway *g);
-/* Before an end that nobody is to notice: /-/ready says no, so that load
- * balancers send nothing more; all else is served, each connection once more.
- */
+/* Prepares a graceful stop. /-/ready fails from now on, so that load balancers
+ * move away. Each connection is closed after its next request. */
 void gateway_leave(struct gateway *g);
-/* Stop listening, finish what is at hand, close everything. */
+/* Stops listening, finishes current requests, and closes everything. */
 void gateway_stop(struct gateway *g);
 
-/* "http://127.0.0.1:9000"; borrowed. */
+/* Returns the URL of the S3 endpoint, such as "http://127.0.0.1:9000". @g owns
+ * it. */
 const char *gateway_endpoint(const struct gateway *g);
-/* The same of all below /-/: another one with --admin-listen. */
+/* Returns the URL of the admin API, which differs only with --admin-listen. */
 const char *gateway_admin_endpoint(const struct gateway *g);
-/* The CA's certificate that clients are to trust, a file; NULL: they need none,
- * or another. Borrowed. */
+/* Returns the path of the CA certificate that clients must trust, or NULL
+ * without --tls auto. @g owns it. */
 const char *gateway_ca_file(const struct gateway *g);
 /* True when the first start made root credentials in DATA/credentials. */
 bool gateway_made_credentials(const struct gateway *g);

@@ -6,13 +6,13 @@
  * connection, answered in any order; every call has a deadline, which travels
  * with it. Messages are frames without an answer, which may be lost.
  *
- * Who is not a member may only join: a connection without a certificate is
- * served NET_JOIN calls and nothing else. A server that was removed is refused
- * by its id, whatever its certificate says (net_forbid).
+ * A connection without a certificate may make only NET_JOIN calls. A removed
+ * server is refused by its id, even with a valid certificate (net_forbid).
  *
- * Bounds: NET_STRANGERS_MAX connections without a proven member, each gone
- * after NET_STRANGER_MS; NET_FRAME_MAX bytes of a frame; NET_QUEUE_MAX bytes
- * waiting for one server: at it a call gets ERR_BUSY and a message is dropped.
+ * Limits: at most NET_STRANGERS_MAX unauthenticated connections, each closed
+ * after NET_STRANGER_MS; NET_FRAME_MAX bytes per frame; and NET_QUEUE_MAX
+ * queued bytes per server, beyond which calls get ERR_BUSY and messages are
+ * dropped.
  *
  * Threads: net_open and net_close at start and end; net_serve before net_start;
  * the rest any. Callbacks run on the net's own thread and must not block: they
@@ -38,7 +38,7 @@ struct tls_context;
 #define NET_BODY_MAX ((size_t)17 << 20)
 #define NET_QUEUE_MAX ((size_t)256 << 20)
 
-/* Who handles a frame. */
+/* The service that handles a frame. */
 enum net_service {
     NET_JOIN = 1,    /* the only one that strangers may call */
     NET_RAFT = 2,    /* messages of the catalogue's groups */
@@ -57,29 +57,31 @@ struct net_options {
     int (*resolve)(const char *address, char **numeric, struct err *err);
 };
 
-/* ERR_BAD_INPUT: listen is not an address; ERR_IO: cannot be listened on. */
+/* Opens the cluster port. Returns ERR_BAD_INPUT for an invalid address, and
+ * ERR_IO if it cannot listen there. */
 int net_open(const struct net_options *options, struct net **out,
              struct err *err);
-/* Who it is, for one that was opened to have its address before it could know;
- * takes @tls. Before net_start. */
+/* Sets the identity of a net that was opened before the server had one. Takes
+ * ownership of @tls. Call it before net_start. */
 void net_become(struct net *n, uint32_t server, struct tls_context *tls);
-/* When every request that was served has been answered. */
+/* Closes the net. Every incoming request must have been answered. */
 void net_close(struct net *n);
 void net_start(struct net *n); /* the thread */
-/* End the thread: what is in flight fails with ERR_CLOSED, and so does what is
- * asked from now on; answers are thrown away. net_close does it, too. */
+/* Stops the thread. Current and future calls fail with ERR_CLOSED, and replies
+ * are discarded. net_close also does this. */
 void net_stop(struct net *n);
-/* "ADDR:PORT" that it listens on, with the port that it got for 0. */
+/* Returns the listening address as "ADDR:PORT", with the real port if 0 was
+ * given. */
 const char *net_address(const struct net *n);
-/* A renewed certificate, for connections from now on. */
+/* Uses a renewed certificate for new connections. */
 void net_renew(struct net *n, struct tls_context *tls);
 
 /* ---- whom to call ---- */
 
-/* Where @server listens; a new address closes old connections. */
+/* Sets the address of @server. A change closes the existing connections. */
 void net_peer(struct net *n, uint32_t server, const char *address);
-/* Forget it, cut it off, and answer it ERR_DENIED from now on: it was removed,
- * and so it learns that. */
+/* Disconnects a removed server and answers it with ERR_DENIED from now on,
+ * which is how it learns of its removal. */
 void net_forbid(struct net *n, uint32_t server);
 
 /* ---- calls ---- */
@@ -109,14 +111,14 @@ struct net_call {
 };
 
 void net_call(struct net *n, uint32_t server, struct net_call *c);
-/* Call and wait; done is not used. Returns the status. */
+/* Makes a call, waits for it, and returns its status. @c->done is not used. */
 int net_call_wait(struct net *n, uint32_t server, struct net_call *c);
-/* Call @address without knowing who is there: for joins, as a stranger.
- * ERR_DENIED also when it is not of the cluster that the stranger trusts. */
+/* Calls @address without knowing the server's id, as a join does. Returns
+ * ERR_DENIED also if that server is not in the expected cluster. */
 int net_call_address(struct net *n, const char *address, struct net_call *c);
 
-/* Send and forget: head and body (NULL: none) are copied. Lost when the server
- * is not reached. */
+/* Sends a message that gets no reply. @head and @body, which may be NULL, are
+ * copied. The message is lost if the server is unreachable. */
 void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
               const void *head, size_t head_len, const void *body,
               size_t body_len);
@@ -135,13 +137,14 @@ struct net_request {
     size_t body_len;
 };
 
-/* @fn gets each frame of @service, and must net_reply to each, once. It may
- * step head and head_len over what it has read. */
+/* Registers @fn for the frames of @service. It must call net_reply exactly once
+ * for each, and may advance head and head_len as it reads. */
 void net_serve(struct net *n, enum net_service service,
                void (*fn)(void *arg, struct net_request *r), void *arg);
-/* Answer and free @r. @status 0 or an ERR_*, with a text that says why (may be
- * NULL). @head is copied; @body too, unless @release: then it is kept until
- * release(arg), which may come on any thread, even before this returns. */
+/* Sends the reply and frees @r. @status is 0 or an ERR_* code, and @text an
+ * optional reason. @head is copied. @body is copied too, unless @release is
+ * given: then it must stay valid until release(arg) is called, on any thread
+ * and possibly before this returns. */
 void net_reply(struct net *n, struct net_request *r, int status,
                const char *text, const void *head, size_t head_len,
                const void *body, size_t body_len, void (*release)(void *arg),

@@ -69,14 +69,14 @@ struct shard_store_options {
     void *arg;
 };
 
-/* Open the drive, or make a new empty one; starts its threads. An unusable
- * folder is no error: the store opens FAILED and comes up when it can.
- * ERR_MISMATCH: the folder is another drive's or another cluster's.
- * ERR_VERSION: written by a newer godwit. ERR_LOCKED: in use by another
- * process. */
+/* Opens a drive, or creates an empty one, and starts its threads. An unusable
+ * folder is not an error: the drive opens as FAILED and recovers when it can.
+ * Returns ERR_MISMATCH if the folder belongs to another drive or cluster,
+ * ERR_VERSION if a newer Godwit wrote it, and ERR_LOCKED if another process
+ * uses it. */
 int shard_store_open(const struct shard_store_options *options,
                      struct shard_store **out, struct err *err);
-/* Finish what is queued, then end. */
+/* Finishes the queued requests and closes the drive. */
 void shard_store_close(struct shard_store *s);
 
 struct shard_put {
@@ -107,18 +107,20 @@ struct shard_delete {
     uint64_t turn; /* the store's */
 };
 
-/* A put of a key that exists replaces it. Errors: ERR_FULL, ERR_IO, ERR_LIMIT
- * (longer than SHARD_BYTES_MAX or than a segment has room for), ERR_BUSY (too
- * many wait: done() is called at once, by the caller's thread), ERR_NOMEM. */
+/* Queues a put, which replaces any shard with the same key. done() can get
+ * ERR_FULL, ERR_IO, ERR_NOMEM, or ERR_LIMIT if the shard exceeds
+ * SHARD_BYTES_MAX or a segment. If the queue is full, done(ERR_BUSY) is called
+ * at once on the caller's thread. */
 void shard_store_put(struct shard_store *s, struct shard_put *p);
-/* Errors: ERR_NOT_FOUND, ERR_CORRUPT, ERR_RANGE, ERR_IO. */
+/* Queues a read. done() can get ERR_NOT_FOUND, ERR_CORRUPT, ERR_RANGE or
+ * ERR_IO. */
 void shard_store_get(struct shard_store *s, struct shard_get *g);
-/* The same by the caller's thread, which never waits for a disk: true when the
- * system has the bytes in memory, and they are good. Otherwise @g->out has
- * anything, nothing is counted or reported, and shard_store_get tells why.
- * @g->done is not called. */
+/* Reads on the caller's thread without waiting for a disk, and without calling
+ * @g->done. Returns true if the bytes were in the page cache and are intact.
+ * Otherwise @g->out is undefined and nothing is reported; call shard_store_get
+ * then. */
 bool shard_store_get_now(struct shard_store *s, const struct shard_get *g);
-/* A key that is not there is no error. */
+/* Queues a delete. A missing key is not an error. */
 void shard_store_delete(struct shard_store *s, struct shard_delete *d);
 
 struct shard_info {
@@ -127,8 +129,9 @@ struct shard_info {
     uint32_t length;
 };
 
-/* Up to @max shards in key order after @after (NULL: from the first); gives
- * the number. Shows what is acknowledged, and may show more. */
+/* Lists up to @max shards in key order, after @after or from the start if that
+ * is NULL, and returns their number. It includes all acknowledged shards, and
+ * may include others. */
 size_t shard_store_list(struct shard_store *s, const struct shard_key *after,
                         struct shard_info *out, size_t max);
 /* False when the drive has no such shard. */
@@ -160,18 +163,19 @@ struct shard_store_stats {
 };
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
-/* The state alone: cheap. */
+/* Returns only the drive's state, which is cheap. */
 enum drive_state shard_store_state(struct shard_store *s);
 const char *shard_store_path(const struct shard_store *s);
 
-/* Called (on the drive's thread) with each shard that scrub or compaction finds
- * bad. @fn must not call the store; once this has returned with another @fn or
- * NULL, the one before is not called any more. */
+/* Registers @fn to be called, on the drive's thread, for each shard that scrub
+ * or compaction finds damaged. @fn must not call the store. After this returns,
+ * the previous function is no longer called. */
 void shard_store_on_bad(struct shard_store *s,
                         void (*fn)(void *arg, const struct shard_info *bad),
                         void *arg);
 
-/* Compact until no segment is emptier than it may be. For tests and tools. */
+/* Compacts every segment that is below the fill threshold. For tests and tools.
+ */
 void shard_store_compact_now(struct shard_store *s);
 
 #endif

@@ -1,11 +1,9 @@
-/* shard_wire.h: the shard protocol as bytes, both ways.
+/* shard_wire.h: encodes and decodes the shard protocol.
  *
- * A question is a frame of net/ (service NET_SHARD) whose type is the verb,
- * whose head stands below and whose body is a shard's bytes (PUT only). The
- * answer has a head of its own and a body (GET only). docs/WIRE.md, "Shard
- * protocol", gives both by offset. Each head ends in its CRC32C, and bodies go
- * with a CRC32C in the head: made where the bytes are given and checked where
- * they are used, whatever carries them between.
+ * A request is a NET_SHARD frame whose type is the verb. Only PUT requests and
+ * GET replies have a body. docs/WIRE.md, "Shard protocol", gives the layout.
+ * Each head ends in its CRC32C and contains that of the body, which is computed
+ * at the source and checked at the destination.
  *
  * Decoders bound each field and say which one is wrong: ERR_VERSION,
  * ERR_CORRUPT (the head's checksum), ERR_BAD_INPUT (all else).
@@ -58,17 +56,17 @@ struct shard_ask {
     uint16_t max;         /* LIST: 1..SHARD_LIST_MAX */
 };
 
-/* Gives the length. */
+/* Encodes a request and returns its length. */
 size_t shard_ask_encode(const struct shard_ask *a,
                         uint8_t out[SHARD_ASK_BYTES_MAX]);
-/* @type is the frame's. */
+/* Decodes a request. @type is the type of its frame. */
 int shard_ask_decode(uint8_t type, const void *p, size_t len,
                      struct shard_ask *out, struct err *err);
-/* Is the body what the question says? ERR_BAD_INPUT: of another length;
- * ERR_MISMATCH: another checksum. */
+/* Checks a body against its request. Returns ERR_BAD_INPUT for a wrong length,
+ * and ERR_MISMATCH for a wrong checksum. */
 int shard_ask_check_body(const struct shard_ask *a, const void *body,
                          size_t len, struct err *err);
-/* "put", "get", ...; "?" for none. */
+/* Returns a verb's name, such as "put", or "?" for an unknown verb. */
 const char *shard_verb_name(uint8_t verb);
 
 /* ---- answers; those of PUT and DELETE have no head ---- */
@@ -76,7 +74,7 @@ const char *shard_verb_name(uint8_t verb);
 #define SHARD_GOT_BYTES 20
 #define SHARD_INFO_BYTES 36
 
-/* Of GET. */
+/* The reply to GET. */
 struct shard_got {
     uint32_t group;
     uint32_t length; /* of the whole shard */
@@ -86,14 +84,14 @@ void shard_got_encode(const struct shard_got *g, uint8_t out[SHARD_GOT_BYTES]);
 int shard_got_decode(const void *p, size_t len, struct shard_got *out,
                      struct err *err);
 
-/* Of STAT and VERIFY. */
+/* The reply to STAT and VERIFY. */
 void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
                        uint8_t out[SHARD_INFO_BYTES]);
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
                       struct shard_info *out, struct err *err);
 
-/* Of LIST. A page may be short, even empty, before the end: the next one
- * begins after @last. */
+/* The reply to LIST. A page may be short or empty before the end; the next one
+ * starts after @last. */
 struct shard_page {
     bool end;
     struct shard_key last; /* looked at; of no meaning at the end */
@@ -101,14 +99,14 @@ struct shard_page {
     struct shard_info *shards; /* count of them */
 };
 void shard_page_encode(const struct shard_page *l, struct buf *out);
-/* Into @shards, which has room for @max. */
+/* Decodes a page into @shards, which has room for @max entries. */
 int shard_page_decode(const void *p, size_t len, struct shard_info *shards,
                       uint16_t max, struct shard_page *out, struct err *err);
 
-/* Of STATS. */
+/* The reply to STATS. */
 void shard_stats_encode(const struct shard_store_stats *drives, size_t count,
                         struct buf *out);
-/* Give *@drives, *@count of them; free(). */
+/* Decodes *@count entries into *@drives, which the caller frees. */
 int shard_stats_decode(const void *p, size_t len,
                        struct shard_store_stats **drives, size_t *count,
                        struct err *err);

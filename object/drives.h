@@ -18,25 +18,29 @@ struct peers;
 
 #define DRIVES_MAX 64
 
-/* Open the drive of id @ids[i] (NULL: of id i) at @paths[i] for each of @count,
- * which may be none; those of PLACEMENT_NO_DRIVE are left for drives_add. With
- * @ask also the first empty folder in a place becomes a drive only when
- * drives_permit has said which; later ones always do, but in a store alone.
- * @shared holds what is the same for all (its path and drive are not used).
- * ERR_BAD_INPUT: too many; else as shard_store_open, with the path in front. */
+/* Opens @count drives, possibly none. The drive at @paths[i] has the id
+ * @ids[i], or i if @ids is NULL; those with PLACEMENT_NO_DRIVE are left for
+ * drives_add. In a cluster, an empty folder that replaces a drive is used only
+ * after drives_permit; with @ask, this also applies to a folder that is empty
+ * at the start. @shared has the options common to all drives; its path and
+ * drive are ignored. Returns ERR_BAD_INPUT for too many drives, or an error of
+ * shard_store_open with the path in front. */
 int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
                 bool ask, const struct shard_store_options *shared,
                 struct drives **out, struct err *err);
-/* One more, before the object store is opened. As drives_open. */
+/* Opens one more drive, like drives_open. Call it before opening the object
+ * store. */
 int drives_add(struct drives *d, const char *path, uint16_t id,
                const struct shard_store_options *shared, struct err *err);
 
-/* Let other servers use them, by @n (kept; opened, not started yet). Once. */
+/* Serves the drives to other servers through @n, which must stay valid and must
+ * not be started yet. Call it once. */
 void drives_serve(struct drives *d, struct net *n);
-/* No other server is served or asked any more: after the object store is
- * closed, before net_close. NULL is nothing. */
+/* Stops serving and calling other servers. Call it after closing the object
+ * store and before net_close. @d may be NULL. */
 void drives_stop(struct drives *d);
-/* After the object store that uses them, and net_close. NULL is nothing. */
+/* Closes the drives. Call it after closing the object store and the net. @d may
+ * be NULL. */
 void drives_close(struct drives *d);
 
 size_t drives_count(const struct drives *d);
@@ -49,19 +53,20 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
  * One drive may be removed from its cluster, and then a new disk be put in its
  * place: that is another drive, with an id that only the cluster can give. */
 
-/* Does an empty folder stand in the place of drive @id, and wait for a word? */
+/* Returns true if an empty folder has replaced drive @id and waits for
+ * drives_permit. */
 bool drives_asks(struct drives *d, uint16_t id);
-/* It may become drive @as, which may be @id again. */
+/* Lets the empty folder of drive @id become drive @as, which may equal @id. */
 void drives_permit(struct drives *d, uint16_t id, uint16_t as);
-/* The cluster has let go of drive @id, or has not. */
+/* Records whether drive @id has been removed from the cluster. */
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);
-/* Of the @i-th. */
+/* Returns true if the @i-th drive has been removed from the cluster. */
 bool drives_removed(const struct drives *d, size_t i);
 
-/* What the drive in the @i-th of these folders counts for: the MiB of its disk,
- * which others of them may share. */
+/* Returns the weight of the drive at @paths[i]: its disk's size in MiB, divided
+ * among the folders that share the disk. */
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i);
-/* The same of drive @id, as it is now. */
+/* Returns the current weight of drive @id. */
 uint32_t drives_weight(struct drives *d, uint16_t id);
 
 #endif

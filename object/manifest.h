@@ -1,4 +1,4 @@
-/* manifest.h: where the bytes of one put stand.
+/* manifest.h: records where the bytes of one put are stored.
  *
  * A put (of an object or a part) makes one run of chunks: ids that follow each
  * other, one placement group, and for each chunk its length and checksum.
@@ -91,13 +91,14 @@ struct manifest {
 
 /* Append the encoding to @out. */
 void manifest_encode(const struct manifest *m, struct buf *out);
-/* ERR_CORRUPT names the condition that failed. manifest_free afterwards. */
+/* Decodes a manifest; free it with manifest_free. ERR_CORRUPT names the
+ * condition that failed. */
 int manifest_decode(const void *p, size_t len, struct manifest *out,
                     struct err *err);
 void manifest_free(struct manifest *m);
 uint64_t manifest_bytes(const struct manifest *m); /* that it gives */
 
-/* What a chunk gives when it is read. */
+/* Returns the size of a chunk after decompression. */
 static inline uint32_t manifest_plain(const struct manifest *m, uint32_t chunk)
 {
     const struct manifest_chunk *c = &m->chunks[chunk];
@@ -105,7 +106,7 @@ static inline uint32_t manifest_plain(const struct manifest *m, uint32_t chunk)
     return c->plain > 0 ? c->plain : c->bytes;
 }
 
-/* Of a packed chunk; borrows. */
+/* Returns the block layout of a compressed chunk. The result points into @m. */
 static inline struct pack_shape manifest_shape(const struct manifest *m,
                                                uint32_t chunk)
 {

@@ -1,7 +1,7 @@
-/* object_bytes.h: bytes that were read, in memory of their own.
+/* object_bytes.h: a buffer of bytes that were read.
  *
- * Of the store's pool, or of the system when the pool has none. Who has them
- * gives them back by object_bytes_free.
+ * The memory comes from the store's pool, or from the system if the pool is
+ * empty. The holder releases it with object_bytes_free.
  *
  * Threads: any.
  */
@@ -21,11 +21,11 @@ struct object_bytes {
     bool pooled;
 };
 
-/* Room for at least @need bytes, not zeroed; len is 0. False when there is no
- * memory; with @only_pool also when the pool has none to spare. */
+/* Allocates at least @need bytes, not zeroed, and sets len to 0. Returns false
+ * if there is no memory or, with @only_pool, if the pool has none to spare. */
 bool object_bytes_new(struct object_store *s, size_t need, bool only_pool,
                       struct object_bytes *out);
-/* NULL bytes are nothing; zeroes @b. */
+/* Releases the buffer, if there is one, and zeroes @b. */
 void object_bytes_free(struct object_store *s, struct object_bytes *b);
 
 #endif

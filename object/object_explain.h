@@ -37,18 +37,18 @@ struct object_shard {
     enum object_shard_state state;
 };
 
-/* @fn for each shard of the chunks @first..@first+@max-1. ERR_CORRUPT: not a
- * manifest. */
+/* Calls @fn for each shard of up to @max chunks, starting at @first. Returns
+ * ERR_CORRUPT for an invalid manifest. */
 int object_explain(struct object_store *s, const void *manifest, size_t len,
                    uint32_t first, uint32_t max,
                    void (*fn)(void *arg, const struct object_shard *shard),
                    void *arg, struct err *err);
 
-/* Can the run be read? 0, or ERR_UNAVAILABLE: a chunk cannot, and *@silent says
- * whether a drive that does not answer may yet have what it lacks. Chunks that
- * miss too much where the layout has them are read, as their shards may lie
- * elsewhere; all others cost a question for each shard. ERR_CORRUPT: not a
- * manifest. */
+/* Checks that a run is readable. Returns ERR_UNAVAILABLE if a chunk is not;
+ * *@silent then tells whether an unreachable drive may have the missing shards.
+ * It makes one request per shard, and reads a chunk only if too many shards are
+ * missing from their places, because they may be elsewhere. Returns ERR_CORRUPT
+ * for an invalid manifest. */
 int object_check(struct object_store *s, const void *manifest, size_t len,
                  bool *silent, struct err *err);
 

@@ -39,18 +39,18 @@
 struct err;
 struct object_store;
 
-/* Delete every shard of a run. Drives that do not answer keep theirs, which
- * are then orphans. ERR_CORRUPT: not a manifest. */
+/* Deletes every shard of a run. Shards on unreachable drives remain as orphans.
+ * Returns ERR_CORRUPT for an invalid manifest. */
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
 
 /* Is a put of this run under way here? Does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
-/* Walk all drives of this server; for each chunk that is older than
- * orphan_age_ms and not of a put in flight, ask @known (chunk id with the low
- * 24 bits of lo cleared: a run); delete the shards of runs that are not known.
- * Gives the count. */
+/* Deletes orphans from all local drives and returns their number. For each
+ * chunk older than orphan_age_ms whose put is not in flight, it asks @known
+ * whether the run exists. A run's id is the chunk id with the low 24 bits of lo
+ * cleared. */
 uint64_t object_collect_orphans(struct object_store *s,
                                 bool (*known)(void *arg, uint64_t hi,
                                               uint64_t lo),
@@ -64,9 +64,9 @@ enum object_defect {
     OBJECT_MANIFEST_BAD,
 };
 
-/* Read and check every shard of a run; @report is called for each defect
- * (@slot is of no meaning for the last two). When @repair, what can be rebuilt
- * is. Gives the count of defects. */
+/* Reads and checks every shard of a run, calls @report for each defect, and
+ * returns their number. For defects of a whole chunk, the slot is meaningless.
+ * With @repair, it rebuilds what it can. */
 uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
                        bool repair,
                        void (*report)(void *arg, enum object_defect defect,

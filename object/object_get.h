@@ -18,22 +18,23 @@ struct err;
 struct object_get;
 struct object_store;
 
-/* ERR_CORRUPT: the manifest is not valid. ERR_RANGE: @offset + @length is past
- * the end. The manifest is copied as far as needed. */
+/* Opens a range for reading, and copies what it needs of the manifest. Returns
+ * ERR_CORRUPT for an invalid manifest, and ERR_RANGE if the range extends past
+ * the end. */
 int object_get_open(struct object_store *s, const void *manifest,
                     size_t manifest_len, uint64_t offset, uint64_t length,
                     struct object_get **out, struct err *err);
 
-/* Give up to @max bytes that follow; none only at the end of the range. A call
- * reads within one chunk. ERR_UNAVAILABLE: fewer shards than are needed;
+/* Returns up to @max of the next bytes, all from one chunk; none means the end
+ * of the range. Returns ERR_UNAVAILABLE if too few shards are readable, or
  * ERR_TIMEOUT. */
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
                     struct err *err);
 
-/* Put up to @max bytes that follow into @out, and give how many, if drives of
- * this server have them in memory: each block is checked, and nobody is waited
- * for. Of those there is none, or something is wrong: 0, and object_get_take
- * goes on from there. Any thread, one at a time. */
+/* Copies up to @max of the next bytes to @out without waiting, if they are in
+ * the local page cache, and returns their number. Each block is checked.
+ * Returns 0 if they are not cached or anything fails; continue with
+ * object_get_take then. Any thread may call it, one at a time. */
 size_t object_get_now(struct object_get *g, void *out, size_t max);
 
 /* As object_get_take, into the caller's memory. */

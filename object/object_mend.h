@@ -1,12 +1,11 @@
-/* object_mend.h: shards that drives lost, rebuilt unasked (P3, P5).
+/* object_mend.h: automatically rebuilds shards that drives have lost (P3, P5).
  *
- * A drive may come up empty, or without what was written while it was gone; a
- * scrub may find a shard bad. What must be rebuilt is known only to who holds
- * the manifests, so that one asks object_mend_wanted now and then, and when it
- * says so walks all manifests through object_mend, and tells the end of it.
+ * A drive may come up empty or miss recent writes, and a scrub may find damage.
+ * Only the manifests say which shards should exist. So their owner polls
+ * object_mend_wanted and, when that returns true, passes every manifest to
+ * object_mend and then calls object_mend_ended.
  *
- * Threads: any, but one at a time; what a wait asks may begin a walk in
- * between.
+ * Threads: any, but one at a time. The go_on callback may start another walk.
  */
 #ifndef GODWIT_OBJECT_OBJECT_MEND_H
 #define GODWIT_OBJECT_OBJECT_MEND_H
@@ -17,30 +16,30 @@
 
 struct object_store;
 
-/* True once after each start, each time a drive of this server has come up or
- * another server is reached again, a while after the map gave slots to drives
- * of this server, and while scrub has found shards bad since the last call. */
+/* Returns true if a walk over all manifests is due: once after a start, after a
+ * local drive comes up or a server becomes reachable again, shortly after local
+ * drives were given new slots, and after a scrub has found damage. */
 bool object_mend_wanted(struct object_store *s);
 
-/* The walk has ended. Was it not @whole, it is wanted again after a pause, for
- * the same shards. */
+/* Ends a walk. If it was not @whole, another walk for the same shards becomes
+ * due after a pause. */
 void object_mend_ended(struct object_store *s, bool whole);
 
-/* Queue the rebuilding of those shards of a run that drives of this server
- * which are up do not have, or that scrub found bad. Waits while the queue is
- * long, not counting what waits for drives itself; @go_on(arg) is asked
- * meanwhile (may be NULL), and false ends it. A damaged manifest is passed
- * over: verify tells. */
+/* Queues the rebuilding of those shards of a run that are missing from working
+ * local drives, or that a scrub found damaged. It waits while the queue is
+ * long, not counting repairs that wait for drives, and stops if the optional
+ * @go_on(arg) returns false. A damaged manifest is skipped; verify reports it.
+ */
 void object_mend(struct object_store *s, const void *manifest, size_t len,
                  bool (*go_on)(void *arg), void *arg);
 
-/* The same for a first walk, which is not held up by what can wait: chunks that
- * miss one shard are left out while the queue is long. True: some were, so walk
- * with object_mend after this. */
+/* Like object_mend, for a quick first walk: while the queue is long, it skips
+ * chunks that miss only one shard. Returns true if it skipped any; then walk
+ * again with object_mend. */
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* Where shards miss, or may, although their drives are up. */
+/* The slots that may lack shards although their drives are up. */
 struct object_owed {
     uint32_t count;  /* of groups */
     uint32_t *slots; /* a bit mask for each group; free() */
@@ -48,9 +47,9 @@ struct object_owed {
     bool idle; /* nobody has asked what is wanted for seconds */
 };
 
-/* What the map gave to drives of this server when their old drives were gone,
- * and what is on drives that came up, counts until a walk that began later has
- * ended whole and its repairs are done. Any thread. */
+/* Reports the local slots that were moved from a lost drive, or whose drive has
+ * just come up. A slot is reported until a later walk and its repairs have
+ * completed. Any thread may call it. */
 void object_owed_look(struct object_store *s, struct object_owed *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* object_move.h: shards from one drive to another, as the map moves them.
+/* object_move.h: moves shards between drives when the map changes.
  *
  * A slot of a placement group changes its drive in four steps:
  *
@@ -41,16 +41,16 @@ struct object_copied {
     uint64_t missed; /* the source had them, and could not give them */
 };
 
-/* Copy every shard of @slot of @group that drive @from has to drive @to.
- * @go_on(arg, bytes) is asked after each batch, and false ends it (ERR_CLOSED).
- * An error of either drive ends it; shards that are damaged are passed over and
- * counted: they will be rebuilt. */
+/* Copies every shard of @slot in @group from drive @from to drive @to. After
+ * each batch it calls @go_on(arg, bytes), and returns ERR_CLOSED if that is
+ * false. An error of either drive also ends it. Damaged shards are skipped and
+ * counted; they are rebuilt later. */
 int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      uint16_t from, uint16_t to,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,
                      struct object_copied *out, struct err *err);
 
-/* A slot that is being copied to a drive: what has come there is no stray. */
+/* A slot that is being copied to a drive. Its shards there are not strays. */
 struct object_arrival {
     uint32_t group;
     uint16_t drive;
@@ -58,13 +58,12 @@ struct object_arrival {
 };
 #define OBJECT_ARRIVALS_MAX 4096
 
-/* Hand on the strays of this server's drives, by the groups as they are now;
- * gives how many there were. Call it when the groups are surely not older than
- * those of the others.
- * @ask(arg, out, &count) gives all arrivals, at most OBJECT_ARRIVALS_MAX, once
- * strays were seen and before they are let go of; then the groups must have all
- * that arrived before. False: nobody can say, so they stay. NULL: there are no
- * arrivals. */
+/* Sends each stray shard on the local drives to its proper drive, and returns
+ * their number. Call it only when the local layout is at least as new as that
+ * of other servers. Before strays are deleted, @ask must list all moves in
+ * progress, at most OBJECT_ARRIVALS_MAX, and the layout must then include all
+ * completed moves. If @ask returns false, the strays are kept. A NULL @ask
+ * means that there are no moves. */
 uint64_t object_settle(struct object_store *s,
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),

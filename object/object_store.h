@@ -1,8 +1,8 @@
 /* object_store.h: erasure-coded runs of chunks over many drives.
  *
- * What object_put, object_get and object_gc share: the drives (peers), the
- * placement map, the pool of buffers, and the puts that are in flight. Has
- * never heard of HTTP or SQL.
+ * This holds the state that object_put, object_get and object_gc share: the
+ * drives (peers), the placement map, the buffer pool, and the puts in flight.
+ * It knows nothing of HTTP or SQL.
  *
  * Threads: open and close at start and end; the rest any.
  */
@@ -49,34 +49,36 @@ struct object_store_options {
     bool only_own;
 };
 
-/* ERR_BAD_INPUT: no groups, or not as above. */
+/* Returns ERR_BAD_INPUT if there are no groups, or they break the rules above.
+ */
 int object_store_open(const struct object_store_options *options,
                       struct object_store **out, struct err *err);
-/* CHECKs that no put or get is open; waits for shards still being written. */
+/* Waits for shards that are still being written, and closes the store. No put
+ * or get may be open. */
 void object_store_close(struct object_store *s);
 
-/* The placement groups from now on: the same ids and policies on drives that
- * may be others, and perhaps more of further policies behind them. Puts and
- * reads under way may still use the old ones. Any thread, one at a time.
- * ERR_BAD_INPUT: not so. */
+/* Replaces the placement groups. Existing groups must keep their ids and codes,
+ * but may have other drives, and new groups may follow; anything else gives
+ * ERR_BAD_INPUT. Running puts and reads may still use the old groups. Any
+ * thread may call it, one at a time. */
 int object_store_set_groups(struct object_store *s,
                             const struct placement_group *groups,
                             uint32_t count, struct err *err);
 
-/* Are there groups of @policy within @realm, so that a put can be by it? */
+/* Returns true if there are placement groups for the code @policy in @realm. */
 bool object_store_knows(struct object_store *s, struct ec_policy policy,
                         uint32_t realm);
-/* The realm of a group; 0 also for one that is not known. */
+/* Returns the realm of a group, or 0 if the group is unknown. */
 uint32_t object_store_realm(const struct object_store *s, uint32_t group);
 
-/* Bytes of the pool buffer that a chunk of @chunk_bytes needs: the data with
- * room for padding, then the parity, by the policy of the store; it is the same
- * whatever groups come later. */
+/* Returns the size of the pool buffer for a chunk of @chunk_bytes: the padded
+ * data plus the parity of the store's default code. Adding groups does not
+ * change it. */
 size_t object_buffer_bytes(const struct object_store *s, uint32_t chunk_bytes);
 
-/* The store will be closed soon: walks over all shards end, and no drive is
- * waited for any more that has not answered. Call it when no request is served
- * any more. NULL is nothing. */
+/* Prepares for closing: ends all walks over shards, and stops waiting for
+ * drives that do not answer. Call it once no requests are being served. @s may
+ * be NULL. */
 void object_store_leave(struct object_store *s);
 
 struct object_store_stats {

@@ -1,8 +1,8 @@
-/* acl.h: access control lists: who was granted what on a bucket or an object.
+/* acl.h: access control lists of buckets and objects.
  *
- * A list names the owner and up to ACL_GRANTS_MAX grants of one permission to
- * one grantee each. Users are known by their names; the gateway turns canonical
- * ids into names and back. The owner needs no grant: it may always do all.
+ * A list has an owner and up to ACL_GRANTS_MAX grants, each of one permission
+ * to one grantee. Users are identified by name; the gateway converts canonical
+ * ids. The owner always has all permissions.
  *
  * Coding, of text: lines that end in '\n': "1" (version), the owner, then one
  * for each grant: a letter for the permission (r READ, w WRITE, g READ_ACP,
@@ -25,7 +25,8 @@ struct err;
 #define ACL_GRANTS_MAX 100 /* AWS: of one list */
 #define ACL_NAME_MAX 128   /* bytes of a user's name */
 
-/* A set; what is granted is one of ACL_PERMISSIONS_TABLE. */
+/* Permissions as bits. A grant has one of the values in ACL_PERMISSIONS_TABLE.
+ */
 enum acl_permission {
     ACL_READ = 1,
     ACL_WRITE = 2,
@@ -47,7 +48,8 @@ struct acl_grant {
     char name[ACL_NAME_MAX + 1]; /* of ACL_USER, else "" */
 };
 
-/* {0} has nothing to free. */
+/* An access control list. One that is all zeros is empty and need not be freed.
+ */
 struct acl {
     char owner[ACL_NAME_MAX + 1];
     size_t count;
@@ -56,41 +58,44 @@ struct acl {
 
 void acl_free(struct acl *a); /* and make empty */
 
-/* Begin a list without grants in @a, which is empty. A longer name is cut, and
- * is nobody's. */
+/* Initializes the empty list @a with an owner. A name longer than ACL_NAME_MAX
+ * is truncated. */
 void acl_begin(struct acl *a, const char *owner);
-/* The same grant again adds nothing. ERR_LIMIT: over ACL_GRANTS_MAX;
- * ERR_BAD_INPUT: no name that a list could hold. @name is of ACL_USER only. */
+/* Adds a grant, unless the list already has it. @name is used only for
+ * ACL_USER. Returns ERR_LIMIT beyond ACL_GRANTS_MAX, and ERR_BAD_INPUT for an
+ * invalid name. */
 int acl_add(struct acl *a, unsigned permission, enum acl_grantee grantee,
             const char *name, struct err *err);
 
-/* The list that a canned one stands for, of a bucket (@bucket_owner NULL) or an
- * object, in @out, which is empty. ERR_BAD_INPUT: there is none of that name.
- * aws-exec-read grants no more than private: there is no EC2. */
+/* Expands a canned ACL into the empty list @out. @bucket_owner is NULL for a
+ * bucket's list. Returns ERR_BAD_INPUT for an unknown name. aws-exec-read
+ * equals private, because there is no EC2. */
 int acl_canned(const char *canned, const char *owner, const char *bucket_owner,
                struct acl *out, struct err *err);
 
-/* What @user (NULL: anonymous) was granted, of enum acl_permission.
- * @ignore_public: as if nothing was granted to all or to all that sign. */
+/* Returns the acl_permission bits granted to @user; NULL means anonymous. With
+ * @ignore_public, grants to AllUsers and AuthenticatedUsers do not count. */
 unsigned acl_permissions(const struct acl *a, const char *user,
                          bool ignore_public);
-/* Is anything granted to all, or to all that sign? */
+/* Returns true if anything is granted to AllUsers or AuthenticatedUsers. */
 bool acl_is_public(const struct acl *a);
-/* Is it what canned private is: FULL_CONTROL of the owner and nothing else? */
+/* Returns true if the only grant is FULL_CONTROL for the owner. */
 bool acl_is_private(const struct acl *a);
-/* Is anything granted to any but @user? */
+/* Returns true if anything is granted to somebody other than @user. */
 bool acl_grants_others(const struct acl *a, const char *user);
 
-/* "READ" of one permission, and back; 0: it is none. */
+/* Convert one permission to its name, such as "READ", and back. An unknown name
+ * gives 0. */
 const char *acl_permission_name(unsigned permission);
 unsigned acl_permission_of(const char *name);
-/* The URI of a group, and back; ACL_USER and NULL: it is none. */
+/* Convert a group to its URI and back. ACL_USER and NULL stand for "no group".
+ */
 const char *acl_group_uri(enum acl_grantee group);
 enum acl_grantee acl_group_of(const char *uri);
 
-/* Append the coding. */
+/* Appends the encoded list to @out. */
 void acl_encode(const struct acl *a, struct buf *out);
-/* ERR_CORRUPT: these bytes are no coding. @out is empty. */
+/* Decodes into the empty list @out. Returns ERR_CORRUPT for invalid bytes. */
 int acl_decode(const void *p, size_t len, struct acl *out, struct err *err);
 
 #endif

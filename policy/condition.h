@@ -30,7 +30,7 @@ bool condition_ip_parse(const char *s, struct condition_ip *out);
 bool condition_ip_within(const struct condition_ip *net,
                          const struct condition_ip *a);
 
-/* What the conditions of one decision share: {0} at its start. */
+/* A cache shared by the conditions of one decision. It must start zeroed. */
 struct condition_cache {
     const char *ip_text; /* NULL: none was read */
     bool ip_good;
@@ -39,33 +39,35 @@ struct condition_cache {
     const struct iam_key *found;
 };
 
-/* What the context says of a key, in lower case; NULL: nothing. */
+/* Looks up the lower-case key @name in the request's context. Returns NULL if
+ * it is absent. */
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* What @value, one of the context's, is called too; NULL: nothing else. */
+/* Returns another name for the context value @value, or NULL if it has none. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
-/* @operator: "ForAnyValue:StringLikeIfExists"; @values: a scalar or an array
- * of them. @vars: are ${variables} understood? */
+/* Compiles a condition. @operator is a name such as
+ * "ForAnyValue:StringLikeIfExists", and @values a scalar or an array. @vars
+ * enables ${variables}. */
 int condition_make(const char *operator, const char * key,
                    const struct json_node *values, bool vars,
                    struct condition **out, struct err *err);
 void condition_free(struct condition *c);
 
-/* @unknown is set when a negated operator holds only because a variable had no
- * value. */
+/* Evaluates a condition. @unknown is set if a negated operator holds only
+ * because a variable has no value. */
 bool condition_holds(const struct condition *c, const struct iam_request *q,
                      struct condition_cache *cache, pattern_value_fn *value,
                      void *arg, bool *unknown);
 
-/* Does it hold only where a key has one certain text? Gives the key, in lower
- * case, and the hash of that text (pattern_hash_step). */
+/* Returns true if the condition holds only when one key has one exact value. It
+ * then sets the lower-case key and the value's hash (pattern_hash_step). */
 bool condition_is_exact(const struct condition *c, const char **key,
                         uint32_t *hash);
 
-/* Does it hold the asker to fixed networks, accounts, VPCs or ARNs, as S3's
- * meaning of "public" wants? */
+/* Returns true if the condition limits callers to fixed networks, accounts,
+ * VPCs or ARNs, so that S3 does not count the statement as public. */
 bool condition_confines(const struct condition *c);
 
 #endif

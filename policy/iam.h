@@ -1,10 +1,9 @@
 /* iam.h: access policies in the JSON language of AWS IAM.
  *
- * A policy is read and compiled once, and then judges any number of requests.
- * A request is who asks (a principal), for which action, on which resource, in
- * which context (a set of keys with values). One policy says ALLOW, DENY or
- * nothing; how several of them and ACLs go together is the caller's rule. An
- * explicit deny beats every allow.
+ * A policy is compiled once and then evaluated for any number of requests. A
+ * request consists of a principal, an action, a resource, and a context of keys
+ * with values. One policy yields ALLOW, DENY or nothing; the caller combines
+ * several policies and ACLs. An explicit deny overrides every allow.
  *
  * Read as AWS does:
  *   - names of elements, Effect and operators are case-sensitive; actions and
@@ -81,14 +80,14 @@ struct iam_request {
     bool unbacked;
 };
 
-/* @bucket is whose policy an IAM_RESOURCE is, and NULL for the other kind:
- * resources that are not its own are refused. ERR_BAD_INPUT: malformed; @err
- * names the element and the reason, "Statement[2]: Effect: ...". ERR_LIMIT:
- * over a bound. */
+/* Compiles a policy. For an IAM_RESOURCE policy, @bucket is its bucket, and
+ * other resources are refused; otherwise it is NULL. ERR_BAD_INPUT names the
+ * element and the reason, as in "Statement[2]: Effect: ...". Returns ERR_LIMIT
+ * if a limit is exceeded. */
 int iam_read(enum iam_kind kind, const char *bucket, const void *p, size_t len,
              struct iam_policy **out, struct err *err);
-/* The same of several documents, which are judged as one policy; of none, it
- * allows nothing. */
+/* iam_read_all compiles several documents into one policy. With no document,
+ * the policy allows nothing. */
 struct iam_text {
     const void *p;
     size_t len;
@@ -96,10 +95,10 @@ struct iam_text {
 int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
-/* The policy that a bucket is to have, where @there is. What S3 does not know
- * in it, an action without wildcards or a kind of principal, is refused here;
- * by iam_read, and if it is just what is there, it is kept, and fits nothing.
- */
+/* Compiles @text as a replacement for the bucket's current policy @there.
+ * Unlike iam_read, it refuses actions without wildcards and kinds of principal
+ * that S3 does not know, unless @text equals @there. Where these are accepted,
+ * they match nothing. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

@@ -1,13 +1,13 @@
-/* iam_check.h: is this a policy that the IAM API or STS may be given?
+/* iam_check.h: extra checks for new policies given to the IAM API or STS.
  *
- * More is asked of a new document than of one that is kept: iam_read takes
- * both, so that what was once accepted goes on to hold.
+ * New documents must meet stricter rules than stored ones. iam_read accepts
+ * both, so a policy that was once accepted stays valid.
  *
- * Each Sid that is not empty stands there once, and a role's trust in an issuer
- * that serves everybody (GitHub, Google) has a condition on who comes.
+ * Each non-empty Sid must be unique. A role that trusts a public issuer, such
+ * as GitHub, must have a condition on the subject.
  *
- * Source: AWS "IAM JSON policy elements: Sid". Policies of buckets are not held
- * to it: S3 takes two statements with one Sid.
+ * Source: AWS "IAM JSON policy elements: Sid". Bucket policies are exempt,
+ * because S3 accepts duplicate Sids.
  * Threads: any.
  */
 #ifndef GODWIT_POLICY_IAM_CHECK_H

@@ -1,9 +1,9 @@
 /* json_tree.h: a JSON document as a tree, strictly read.
  *
- * For documents that strangers send: RFC 8259 to the letter, UTF-8 only, no
- * name twice in an object, no NUL inside a string, nothing behind the value,
- * and bounds on depth, count and size, so that a tree costs at most some
- * hundred times the bytes of its document.
+ * It is meant for untrusted input. It follows RFC 8259 exactly, accepts only
+ * UTF-8, and refuses duplicate names, NULs in strings and trailing data. Limits
+ * on depth, count and size keep a tree within a few hundred times the size of
+ * its document.
  *
  * Threads: a tree is never changed once read; any may read it.
  */
@@ -40,15 +40,15 @@ struct json_node {
 
 struct json_tree;
 
-/* ERR_BAD_INPUT names the byte where the document goes wrong; ERR_LIMIT: over
- * a bound. */
+/* Parses a document. ERR_BAD_INPUT names the offset of the error; ERR_LIMIT
+ * means that a limit was exceeded. */
 int json_tree_read(const void *p, size_t len, struct json_tree **out,
                    struct err *err);
 void json_tree_free(struct json_tree *t);
-/* Borrowed from @t. */
+/* Returns the root node, which belongs to @t. */
 const struct json_node *json_tree_root(const struct json_tree *t);
 
-/* The member @name of an object; NULL: none, or @n is no object. */
+/* Returns the member @name, or NULL if it is missing or @n is not an object. */
 const struct json_node *json_tree_member(const struct json_node *n,
                                          const char *name);
 

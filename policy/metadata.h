@@ -1,7 +1,7 @@
-/* metadata.h: names and values of metadata that devices and policies may say.
+/* metadata.h: validates the metadata names and values of devices and policies.
  *
- * The device refuses what the cluster would, before it takes an object that it
- * could never deliver.
+ * A device applies the same rules as the cluster, so that it never accepts an
+ * object that it could not deliver.
  *
  * Source: AWS S3 User Guide, "Working with object metadata".
  * Threads: any; no state.
@@ -16,9 +16,11 @@
 #define METADATA_OWN "godwit-"  /* names that begin so the cluster writes */
 #define METADATA_HEADER "x-amz-meta-" /* before a name, as a header */
 
-/* a-z 0-9 - _ . and none of the cluster's own. */
+/* Returns true if @name has only a-z, 0-9, '-', '_' and '.', and is not
+ * reserved for the cluster. */
 bool metadata_name_ok(const char *name);
-/* UTF-8 without control bytes; of content types, too. */
+/* Returns true if @value, which may be a content type, is UTF-8 without control
+ * bytes. */
 bool metadata_value_ok(const char *value);
 
 #endif

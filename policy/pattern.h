@@ -1,7 +1,7 @@
 /* pattern.h: compiled patterns of policies: literals, '*', '?', ${variables}.
  *
- * Most patterns differ from what they are asked about within their literal
- * beginning, so that is compared first and as bytes.
+ * Most mismatches occur in a pattern's literal prefix, so that is compared
+ * first, as plain bytes.
  *
  * Threads: never changed once made; any may match.
  */
@@ -30,32 +30,35 @@ struct pattern {
     size_t tail_len; /* literal bytes behind the last wildcard or variable */
 };
 
-/* What a variable stands for; NULL: it has no value. */
+/* Returns the value of a variable, or NULL if it has none. */
 typedef const char *pattern_value_fn(void *arg, const char *key);
 
-/* ERR_BAD_INPUT: a malformed variable; ERR_LIMIT: too long. */
+/* Compiles a pattern. Returns ERR_BAD_INPUT for a malformed variable, and
+ * ERR_LIMIT if it is too long. */
 int pattern_make(struct pattern *p, const char *s, int flags, struct err *err);
 void pattern_free(struct pattern *p);
 
-/* @unknown (may be NULL) is set when a variable that would decide had no value,
- * and then nothing matches. */
+/* Returns true if @s matches. If a needed variable has no value, it returns
+ * false and sets *@unknown, unless that is NULL. */
 bool pattern_match(const struct pattern *p, const char *s, size_t len,
                    pattern_value_fn *value, void *arg, bool *unknown);
-/* Bytes that a matching text must have, by their hash; 0 and 0: none. */
+/* The hash and length of a literal that every matching text contains. Both are
+ * 0 if there is none. */
 struct pattern_part {
     uint32_t hash;
     uint16_t len;
 };
-/* The literal beginning; the literal end (whole patterns without rest have
- * none); and what stands right behind the value of *@key, when that follows the
- * beginning (NULL: no variable does). */
+/* pattern_head returns the literal prefix, and pattern_tail the literal suffix,
+ * which a fully literal pattern lacks. If a variable follows the prefix,
+ * pattern_behind sets *@key to its name and returns the literal after it;
+ * otherwise *@key is NULL. */
 struct pattern_part pattern_head(const struct pattern *p);
 struct pattern_part pattern_tail(const struct pattern *p);
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);
 
-/* Steps from 0 over a text. False hits cost a comparison, never a wrong answer.
- * It is a polynomial, so that the hash of any part of a text follows from those
- * of its beginnings: of j bytes, less that of i bytes times BASE^(j - i). */
+/* Adds one byte to a hash that starts at 0. A collision only costs a
+ * comparison. The hash is a polynomial, so that of bytes i to j is hash(first
+ * j) - hash(first i) * BASE^(j - i). */
 #define PATTERN_HASH_BASE 16777619u
 
 static inline uint32_t pattern_hash_step(uint32_t h, uint8_t c)
@@ -63,7 +66,7 @@ static inline uint32_t pattern_hash_step(uint32_t h, uint8_t c)
     return h * PATTERN_HASH_BASE + c + 1;
 }
 
-/* Neither wildcards nor variables. */
+/* Returns true if the pattern has no wildcards and no variables. */
 bool pattern_is_literal(const struct pattern *p);
 
 #endif

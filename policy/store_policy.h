@@ -7,16 +7,16 @@
  *          "retention":{"minimum":"10y", "mode":"compliance"},
  *          "privacy":{"sealing":"cluster"}}]}
  *
- * docs/POLICY.md says what each field means, docs/policy.schema.json what may
- * stand where. What is not known is refused: a store that leaves out half of
- * what it is told does what nobody wants.
+ * docs/POLICY.md explains the fields, and docs/policy.schema.json is the
+ * schema. Unknown fields are refused, because enforcing only part of a policy
+ * would be unsafe.
  *
- * Rules add up: for a key every rule counts whose prefix it begins with, and in
- * each respect the strictest decides. So the order of rules has no meaning, and
- * one more rule never frees anything.
+ * All rules whose prefix matches a key apply, and in each respect the strictest
+ * wins. So their order does not matter, and adding a rule never releases
+ * anything.
  *
- * Apply judges by it (meta/apply/apply_policy.c), so what version 1 means may
- * never change: another meaning is another version.
+ * The catalogue evaluates policies when it applies commands
+ * (meta/apply/apply_policy.c), so the meaning of version 1 must never change.
  *
  * Pure functions. Threads: any; a policy is never changed once read.
  */
@@ -59,8 +59,8 @@ enum store_sealing {
     STORE_SEALING_END_TO_END, /* before it came */
 };
 
-/* Which decisions on requests stand in the audit log, whatever the store's own
- * level is: as meta/command/audit_entry.h has them. */
+/* Which access decisions are audited, regardless of the store's own level. The
+ * values match meta/command/audit_entry.h. */
 enum store_telling {
     STORE_TELLING_UNSAID,
     STORE_TELLING_DENIED,
@@ -124,18 +124,20 @@ struct store_policy {
     uint32_t recodes; /* a hash of what they say of recoding; 0: nothing */
 };
 
-/* ERR_BAD_INPUT names the field by its path: "rules[1].retention.minimum: ..."
- * ERR_LIMIT: over a bound. */
+/* Parses a policy. ERR_BAD_INPUT names the field by its path, as in
+ * "rules[1].retention.minimum: ...". Returns ERR_LIMIT if a limit is exceeded.
+ */
 int store_policy_read(const void *p, size_t len, struct store_policy **out,
                       struct err *err);
-void store_policy_free(struct store_policy *p); /* NULL is nothing */
+void store_policy_free(struct store_policy *p); /* accepts NULL */
 
-/* May a server of the cluster stand in this zone? */
+/* Returns true if the policy allows a server of the cluster to be in this zone.
+ */
 bool store_policy_admits(const struct store_policy *p, const void *zone,
                          size_t len);
 
-/* What all rules together say of a key; each with the rule that decides it, or
- * NULL. */
+/* The combined effect of all rules on one key. Each value comes with the
+ * deciding rule, or NULL. */
 struct store_care {
     uint64_t minimum_ms;
     enum store_mode mode;
@@ -146,11 +148,11 @@ struct store_care {
     uint32_t versions;
     const struct store_rule *versions_by;
 };
-/* @p NULL: nothing. */
+/* Combines the rules for @key. If @p is NULL, no rule applies. */
 void store_policy_care(const struct store_policy *p, const void *key,
                        size_t key_len, struct store_care *out);
 
-/* A version of an object as it stands in the catalogue. */
+/* An object version, as the catalogue has it. */
 struct store_version {
     const char *key;
     uint64_t modified_ms;
@@ -162,8 +164,8 @@ struct store_version {
     uint64_t since_ms; /* and another took its place then */
 };
 enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
-/* What happens to it, as apply judges. Hold beats retention, retention beats
- * the end that a rule has for it, and any request to erase it. */
+/* What happens to a version. A hold overrides retention; retention overrides
+ * expiry and erasure requests. */
 struct store_verdict {
     enum store_kept kept;
     uint64_t until_ms;                /* of a retention */
@@ -175,49 +177,51 @@ struct store_verdict {
     uint64_t recode_ms; /* from then on it is stored by that rule's code */
     const struct store_rule *recoded_by; /* NULL: by none but the bucket's */
 };
-/* @now_ms: the cluster's time. */
+/* Decides what happens to @v. @now_ms is the cluster's time. */
 void store_policy_judge(const struct store_policy *p,
                         const struct store_version *v, uint64_t now_ms,
                         struct store_verdict *out);
 
-/* The rule by whose code a version of this age is stored: of those whose time
- * has come the one with the longest. When none has, the one that is to be next;
- * NULL: none ever. */
+/* Returns the recode rule for a version of this age: the one with the longest
+ * time that has passed or, if none has, the next one due. Returns NULL if no
+ * rule will ever apply. */
 const struct store_rule *store_policy_recode(const struct store_policy *p,
                                              const void *key, size_t key_len,
                                              uint64_t age_ms);
 
-/* The first rule that an object so sealed would break; NULL: none. */
+/* Returns the first rule that the object's sealing would violate, or NULL. */
 const struct store_rule *store_policy_unsealed(const struct store_policy *p,
                                                const void *key, size_t key_len,
                                                const struct object_facts *f);
-/* The first rule for whose purposes an object would not come; NULL: none. */
+/* Returns the first rule that does not list the object's purpose, or NULL. */
 const struct store_rule *store_policy_aimless(const struct store_policy *p,
                                               const void *key, size_t key_len,
                                               const struct object_facts *f);
-/* The first rule that wants the key sealed, which has not the form; NULL: none.
- */
+/* Returns the first rule that requires a sealed name if @key is not one, or
+ * NULL. */
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
-/* The first rule that keeps @user (NULL: nobody known) from having the store
- * open what is under @key; NULL: none. */
+/* Returns the first rule that forbids decrypting @key for @user, or NULL. A
+ * NULL @user is anonymous. */
 const struct store_rule *store_policy_closed(const struct store_policy *p,
                                              const char *key, const char *user);
-/* How to seal what nobody said anything of: false: not at all; else by the
- * master key *@master, or (NULL) by the cluster's own. What one rule wants
- * sealed is so in the whole bucket: it costs nothing to seal more. What has a
- * residency is sealed, too, for only what is not may stand in the catalogue. */
+/* Returns true if an upload that requests no encryption must be encrypted
+ * anyway. *@master is then the master key to use, or NULL for the default one.
+ * If any rule requires encryption, the whole bucket gets it, because that costs
+ * nothing. Residency also implies encryption, because only unencrypted objects
+ * are stored in the catalogue. */
 bool store_policy_seals(const struct store_policy *p, const char *key,
                         const char **master);
-/* What is to be told of who does something with a key; NULL: with the bucket
- * itself, which may be about any of its keys. */
+/* Returns the audit level for requests on @key. NULL means the bucket itself,
+ * to which all rules apply. */
 enum store_telling store_policy_telling(const struct store_policy *p,
                                         const char *key);
-/* Does any rule end anything? */
+/* Returns true if any rule makes versions expire. */
 bool store_policy_ends(const struct store_policy *p);
-/* Does anything ask for Object Lock? */
+/* Returns true if any rule requires Object Lock. */
 bool store_policy_locks(const struct store_policy *p);
-/* The rule of @old whose compliance @new (NULL: no policy) would weaken. */
+/* Returns a compliance rule of @old that @new would weaken, or NULL. A NULL
+ * @new removes the policy. */
 const struct store_rule *store_policy_weakens(const struct store_policy *old,
                                               const struct store_policy *new);
 

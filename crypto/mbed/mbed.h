@@ -1,8 +1,8 @@
-/* mbed.h: one mbedtls for crypto/mbed and edge-agent/link, whichever is there.
+/* mbed.h: hides the differences between mbedtls 2.28 and 3.6.
  *
- * They are written for 3.6. On 2.28 the same functions have other names, or do
- * without the random numbers that 3.6 asks for; this header translates. Whoever
- * uses mbedtls includes it after the headers of mbedtls.
+ * Godwit's code is written for 3.6. In 2.28 some functions have other names or
+ * take no random generator; this header maps them. Include it after the headers
+ * of mbedtls.
  */
 #ifndef GODWIT_CRYPTO_MBED_H
 #define GODWIT_CRYPTO_MBED_H

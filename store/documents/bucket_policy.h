@@ -8,7 +8,7 @@
 struct meta_bucket;
 struct store_policy;
 
-/* The policy that a bucket was read with; NULL: none. */
+/* Returns the policy that was loaded with @bucket, or NULL. */
 struct store_policy *policy_of_bucket(const struct meta_bucket *bucket);
 
 #endif

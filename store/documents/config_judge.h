@@ -1,7 +1,7 @@
-/* config_judge.h: documents of a bucket's configuration, read and judged.
+/* config_judge.h: validates the documents of a bucket's configuration.
  *
- * A judge is a pure function that holds a document to AWS's rules and gives it
- * in the form in which it is kept.
+ * A judge is a pure function that checks a document against AWS's rules and
+ * converts it to its stored form.
  *
  * Threads: any.
  */
@@ -17,9 +17,9 @@
 struct buf;
 struct err;
 
-/* S3_OK: @out has what is to be kept, the document without its XML declaration
- * (nothing: as if it was never set). Else the error that answers, with its
- * sentence in @err. */
+/* On S3_OK, @out has the document to store, without its XML declaration; an
+ * empty @out clears the setting. Otherwise it returns the S3 error and puts its
+ * message in @err. */
 typedef enum s3_error s3_config_judge(const void *p, size_t len,
                                       struct buf *out, struct err *err);
 
@@ -36,14 +36,15 @@ s3_config_judge s3_encryption_judge; /* <ServerSideEncryptionConfiguration> */
 s3_config_judge s3_public_access_judge;
 s3_config_judge s3_ownership_judge;
 
-/* MalformedXML: the table's message, whatever @err said. */
+/* Returns MalformedXML, and replaces the text of @err by S3's standard message.
+ */
 enum s3_error s3_config_malformed(struct err *err);
 
 s3_config_judge s3_accelerate_judge;
 s3_config_judge s3_request_payment_judge;
 
-/* The bucket that a <BucketLoggingStatus> writes its logs to; NULL: none.
- * free(). */
+/* Returns the target bucket of a <BucketLoggingStatus>, or NULL. The caller
+ * frees it. */
 char *s3_logging_target(const void *p, size_t len);
 
 #define S3_LOGGING_PREFIX_MAX 800 /* AWS: prefix and suffix fit in a key */
@@ -53,7 +54,8 @@ struct s3_logging {
     char prefix[S3_LOGGING_PREFIX_MAX + 1];
     bool partitioned; /* PartitionedPrefix; by the time of delivery */
 };
-/* What it says; NULL: nothing is to be logged. free(). */
+/* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller
+ * frees the result. */
 struct s3_logging *s3_logging_read(const void *p, size_t len);
 
 #endif

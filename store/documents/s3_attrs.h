@@ -1,4 +1,4 @@
-/* s3_attrs.h: what an object says about itself, beside its bytes.
+/* s3_attrs.h: an object's stored headers and metadata.
  *
  * The headers that are kept with an object and given back with it
  * (kept_headers.h), as the opaque attrs of the catalogue: u8 version (1), then
@@ -27,47 +27,50 @@ struct buf;
 #define S3_ATTRS_HIDDEN "godwit-" /* attrs that begin so are not given back */
 #define S3_CHECKSUM_TEXT 96       /* of SHA-512 in base64, "-10000" and NUL */
 
-/* Begin attrs, and append one. */
+/* Start an attribute list, and append one attribute to it. */
 void s3_attrs_begin(struct buf *out);
 void s3_attrs_add(struct buf *out, const char *name, const char *value);
 
-/* Call @fn for each; stops when it returns false. Damaged attrs end the walk.
+/* Calls @fn for each attribute, until it returns false or the list is damaged.
  */
 void s3_attrs_each(const void *attrs, size_t len,
                    bool (*fn)(void *arg, const char *name, const char *value),
                    void *arg);
-/* A copy of one value (free()), or NULL. */
+/* Returns a copy of one value, which the caller frees, or NULL. */
 char *s3_attrs_get(const void *attrs, size_t len, const char *name);
-/* The list of an object (policy/acl.h), the first of its attrs if it has one:
- * that is told without a search. */
+/* An object's ACL (policy/acl.h) is always its first attribute, so it is found
+ * without a search. */
 void s3_attrs_add_acl(struct buf *out, const struct acl *acl);
 bool s3_attrs_has_acl(const void *attrs, size_t len);
-/* False: there is none, or none that can be read. @out is empty. */
+/* Decodes the ACL into the empty @out. Returns false if it is missing or
+ * damaged. */
 bool s3_attrs_acl(const void *attrs, size_t len, struct acl *out);
-/* Append the list of these attrs, if they have one, to others just begun. */
+/* Copies the ACL, if there is one, to a list that was just started. */
 void s3_attrs_copy_acl(const void *attrs, size_t len, struct buf *out);
-/* Append all attrs but checksums and the list to @out (begun). */
+/* Appends all attributes except the ACL to the started list @out. Checksums are
+ * included only with @with_checksum. */
 void s3_attrs_copy(const void *attrs, size_t len, bool with_checksum,
                    struct buf *out);
 
-/* The same but for what says how the object is sealed, and for what each object
- * has of its own. */
+/* Like s3_attrs_copy, but also leaves out encryption, storage class and website
+ * redirect. */
 void s3_attrs_copy_plain(const void *attrs, size_t len, bool with_checksum,
                          struct buf *out);
-/* Append just that: storage class and website redirect. */
+/* Appends only the storage class and the website redirect. */
 void s3_attrs_copy_own(const void *attrs, size_t len, struct buf *out);
 
 #define S3_CLASS_STANDARD "STANDARD"
 /* Does S3 have a storage class of this name? */
 bool s3_attrs_is_class(const char *name);
-/* <StorageClass>: what was asked for, or STANDARD. */
+/* Appends <StorageClass> with the requested class, or STANDARD. */
 void s3_attrs_show_class(const void *attrs, size_t len, struct buf *xml);
 
-/* "x-amz-checksum-crc32c" and back. */
+/* Convert a digest kind to its header, such as "x-amz-checksum-crc32c", and
+ * back. */
 const char *s3_checksum_header(enum digest_kind kind);
 bool s3_checksum_kind(const char *header, enum digest_kind *out);
-/* The checksum kept in @attrs; false when there is none. @value may end
- * in "-N", for a composite one. */
+/* Finds the checksum in @attrs, or returns false. A composite @value ends in
+ * "-N". */
 bool s3_attrs_checksum(const void *attrs, size_t len, enum digest_kind *kind,
                        char value[S3_CHECKSUM_TEXT]);
 

@@ -1,10 +1,9 @@
-/* s3_lifecycle.h: when the objects of a bucket end.
+/* s3_lifecycle.h: computes when lifecycle rules make objects expire.
  *
- * The rules stand in the bucket's <LifecycleConfiguration>. What is asked here
- * is pure: rules and an object, or an upload, give the time from which it is
- * due, and the rule that says so. Times are cluster times; a day counts from
- * the midnight (UTC) after the moment that is one day later, as with AWS, so
- * nothing is due early.
+ * The rules come from the bucket's <LifecycleConfiguration>. Given the rules
+ * and an object or upload, these pure functions return when it is due and by
+ * which rule. Times are cluster times. As on AWS, they are rounded up to the
+ * next midnight (UTC), so nothing expires early.
  *
  * When several rules fit, the earliest time decides.
  *
@@ -30,8 +29,8 @@ struct err;
 #define S3_LIFECYCLE_ID_MAX 255
 #define S3_LIFECYCLE_NEVER UINT64_MAX
 
-/* To another storage class. There is one, so it is kept, given back, and
- * changes nothing. */
+/* A transition to another storage class. It is stored and returned, but has no
+ * effect, because there is only one class. */
 struct s3_transition {
     bool noncurrent;
     uint32_t days, newer; /* newer: noncurrent versions that stay */
@@ -66,8 +65,8 @@ struct s3_lifecycle {
     struct s3_lifecycle_rule *rules;
 };
 
-/* S3_OK, or the error that answers with its sentence in @err.
- * s3_lifecycle_free. */
+/* Parses the rules; free them with s3_lifecycle_free. Returns S3_OK, or an S3
+ * error with its message in @err. */
 enum s3_error s3_lifecycle_read(const void *p, size_t len,
                                 struct s3_lifecycle *out, struct err *err);
 void s3_lifecycle_free(struct s3_lifecycle *l);
@@ -80,29 +79,29 @@ struct s3_lifecycle_object {
     const struct s3_tags *tags; /* NULL: none */
 };
 
-/* Each gives the time from which it is due, S3_LIFECYCLE_NEVER for never, and
- * the rule in *@rule (may be NULL). */
+/* Each of the following returns when its subject is due, or S3_LIFECYCLE_NEVER.
+ * It sets *@rule to the deciding rule, unless @rule is NULL. */
 
-/* What the key names now. */
+/* Returns when the current version of a key expires. */
 uint64_t s3_lifecycle_current(const struct s3_lifecycle *l,
                               const struct s3_lifecycle_object *o,
                               const struct s3_lifecycle_rule **rule);
-/* A version that another replaced at @since_ms, with @newer noncurrent ones
- * between. */
+/* Returns when a version expires that became noncurrent at @since_ms and has
+ * @newer newer noncurrent versions. */
 uint64_t s3_lifecycle_noncurrent(const struct s3_lifecycle *l,
                                  const struct s3_lifecycle_object *o,
                                  uint64_t since_ms, size_t newer,
                                  const struct s3_lifecycle_rule **rule);
-/* A delete marker with no other version of its key. */
+/* Returns when a delete marker expires that is the only version of its key. */
 uint64_t s3_lifecycle_marker(const struct s3_lifecycle *l, const char *key,
                              uint64_t modified_ms,
                              const struct s3_lifecycle_rule **rule);
-/* An upload that was begun at @begun_ms. */
+/* Returns when an upload that began at @begun_ms is aborted. */
 uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
                              uint64_t begun_ms,
                              const struct s3_lifecycle_rule **rule);
 
-/* Does any rule end a version? */
+/* Returns true if any rule makes versions expire. */
 bool s3_lifecycle_ends(const struct s3_lifecycle *l);
 
 /* Do rules look at tags at all? */

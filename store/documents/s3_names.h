@@ -10,10 +10,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* AWS's rules for general purpose buckets; *@why is static. */
+/* Checks a name against AWS's rules for general purpose buckets. On failure
+ * *@why is a static message. */
 bool s3_bucket_name_valid(const char *name, const char **why);
 
-/* 1..META_KEY_MAX bytes of UTF-8 without NUL; *@why is static. */
+/* Checks that a key is 1..META_KEY_MAX bytes of UTF-8 without NUL. On failure
+ * *@why is a static message. */
 bool s3_key_valid(const char *key, size_t len, const char **why);
 
 #endif

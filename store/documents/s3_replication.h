@@ -43,15 +43,18 @@ struct s3_replication {
     size_t count;
 };
 
-/* As a judge (config_judge.h): gives what META_CONFIG_REPLICATION keeps. */
+/* Validates the document (config_judge.h) and produces the value stored as
+ * META_CONFIG_REPLICATION. */
 s3_config_judge s3_replication_judge;
 
-/* What such a value says; false: it is none. s3_replication_free. */
+/* Decodes a stored value, or returns false. Free it with s3_replication_free.
+ */
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
 
-/* The rule for an object with tags as they are kept; NULL: it stays here. */
+/* Returns the rule for an object with these stored tags, or NULL if the object
+ * is not replicated. */
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);

@@ -36,38 +36,43 @@ struct s3_tags {
     struct s3_tag *list; /* in the order sent */
 };
 
-/* Readers: S3_OK, or the error that answers, with its sentence in @err (none
- * there: the table's message); @out is then untouched. @max is one of
- * S3_TAGS_*_MAX, and says what the tags are of. s3_tags_free. */
+/* The following parsers return S3_OK, or an S3 error with its message in @err
+ * (empty for the standard message), and then leave @out untouched. @max is one
+ * of S3_TAGS_*_MAX, and also tells bucket tags from object tags. Free the
+ * result with s3_tags_free. */
 
-/* <Tagging><TagSet><Tag><Key/><Value/></Tag>.. */
+/* Parses a <Tagging> document. */
 enum s3_error s3_tags_read(const void *p, size_t len, size_t max,
                            struct s3_tags *out, struct err *err);
-/* All <Tag> of @set; adds to @out, on failure too. */
+/* Adds every <Tag> of @set to @out. After a failure, some may have been added.
+ */
 enum s3_error s3_tags_take(const struct s3_node *set, size_t max,
                            struct s3_tags *out, struct err *err);
-/* The header x-amz-tagging: k1=v1&k2=v2, escaped as in a query. */
+/* Parses the header x-amz-tagging: k1=v1&k2=v2, escaped as in a query. */
 enum s3_error s3_tags_query(const char *query, size_t max, struct s3_tags *out,
                             struct err *err);
-/* One more, copied; as the readers. */
+/* Adds a copy of @t to @set, with the same checks as the parsers. */
 enum s3_error s3_tags_add(struct s3_tags *set, const struct s3_tag *t,
                           size_t max, struct err *err);
 void s3_tags_free(struct s3_tags *t);
 
-/* <Tag>...</Tag> for each. */
+/* Appends a <Tag> element for each tag. */
 void s3_tags_write_each(const struct s3_tags *t, struct buf *out);
-/* <Tagging ...>: the whole document but its XML declaration. */
+/* Appends a whole <Tagging> document, without the XML declaration. */
 void s3_tags_write(const struct s3_tags *t, struct buf *out);
-/* As s3_tags_query reads it: the form in which tags are kept. */
+/* Appends the tags in the form that s3_tags_query reads, which is also how they
+ * are stored. */
 void s3_tags_write_query(const struct s3_tags *t, struct buf *out);
 /* The value of @key; NULL for none. */
 const char *s3_tags_value(const struct s3_tags *t, const char *key);
-/* Has @t (NULL: none) each tag of @wanted, with its value? */
+/* Returns true if @t has every tag of @wanted with the same value. A NULL @t is
+ * an empty set. */
 bool s3_tags_include(const struct s3_tags *t, const struct s3_tags *wanted);
 
-/* By the rules of one tag. */
+/* Validates the key and value of one tag. */
 enum s3_error s3_tag_judge(const struct s3_tag *t, struct err *err);
-/* One <Tag>, for filters: key and value by the rules. Gives both (free()). */
+/* Parses and validates one <Tag> of a filter. The caller frees its key and
+ * value. */
 enum s3_error s3_tag_read(const struct s3_node *tag, struct s3_tag *out,
                           struct err *err);
 

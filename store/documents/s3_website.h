@@ -1,14 +1,12 @@
-/* s3_website.h: what makes a bucket a website.
+/* s3_website.h: the configuration of a bucket that is served as a website.
  *
- * A <WebsiteConfiguration> names the document that stands for a folder, the one
- * that is shown with an error, and rules that redirect. A rule fits by the
- * beginning of the key that was asked for, by the status of an error, or by
- * both; the first that fits decides. RedirectAllRequestsTo is a rule that
- * always fits.
+ * A <WebsiteConfiguration> names an index document, an error document and
+ * redirect rules. A rule matches on a key prefix, an error status, or both; the
+ * first match decides. RedirectAllRequestsTo is a rule that always matches.
  *
- * Locations are safe in a header and on a page, whatever stands in a document
- * or a request. Without a host and a protocol of the rule they are paths:
- * whoever stands in front of the store may serve it by another name, or by TLS.
+ * Redirect locations are escaped, so they are safe in a header and on a page.
+ * Unless the rule names a host or protocol they are only paths, because a proxy
+ * may serve the site under another name or with TLS.
  *
  * Source: AWS S3 API Reference, PutBucketWebsite; S3 User Guide, "Configuring
  * an index document", "Configuring a webpage redirect".
@@ -41,23 +39,24 @@ struct s3_website {
     struct s3_website_rule *rules;
 };
 
-/* Read a kept document; NULL: it is none. s3_website_free. */
+/* Parses a stored document, or returns NULL. Free it with s3_website_free. */
 struct s3_website *s3_website_read(const void *p, size_t len);
-void s3_website_free(struct s3_website *w); /* NULL is nothing */
+void s3_website_free(struct s3_website *w); /* accepts NULL */
 
-/* The rule for a request of @key that is to be answered with the status @error,
- * or (0) that nobody has looked at yet; NULL: none. */
+/* Returns the rule for a request of @key that failed with the status @error, or
+ * NULL. @error is 0 before the object has been looked up. */
 const struct s3_website_rule *s3_website_match(const struct s3_website *w,
                                                const char *key, unsigned error);
 
-/* Append where the rule sends who asked @host ("" when not said) for @key, with
- * @query as it was sent ("": none). */
+/* Appends the location to which @rule redirects a request for @key. @host and
+ * the raw @query are empty if the request has none. */
 void s3_website_location(const struct s3_website_rule *rule, const char *host,
                          const char *key, const char *query, struct buf *out);
-/* Append the path of the folder @key, which was asked for without its slash. */
+/* Appends the path of the folder @key, for redirecting a request that lacks the
+ * final slash. */
 void s3_website_folder(const char *key, const char *query, struct buf *out);
-/* Append a URL, or a piece of one, with all escaped that must not stand there.
- */
+/* Appends a URL or part of one, escaping all characters that a URL must not
+ * contain. */
 void s3_website_url(const char *text, struct buf *out);
 
 #endif

@@ -11,10 +11,11 @@
 
 #define VERSION_ID_TEXT 17
 
-/* The version that @text names: NULL the current one. False: @text is no
- * version id; *@why says so. */
+/* Parses a version id; a NULL @text means the current version. Returns false,
+ * with the reason in *@why, if it is invalid. */
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
-/* Of a number or META_VERSION_NULL, META_VERSION_MARKER left out. */
+/* Formats a version number or META_VERSION_NULL. The META_VERSION_MARKER bit is
+ * ignored. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
 
 #endif

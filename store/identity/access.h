@@ -1,8 +1,9 @@
-/* access.h: users and buckets as the judging of requests wants them.
+/* access.h: cached users and buckets, for authorizing requests.
  *
- * Read from this server's copy of the catalogue and kept until a user, a key or
- * a bucket changes in it (meta_access_revision), so nothing is older than that
- * copy, and nobody is waited for. What is given is counted; give it back.
+ * They are read from the local copy of the catalogue, without waiting for other
+ * servers, and cached until a user, key or bucket changes there
+ * (meta_access_revision). Results are reference-counted; the caller must
+ * release them.
  *
  * Threads: any.
  */
@@ -34,13 +35,13 @@ struct store_policy;
 #define ACCESS_ARN_MAX 832             /* with a path of 512, a name of 255 */
 #define ACCESS_DEVICE_PREFIX "device/" /* of a device's name as a user */
 
-/* What is given to several, and freed with the last. */
+/* A reference count. The object is freed when the last holder releases it. */
 struct counted {
     atomic_uint refs;
 };
 
-/* Who asks: root, a user that is an account of its own, or a user of an
- * account (iam_record.h), which may what its policies say. */
+/* The caller of a request: root, a user that is its own account, or a user
+ * within an account (iam_record.h), who may do only what its policies allow. */
 struct access_user {
     struct counted counted;
     bool root;
@@ -63,7 +64,7 @@ struct access_user {
     uint8_t key[META_FINGERPRINT]; /* a device's: its public key */
 };
 
-/* What BlockPublicAcls and so on are called, as a set. */
+/* The four settings of a public access block, as bits. */
 enum access_block {
     ACCESS_BLOCK_ACLS = 1,
     ACCESS_IGNORE_ACLS = 2,
@@ -98,7 +99,7 @@ struct access_bucket {
 };
 
 struct access *access_new(void);
-void access_free(struct access *a); /* NULL is nothing */
+void access_free(struct access *a); /* accepts NULL */
 
 /* ---- root ----
  * Root may have two keys while one takes the place of the other. What root
@@ -107,51 +108,57 @@ void access_free(struct access *a); /* NULL is nothing */
 
 #define ACCESS_ROOT_KEYS 2
 
-/* From now on root has these keys and no others; the newest first. First called
- * before the first request. */
+/* Replaces root's keys; the newest comes first. It must be called before the
+ * first request. */
 void access_set_root(struct access *a, const struct credentials *keys,
                      size_t count);
-/* Copies of them, into room for ACCESS_ROOT_KEYS; gives how many. Free them. */
+/* Copies root's keys to @out, which has room for ACCESS_ROOT_KEYS, and returns
+ * their number. The caller frees them. */
 size_t access_root_keys(struct access *a, struct credentials *out);
-/* Root, with its newest key. */
+/* Returns the root user, with its newest key. */
 struct access_user *access_root(const struct store *store);
-/* Of root's account; as long as @store lives. */
+/* Returns the name of root's account. It is valid as long as @store is. */
 const char *access_root_name(const struct store *store);
-/* Is it root's name, or one of its access keys? */
+/* Returns true if @text is root's name or one of its access keys. */
 bool access_is_root(const struct store *store, const char *text);
-/* See that the catalogue keeps root's name. May wait for other servers. */
+/* Ensures that root's name is stored in the catalogue. May wait for other
+ * servers. */
 void access_keep_root(const struct store *store);
 
-/* ERR_NOT_FOUND: there is no such access key, or its user has a policy that
- * cannot be read. Others: it cannot be told. */
+/* Looks up the user of an access key. Returns ERR_NOT_FOUND if the key is
+ * unknown or the user's policy is unreadable. Any other error means that the
+ * lookup failed. */
 int access_user(struct store *store, const char *access_key,
                 struct access_user **out, struct err *err);
-/* Who acts in the role that is @row in the catalogue. ERR_NOT_FOUND. */
+/* Looks up the role whose catalogue row is @row, or returns ERR_NOT_FOUND. */
 int access_role(struct store *store, const char *row, struct access_user **out,
                 struct err *err);
-/* Device @number, called "device/NAME". ERR_NOT_FOUND: it is not enrolled, or
- * it was revoked, or its policy cannot be read. Others: it cannot be told. */
+/* Looks up device @number as the user "device/NAME". Returns ERR_NOT_FOUND if
+ * it is not enrolled, is revoked, or has an unreadable policy. Any other error
+ * means that the lookup failed. */
 int access_device(struct store *store, uint64_t number,
                   struct access_user **out, struct err *err);
-void access_user_free(struct access_user *u); /* NULL is nothing */
-/* ERR_NO_BUCKET: this copy has none of that name. Others: it cannot be told. */
+void access_user_free(struct access_user *u); /* accepts NULL */
+/* Looks up a bucket. Returns ERR_NO_BUCKET if the local copy of the catalogue
+ * lacks it. Any other error means that the lookup failed. */
 int access_bucket(struct store *store, const char *bucket,
                   struct access_bucket **out, struct err *err);
-void access_bucket_free(struct access_bucket *b); /* NULL is nothing */
+void access_bucket_free(struct access_bucket *b); /* accepts NULL */
 
-/* The 12 digits of the account that a user is. */
+/* Computes the 12-digit account id of the user @name. */
 void access_account(const char *name, char out[13]);
-/* @type: "user" or "role"; @path begins and ends with '/'. */
+/* Formats an ARN. @type is "user" or "role"; @path begins and ends with '/'. */
 void access_arn(const char *account, const char *type, const char *path,
                 const char *name, char out[ACCESS_ARN_MAX]);
 
 /* The flags of a stored PublicAccessBlockConfiguration. */
 unsigned access_block_of(const void *document, size_t len);
-/* Does a stored RequestPaymentConfiguration say so? */
+/* Returns true if a stored RequestPaymentConfiguration says that the requester
+ * pays. */
 bool access_requester_pays(const void *document, size_t len);
-/* Of stored OwnershipControls; @document NULL: none. */
+/* Parses stored OwnershipControls. A NULL @document gives the default. */
 enum access_ownership access_ownership_of(const void *document, size_t len);
-/* "ObjectWriter" and so on; false: it is none of them. */
+/* Parses a value such as "ObjectWriter". Returns false if it is unknown. */
 bool access_ownership_parse(const char *text, enum access_ownership *out);
 
 #endif

@@ -12,17 +12,17 @@ struct credentials;
 struct err;
 struct store;
 
-/* Root credentials: from the environment, else from DATA/credentials, else made
- * there. Tells @store->access. */
+/* Loads root's credentials into @store->access: from the environment, or else
+ * from DATA/credentials, which is created if missing. */
 int credentials_load(struct store *store, struct err *err);
-/* What DATA/credentials says by now is so from now on; unless that is not in
- * order, which is logged. */
+/* Reloads DATA/credentials. If the file is invalid, it logs that and keeps the
+ * old keys. */
 void credentials_reload(struct store *store);
-/* Keep these, one or two pairs and the newest first, in DATA/credentials. */
+/* Writes one or two key pairs, the newest first, to DATA/credentials. */
 int credentials_save(const char *data, const struct credentials *keys,
                      size_t count, struct err *err);
 
-/* A fresh pair of 20 and 40 characters. */
+/* Generates a random access key of 20 characters and a secret of 40. */
 void credentials_draw(char access_key[21], char secret_key[41]);
 
 #endif

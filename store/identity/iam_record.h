@@ -1,12 +1,12 @@
 /* iam_record.h: what the catalogue keeps of a user, role or group of an
  * account.
  *
- * An account is root, or a user that `godwit user add` made. Its users, which
- * the IAM API makes, are rows of the same table: ACCOUNT/NAME, or /NAME of
- * root's; its roles are ACCOUNT/role:NAME, its managed policies
- * ACCOUNT/policy:NAME, identity providers /provider:HASH (web_token.h); its
- * groups are groups called ACCOUNT/NAME. What is the
- * policy of others is for them this record, a JSON object:
+ * An account is root, or a user created by `godwit user add`. Entities created
+ * through the IAM API are rows of the same table. Users are called ACCOUNT/NAME
+ * (/NAME in root's account), roles ACCOUNT/role:NAME, managed policies
+ * ACCOUNT/policy:NAME, and identity providers /provider:HASH (web_token.h).
+ * Groups are ordinary groups called ACCOUNT/NAME. In place of a policy, these
+ * rows hold a JSON record:
  *
  *     path, id     texts
  *     policies     inline policies by name, each as it was sent; of a managed
@@ -45,7 +45,7 @@ struct iam_text;
 #define IAM_LIST_MAX 100 /* of each list */
 #define IAM_TEXTS_MAX (2 * IAM_LIST_MAX)
 
-/* Texts by name, in the order of names. */
+/* A list of named strings, sorted by name. */
 struct iam_list {
     size_t count;
     struct iam_entry {
@@ -59,37 +59,40 @@ struct iam_record {
     struct iam_list policies, attached, inactive, about;
 };
 
-/* ERR_BAD_INPUT. iam_record_free, on failure too. */
+/* Parses a record, or returns ERR_BAD_INPUT. Call iam_record_free even after a
+ * failure. */
 int iam_record_read(const void *p, size_t len, struct iam_record *out,
                     struct err *err);
 void iam_record_write(const struct iam_record *u, struct buf *out);
 void iam_record_free(struct iam_record *u);
-/* Its policies, put behind the *@count that are there: at most IAM_TEXTS_MAX,
- * with the managed ones of its account, which are left out (user_policy.h).
- * They are borrowed from @u. ERR_BAD_INPUT. */
+/* Appends the record's policy documents to the *@count already in @out, up to
+ * IAM_TEXTS_MAX in all. The account's own managed policies are left out (see
+ * user_policy.h). The texts belong to @u. Can return ERR_BAD_INPUT. */
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
-/* All that it may by itself; iam_free. ERR_BAD_INPUT. */
+/* Compiles the record's own policies into one; free it with iam_free. Can
+ * return ERR_BAD_INPUT. */
 int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
                       struct err *err);
 
-/* Of a managed policy: the document that counts, or NULL. */
+/* Returns the default version's document of a managed policy, or NULL. */
 const char *iam_record_document(const struct iam_record *policy);
 
-/* NULL: none of that name. */
+/* Returns the text called @name, or NULL. */
 const char *iam_list_find(const struct iam_list *l, const char *name);
-/* Takes the place of one of that name. False: there are too many. */
+/* Adds or replaces the entry @name. Returns false if the list is full. */
 bool iam_list_put(struct iam_list *l, const char *name, const char *text);
-/* False: there is none. */
+/* Removes the entry @name. Returns false if there is none. */
 bool iam_list_remove(struct iam_list *l, const char *name);
 void iam_list_free(struct iam_list *l);
 
-/* The document of a managed policy, one of AWS's that are of use here; NULL:
- * there is none of that ARN. */
+/* Returns the document of one of AWS's managed policies, or NULL if Godwit does
+ * not have it. */
 const char *iam_managed_policy(const char *arn);
-/* Their ARNs; NULL past the last. */
+/* Returns the ARN of the @i-th of these policies, or NULL past the last. */
 const char *iam_managed_arn(size_t i);
-/* Is it one of AWS's, whether it is known here or not? */
+/* Returns true if @arn names a policy managed by AWS, even one that Godwit does
+ * not have. */
 bool iam_is_of_aws(const char *arn);
 
 #endif

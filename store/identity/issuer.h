@@ -1,13 +1,13 @@
-/* issuer.h: the keys by which an OpenID Connect provider signs its tokens.
+/* issuer.h: fetches and caches the signing keys of OpenID Connect providers.
  *
- * They come from the provider: its discovery document names the key set. Both
- * are asked at the issuer's own address alone: no redirect is followed, and a
- * key set at another host is refused. A request has 4 s, a document 256 KiB.
+ * The provider's discovery document names its key set. Both are fetched only
+ * from the issuer's own host, without redirects. A request may take 4 s, and a
+ * document may have 256 KiB.
  *
- * Keys are kept in memory. A token by a key that is not known has the set
- * fetched again, at most once in ISSUER_PAUSE_MS; so does its age, after an
- * hour. While the provider does not answer, what is known counts for a day.
- * One thread asks; at most ISSUER_WAITING_MAX others wait for it.
+ * The set is fetched again after an hour, and when a token uses an unknown key,
+ * but at most once in ISSUER_PAUSE_MS. While the provider is unreachable,
+ * cached keys stay valid for a day. One thread fetches; at most
+ * ISSUER_WAITING_MAX others wait for it.
  *
  * Source: OpenID Connect Discovery 1.0; RFC 7517 (key sets). Threads: any.
  */
@@ -25,15 +25,16 @@ struct jwt;
 #define ISSUERS_MAX 64       /* whose keys are kept */
 
 struct issuers *issuers_new(void);
-void issuers_free(struct issuers *s); /* NULL is nothing */
+void issuers_free(struct issuers *s); /* accepts NULL */
 
-/* Can a provider have this address? https, or http on this machine; no query
- * and no fragment. ERR_BAD_INPUT. */
+/* Returns ERR_BAD_INPUT unless @url is HTTPS, or HTTP on this machine, and has
+ * no query or fragment. */
 int issuer_check_url(const char *url, struct err *err);
 
-/* Is @t signed by a key of the issuer at @url? @key_id: that its header names,
- * or "". ERR_MISMATCH: no. ERR_UNAVAILABLE: the provider does not say its keys.
- * ERR_BUSY: too many wait for it. */
+/* Verifies that the issuer at @url signed @t. @key_id comes from the token's
+ * header, or is empty. Returns ERR_MISMATCH for a wrong signature,
+ * ERR_UNAVAILABLE if the keys cannot be fetched, and ERR_BUSY if too many
+ * threads are waiting for them. */
 int issuer_verify(struct issuers *s, const char *url, const char *key_id,
                   const struct jwt *t, struct err *err);
 

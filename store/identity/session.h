@@ -1,12 +1,13 @@
 /* session.h: the temporary credentials that a request comes with.
  *
- * A session is its user, narrowed: what its user may not, it may not, nor what
- * its policy (if it has one) does not allow, whoever else would let it. It ends
- * at its time, and at once when the access key that asked for it is removed,
- * or its user is. One by a web identity is its role, and ends with that.
+ * A session may do only what both its user and its own policy, if it has one,
+ * allow. It ends when it expires, or as soon as its user or the access key that
+ * requested it is removed. A web identity's session acts as its role, and ends
+ * when that is removed.
  *
- * Tokens that were opened are kept with their policies compiled, since each
- * request brings one again; they say nothing that could become old.
+ * Decrypted tokens are cached with their compiled policies, because every
+ * request repeats its token. Tokens are immutable, so the cache cannot become
+ * stale.
  *
  * Threads: any.
  */
@@ -35,28 +36,30 @@ struct session {
 };
 
 struct sessions *sessions_new(void);
-void sessions_free(struct sessions *s); /* wipes; NULL is nothing */
+void sessions_free(struct sessions *s); /* wipes; accepts NULL */
 
-/* The session of @token; session_free it. ERR_BAD_INPUT: it is none of this
- * store's; ERR_UNAVAILABLE: there is no root key here. */
+/* Returns the session of @token; release it with session_free. Returns
+ * ERR_BAD_INPUT if this store did not issue the token, and ERR_UNAVAILABLE if
+ * this server has no root key. */
 int session_find(struct store *store, const char *token, struct session **out,
                  struct err *err);
-void session_free(struct session *s); /* NULL is nothing */
-/* Is it of this user, and by the secret that it has now? */
+void session_free(struct session *s); /* accepts NULL */
+/* Returns true if the session was requested by @u with its current secret. */
 bool session_is_of(const struct store *store, const struct session *s,
                    const struct access_user *u);
 
-/* @u: in which it acts, a role or its user. */
+/* Computes a session's ARN and id. @u is the role or user that it acts as. */
 void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);
 
-/* Who asked for it: its user, or of a web identity its role. ERR_NOT_FOUND. */
+/* Looks up who requested the session: its user or, for a web identity, its
+ * role. Can return ERR_NOT_FOUND. */
 int session_asker(struct store *store, const struct session *s,
                   struct access_user **out, struct err *err);
 
-/* A new one for @u, whose key @access_key asks: @claims with what it asks for
- * (the user, the mark and the key are filled in). Appends the token.
- * ERR_UNAVAILABLE. */
+/* Creates a session for @u, requested with @access_key, and appends its token.
+ * @claims has the requested settings; this fills in the user, mark and key. Can
+ * return ERR_UNAVAILABLE. */
 int session_make(const struct store *store, const struct access_user *u,
                  const char *access_key, struct session_claims *claims,
                  struct session_keys *keys, struct buf *token, struct err *err);

@@ -1,9 +1,9 @@
 /* session_token.h: temporary credentials that no server has to keep.
  *
- * A session says whose it is, until when, and what narrows it: its claims.
- * They are sealed, and the client sends them with each request: its token. All
- * comes from the root key (crypto/root_key.h) and a random id, so each server
- * of a cluster knows the session as well as the one that made it:
+ * A session's claims say whose it is, when it expires and which policy limits
+ * it. The token, which the client sends with each request, is the encrypted
+ * claims. All keys are derived from the root key (crypto/root_key.h) and a
+ * random id, so every server can check a token:
  *
  *     prk         HKDF-Extract(salt: 16 bytes id, root key)
  *     token       base64 of u8 1 (the format), id, then the claims sealed:
@@ -68,18 +68,18 @@ struct session_claims {
     size_t context_len;
 };
 
-/* What goes with a token; wipe it. */
+/* The credentials that belong to a token. The caller wipes them. */
 struct session_keys {
     char access_key[SESSION_ACCESS_KEY + 1];
     char secret_key[SESSION_SECRET + 1];
 };
 
-/* Does it have the form of a session's, which no user's may have? */
+/* Returns true if @access_key has the form reserved for sessions. */
 bool session_key_is(const char *access_key);
 
 void session_keys(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   struct session_keys *out);
-/* The mark of who has @secret_key, in the session @id. */
+/* Computes the mark that ties the session @id to @secret_key. */
 void session_mark(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   const char *secret_key, uint8_t out[SESSION_MARK]);
 
@@ -87,8 +87,8 @@ void session_mark(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
 void session_token_seal(const uint8_t root[ROOT_KEY],
                         const uint8_t id[SESSION_ID],
                         const struct session_claims *claims, struct buf *out);
-/* ERR_BAD_INPUT: it has not the form of a token, or the root key did not seal
- * it. */
+/* Decrypts a token. Returns ERR_BAD_INPUT if it is malformed or was not
+ * encrypted with this root key. */
 int session_token_open(const uint8_t root[ROOT_KEY], const char *token,
                        uint8_t id[SESSION_ID], struct session_claims *out,
                        struct err *err);
@@ -96,7 +96,7 @@ int session_token_open(const uint8_t root[ROOT_KEY], const char *token,
 /* ---- the claims alone ---- */
 
 void session_claims_put(struct buf *out, const struct session_claims *claims);
-/* ERR_BAD_INPUT. */
+/* Decodes claims, or returns ERR_BAD_INPUT. */
 int session_claims_read(const void *p, size_t len, struct session_claims *out,
                         struct err *err);
 

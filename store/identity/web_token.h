@@ -1,13 +1,13 @@
-/* web_token.h: what a token of an OpenID Connect provider says.
+/* web_token.h: reads the claims in a token of an OpenID Connect provider.
  *
- * A provider is a row of root's account (iam_record.h), /provider:HASH, HASH
- * being 40 hex digits of the SHA-256 of the issuer's address without its
- * scheme. Its record has in @about: url; client:ID, for whom its tokens may be;
- * thumbprint:HEX, which are kept and not looked at.
+ * A provider is the row /provider:HASH of root's account (iam_record.h). HASH
+ * is 40 hex digits of the SHA-256 of the issuer's address without its scheme.
+ * The record's @about list has url, client:ID for each accepted audience, and
+ * thumbprint:HEX, which is stored but ignored.
  *
- * Policies know each claim that is text, a number, a truth or a list of those
- * as ADDRESS:CLAIM; of the tags that https://aws.amazon.com/tags brings,
- * aws:RequestTag/KEY and aws:TagKeys.
+ * Policies can test each claim that is a string, number, boolean or list of
+ * these as ADDRESS:CLAIM. Tags in the claim https://aws.amazon.com/tags appear
+ * as aws:RequestTag/KEY and aws:TagKeys.
  *
  * Source: OpenID Connect Core 1.0, section 2; AWS IAM User Guide, "Pass session
  * tags in AWS STS". Threads: a token belongs to its caller.
@@ -49,23 +49,23 @@ struct web_token {
     size_t tag_count; /* that its session is to have */
 };
 
-/* The address of an issuer without its scheme, as ARNs and conditions name it.
- * @url: with it or without. */
+/* Returns @url without its scheme, if it has one. ARNs and conditions use this
+ * form. */
 const char *web_address(const char *url);
-/* The name of a provider's row. @url: with its scheme or without. */
+/* Computes the name of a provider's row. The scheme of @url is optional. */
 void web_provider_row(const char *url, char out[META_USER_MAX + 1]);
 
-/* ERR_BAD_INPUT names the part that is wrong; the signature is not judged.
- * web_token_free, on failure too. */
+/* Parses a token without verifying its signature. ERR_BAD_INPUT names the
+ * invalid part. Call web_token_free even after a failure. */
 int web_token_read(const char *text, struct web_token *out, struct err *err);
 void web_token_free(struct web_token *t);
 
-/* Is it of this provider, for one of its clients, and of now? ERR_MISMATCH;
- * ERR_TIMEOUT: it has expired. */
+/* Checks the token's issuer, audience and validity period. Returns ERR_TIMEOUT
+ * if it has expired, and ERR_MISMATCH for other failures. */
 int web_token_judge(struct web_token *t, const struct iam_record *provider,
                     uint64_t now_ms, struct err *err);
 
-/* What the session keeps of it (session_token.h). */
+/* Appends the claims that the session keeps (session_token.h). */
 void web_token_context(const struct web_token *t, struct buf *out);
 
 #endif

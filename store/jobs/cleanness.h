@@ -28,17 +28,18 @@ struct cleanness {
                             open to nobody any more */
 };
 
-/* cleanness_free it also when it fails. */
+/* Reads the state of all servers. Call cleanness_free even after a failure. */
 int cleanness_read(struct store *store, struct cleanness *c, struct err *err);
 void cleanness_free(struct cleanness *c);
 
-/* Is nothing left anywhere of what was destroyed up to @entry of the log, and
- * (not NULL) up to @shares of the other partitions' logs? */
+/* Returns true if all servers have wiped everything destroyed up to the log
+ * index @entry. @shares, unless NULL, has the indexes for the other partitions.
+ */
 bool cleanness_all(const struct cleanness *c, uint64_t entry,
                    const uint64_t *shares);
-/* Append that as JSON, without a comma behind: "clean", which is false unless
- * @done, "unclean": the servers, and "aside": what this one has to be rid of
- * first; or empty. */
+/* Appends JSON members, without a final comma: "clean", which is true only if
+ * @done too; "unclean", the servers that still have traces; and "aside", an old
+ * catalogue that must first be removed here, or "". */
 void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
                     const uint64_t *shares, bool done);
 

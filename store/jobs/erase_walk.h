@@ -1,12 +1,12 @@
-/* erase_walk.h: which versions an erasure is about.
+/* erase_walk.h: finds the versions that an erasure covers.
  *
- * Those that were there when it was asked for: by key, by prefix, by a field of
- * their metadata, or by the device that delivered them. The order of the log of
- * their partition says which were there, and no clock; only requests that have
- * no place in it (of a program before) go by the time.
+ * An erasure selects by key, prefix, metadata field or delivering device. It
+ * covers the versions that existed when it was requested, as decided by the
+ * order of each partition's log. Only requests made by older releases, which
+ * have no log position, go by the time.
  *
- * Uploads that are not complete end before such a place is taken: completed
- * later they would be new.
+ * Unfinished uploads are aborted before that position is taken, because they
+ * would count as new objects if completed later.
  *
  * Threads: those that may wait for the catalogue.
  */
@@ -36,9 +36,9 @@ struct erase_walk {
     void *arg;
 };
 
-/* ERR_BUSY: it was asked to stop. */
+/* Walks the covered versions. Returns ERR_BUSY if it was told to stop. */
 int erase_walk(const struct erase_walk *w, struct err *err);
-/* For the upload of a walk: abort it. */
+/* Aborts an unfinished upload that the walk found. */
 int erase_upload(const struct erase_walk *w, const struct meta_list_entry *e,
                  struct err *err);
 

@@ -1,9 +1,8 @@
-/* eraser.h: erasures that were asked for, at work.
+/* eraser.h: the job that carries out erasure requests.
  *
- * A thread that goes over what each open request is about, where the catalogue
- * is led, and proposes to erase it; a request that something blocks is gone
- * over again when its block may have ended. What may be erased is judged in
- * apply (meta/apply/apply_erase.c).
+ * On the leader, it walks the versions of each open request and proposes to
+ * erase them. A request that a hold or retention blocks is retried when that
+ * may have ended. meta/apply/apply_erase.c decides what may be erased.
  *
  * Threads: any.
  */
@@ -14,11 +13,11 @@ struct eraser;
 struct err;
 struct store;
 
-/* When the catalogue answers. */
-/* There is something new to do. NULL is nothing. */
+/* The job starts once the catalogue is readable. */
+/* Wakes the job for a new request. @e may be NULL. */
 void eraser_wake(struct eraser *e);
-/* The policy of a bucket has ended versions that are to leave a receipt: ask
- * for it, unless it was. */
+/* Requests the erasure of versions that a bucket's policy has expired with a
+ * receipt, unless such a request exists. */
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err);
 
 #endif

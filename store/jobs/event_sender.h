@@ -1,10 +1,9 @@
-/* event_sender.h: events on their way to their targets.
+/* event_sender.h: delivers events to their targets.
  *
- * An event stands in the catalogue from the change that it tells of until its
- * target has answered 2xx, so none is lost by a crash, and one may come twice.
- * Whoever leads the catalogue sends: to each target one message at a time, in
- * order, of up to 100 events; again after 250 ms to a minute when it is not
- * taken. A target that hangs holds up no other.
+ * An event stays in the catalogue from its change until the target answers 2xx,
+ * so a crash loses none but may repeat one. The leader sends each target one
+ * message at a time, in order, with up to 100 events. It retries after 250 ms
+ * to a minute. A target that hangs does not delay the others.
  *
  * A message is signed: x-godwit-signature: t=SECONDS,v1=HEX, the HMAC-SHA256 by
  * the target's secret of "SECONDS.BODY".
@@ -20,12 +19,13 @@ struct err;
 struct event_sender;
 struct store;
 
-/* Targets that take nothing, and events that found no room: 0 where the
- * catalogue is not led. */
+/* Counts the failing targets and the dropped events. Both are 0 except on the
+ * leader. */
 void event_sender_look(struct event_sender *s, uint64_t *failing,
                        uint64_t *lost);
 
-/* Is it "http://HOST[:PORT][/PATH]", or https? ERR_BAD_INPUT. */
+/* Returns ERR_BAD_INPUT unless @url is "http://HOST[:PORT][/PATH]" or the same
+ * with https. */
 int event_url_check(const char *url, struct err *err);
 
 #endif

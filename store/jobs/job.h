@@ -1,10 +1,9 @@
 /* job.h: one thread that does a background job in rounds.
  *
- * A job is a struct job_kind: a file of its own, and a line in jobs.c. The
- * thread calls the round where it may run, rests for as long as the round says,
- * and begins anew. A round asks job_goes_on between steps that take less than a
- * second, so that a stop never waits for more than one of them; what it waits
- * for it waits for by job_rest.
+ * A job is a struct job_kind in its own file, with a line in jobs.h. Its thread
+ * runs a round, sleeps as long as the round asks, and repeats. A round must
+ * call job_goes_on between steps of less than a second, and wait only with
+ * job_rest, so that it can be stopped quickly.
  *
  *     stopped <- idle <-> running
  *                 |-> paused, by an operator
@@ -22,7 +21,7 @@
 #define JOB_NAME_MAX 15 /* Linux: the name of a thread */
 #define JOB_TASK_MAX 96
 
-/* Who may run it. */
+/* Which servers run a job. */
 enum job_place {
     JOB_EVERY_SERVER,
     JOB_LEADER,         /* where the catalogue is led */
@@ -31,7 +30,7 @@ enum job_place {
 
 struct job;
 
-/* Begins a static struct job_kind. */
+/* Use this first in the initializer of a struct job_kind. */
 #define JOB_NAME(text) .name = (text), .labels = "job=\"" text "\""
 
 struct job_kind {
@@ -53,28 +52,30 @@ struct job_kind {
     bool delivers;
 };
 
-/* Start it. @leads says whether a job of JOB_LEADER runs here. */
+/* Starts a job. For a JOB_LEADER job, @leads tells whether this server is the
+ * leader. */
 struct job *job_start(const struct job_kind *kind, void *store,
                       bool (*leads)(void *store));
-/* Tell it to end, without waiting. NULL is nothing. */
+/* Tells the job to stop, without waiting. @job may be NULL. */
 void job_leave(struct job *job);
-/* The same, and return when the round has ended. NULL is nothing. */
+/* Stops the job and waits for its round to end. @job may be NULL. */
 void job_stop(struct job *job);
-/* Begin the next round at once. NULL is nothing. */
+/* Starts the next round at once. @job may be NULL. */
 void job_wake(struct job *job);
-/* A paused job begins no round, and one under way waits in job_goes_on. */
+/* A paused job starts no new round, and a running round waits in job_goes_on.
+ */
 void job_pause(struct job *job, bool paused);
 
 /* ---- of the round, and of threads that it has work for it ---- */
 
-/* Returns false if the round is to end: the job is stopped. */
+/* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
-/* Wait for @ms, or until the job is stopped. As job_goes_on. */
+/* Sleeps for @ms or until the job is stopped. Returns like job_goes_on. */
 bool job_rest(struct job *job, uint64_t ms);
-/* Work on @task ("recoding photos") begins, of @total steps or bytes; 0: nobody
- * knows. The end of the round ends it. */
+/* Reports the start of a task, such as "recoding photos", of @total steps or
+ * bytes; 0 means unknown. The task ends with the round. */
 void job_begin(struct job *job, const char *task, uint64_t total);
-/* So many of them more are done. */
+/* Reports that @amount more steps or bytes are done. */
 void job_did(struct job *job, uint64_t amount);
 
 /* ---- what it does ---- */

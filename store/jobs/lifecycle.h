@@ -1,12 +1,11 @@
-/* lifecycle.h: the rules of buckets, at work.
+/* lifecycle.h: the job that applies the lifecycle rules of buckets.
  *
- * A thread looks at the buckets every lifecycle_interval_ms: it learns their
- * rules, from which answers tell when an object will expire, and where the
- * catalogue is led it lets go of what is due, in batches. It decides nothing:
- * what it proposes is judged again in apply (meta/apply/apply_expire.c), by the
- * cluster's time and against what is there then.
+ * Every lifecycle_interval_ms it reloads the rules, so that responses can say
+ * when an object expires. On the leader it also proposes, in batches, to remove
+ * what is due. meta/apply/apply_expire.c checks each proposal again, against
+ * the cluster's time and the current state.
  *
- * Threads: any; a lock inside.
+ * Threads: any; it has its own lock.
  */
 #ifndef GODWIT_STORE_LIFECYCLE_H
 #define GODWIT_STORE_LIFECYCLE_H
@@ -21,17 +20,18 @@ struct s3_lifecycle_object;
 struct lifecycle *lifecycle_new(struct store *store);
 void lifecycle_free(struct lifecycle *l);
 
-/* The rules of a bucket were set here (@len 0: removed). */
+/* Updates the cached rules after a change through this server. A @len of 0
+ * removes them. */
 void lifecycle_learn(struct lifecycle *l, const char *bucket, const void *value,
                      size_t len);
 
-/* Returns the id of the rule that ends the object (free()) and gives the time
- * at which it does; NULL if none does. @tags are as the catalogue keeps them;
- * those of @object are not read. */
+/* Returns the id of the rule that expires the object, or NULL, and sets
+ * *@due_ms. The caller frees the id. It reads @tags, in their stored form,
+ * instead of those in @object. */
 char *lifecycle_object_end(struct lifecycle *l, const char *bucket,
                            const struct s3_lifecycle_object *object,
                            const void *tags, size_t tags_len, uint64_t *due_ms);
-/* The same of an unfinished upload. */
+/* Like lifecycle_object_end, for an unfinished upload. */
 char *lifecycle_upload_end(struct lifecycle *l, const char *bucket,
                            const char *key, uint64_t begun_ms,
                            uint64_t *due_ms);

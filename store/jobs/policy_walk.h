@@ -1,6 +1,6 @@
-/* policy_walk.h: every version of a bucket, and what a policy says of it.
+/* policy_walk.h: evaluates a policy for every version in a bucket.
  *
- * The bucket's own policy, or one that is only thought of: a dry run.
+ * The policy is the bucket's own or, for a dry run, a proposed one.
  *
  * Threads: those that may wait for the catalogue.
  */
@@ -27,7 +27,8 @@ struct policy_seen {
     bool elsewhere; /* some of its bytes are outside the policy's zones */
 };
 
-/* Where a walk goes on. What a version is depends on those before it. */
+/* The position at which a walk resumes, with what it must remember of the key's
+ * newer versions. */
 struct policy_place {
     char *key; /* the last one that was seen; NULL: none; free() */
     uint64_t version;
@@ -55,27 +56,28 @@ struct policy_walk {
     void *arg;
 };
 
-/* Keys in order, the newest version of each first. ERR_BUSY: it was asked to
- * stop. */
+/* Walks the keys in order, the newest version of each first. Returns ERR_BUSY
+ * if it was told to stop. */
 int policy_walk(const struct policy_walk *w, struct err *err);
 
-/* A rule has ended it, and nothing keeps it. A marker goes as soon as it hides
- * nothing: it only tells that there was something. */
+/* Returns true if a rule has expired the version and nothing retains it. A
+ * delete marker is due as soon as it hides nothing. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
-/* Hold and retention of a version's own, which stand in its row alone. */
+/* Reads a version's own hold and retention, which listings do not include. */
 int policy_read_lock(struct store *store, const char *bucket,
                      const struct meta_list_entry *e, struct store_version *v,
                      struct err *err);
-/* The verdict with those. */
+/* Computes the verdict including the version's own hold and retention. */
 int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
                     struct store_verdict *out, struct err *err);
 
-/* Does the bucket keep to some zones? Then it shares no bytes with another. */
+/* Returns true if the bucket is restricted to some zones. Such a bucket shares
+ * no data with others. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
-/* Returns a sentence that says how the bucket's policy wants objects under @key
- * (NULL: not known) to be sealed; free(). */
+/* Returns a sentence that says how the bucket's policy requires @key to be
+ * sealed; the caller frees it. @key is NULL if unknown. */
 char *policy_wants_sealing(struct store *store, const char *bucket,
                            const char *key);
 

@@ -1,17 +1,17 @@
-/* recode.h: what is stored otherwise than its bucket says, stored anew.
+/* recode.h: the job that rewrites objects after a bucket's storage settings
+ * change.
  *
- * A thread where the catalogue is led. When a bucket is told another erasure
- * code or compression it goes through the bucket's objects in order of keys:
- * each run that does not accord is read, written anew by the rules of now, read
- * back and verified on every drive, and only then put in the place of the old
- * one, on the condition that nobody has replaced it meanwhile; the old one
- * becomes garbage then, and the new one if somebody had. When all is through,
- * that is noted in the bucket's configuration (RECODED): so a restart or a new
- * leader begins again, and passes quickly over what was done.
+ * It runs on the leader. When a bucket gets another erasure code or
+ * compression, the job walks its objects in key order. Each run that differs is
+ * read, written with the new settings, and verified on every drive. Only then
+ * does it replace the old run, unless the object has changed meanwhile; the
+ * unused run becomes garbage. Completion is recorded in the bucket's
+ * configuration (RECODED). Until then, a restart or a new leader starts over
+ * and quickly skips finished runs.
  *
- * What the bucket's policy wants stored by another code from an age on is so in
- * each of these walks. Every lifecycle-interval one more looks for what has
- * come to that age since the last; a new leader begins with all that has.
+ * Every walk also applies the policy's rules for recoding by age. Each
+ * lifecycle-interval, a further walk looks for objects that have reached that
+ * age since the last one; a new leader checks all.
  *
  * INVARIANT (recoding): at each moment the catalogue names one whole run of the
  * object, whose shards were all found good when it was named.
@@ -34,11 +34,11 @@ struct store;
 struct meta_bucket;
 struct recode;
 
-/* Is the bucket to be gone through? */
+/* Returns true if the bucket needs a recoding walk. */
 bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
                    const struct bucket_rule *rule);
 
-/* The bucket that is gone through by this server, and how far it is. */
+/* Which bucket this server is recoding, and how far it has got. */
 struct recode_progress {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t objects_done, objects;

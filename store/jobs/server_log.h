@@ -1,5 +1,4 @@
-/* server_log.h: what was done to a bucket, as objects of another: S3's server
- * access logs.
+/* server_log.h: delivers S3's server access logs to their target buckets.
  *
  * A bucket with PutBucketLogging has a line for each request to it that was
  * answered, in the format of AWS (gateway/s3/access_line.h). They are gathered
@@ -30,10 +29,10 @@ struct server_logs;
 #define SERVER_LOGS_MAX 256 /* buckets that have some at one time */
 
 struct server_logs *server_logs_new(struct store *store);
-void server_logs_free(struct server_logs *l); /* NULL is nothing */
+void server_logs_free(struct server_logs *l); /* accepts NULL */
 
-/* Add one line, with its newline, to the log of @bucket, which belongs to
- * @owner and says where its logs go by @to. Does not wait. */
+/* Adds one line, including its newline, to the log of @bucket. @owner is the
+ * bucket's owner and @to its logging configuration. Does not block. */
 void server_logs_add(struct server_logs *l, const char *bucket,
                      const char *owner, const struct s3_logging *to,
                      const void *line, size_t len);

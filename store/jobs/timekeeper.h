@@ -1,9 +1,8 @@
-/* timekeeper.h: what the catalogue is told of the time, and whether the clocks
- * agree with what it has.
+/* timekeeper.h: reports the time to the catalogue, and detects wrong clocks.
  *
- * Whatever ends by time goes by the cluster's time (meta/apply/apply_clock.c).
- * Alone, this server tells it, by a job; in a cluster, whoever leads
- * (cluster/keeper.c). When the clocks disagree the log says so.
+ * Everything that expires follows the cluster's time
+ * (meta/apply/apply_clock.c). On a single server a job reports it; in a cluster
+ * the leader does (cluster/keeper.c). Disagreeing clocks are logged.
  *
  * Threads: any.
  */
@@ -16,8 +15,8 @@
 struct buf;
 struct store;
 
-/* Times may differ by so much before anybody is told: by more, S3 refuses
- * signatures, too. */
+/* Clocks may differ by this much without a warning. It is also S3's limit for
+ * signatures. */
 #define TIMEKEEPER_APART_MS ((uint64_t)900000)
 
 enum time_trouble {
@@ -36,26 +35,26 @@ struct time_facts {
 enum time_trouble time_judge(const struct time_facts *f);
 
 #define TIME_SAYS_MAX 128
-/* How it is, in one sentence; gives what to do, "" when all is well. */
+/* Describes the state of the clocks in @says, and returns advice, or "" if all
+ * is well. */
 const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX]);
 
 void timekeeper_facts(struct store *store, struct time_facts *out);
-/* The same with says and todo, as one object. */
+/* Appends the facts, description and advice as one JSON object. */
 void timekeeper_json(struct store *store, struct buf *out);
 
-/* Before the first request is served and the first rule is gone by: see that
- * nothing ends by a time from before the start when clocks have been set back
- * since. In a cluster, waits some seconds for who leads, unless this server is
- * to stop. */
+/* Ensures that nothing expires by an outdated time if the clocks were set back
+ * while the server was down. Call it before serving requests or applying rules.
+ * In a cluster it waits some seconds for the leader, unless the server is
+ * stopping. */
 void timekeeper_begin(struct store *store);
 
-/* The time by which ages are judged that cost something when they are
- * misjudged: this machine's clock, but never far ahead of the cluster's time.
- */
+/* Returns the local time, limited so that it is never far ahead of the
+ * cluster's. Use it where overestimating an age would do harm. */
 uint64_t timekeeper_now_ms(struct store *store);
 
-/* Alone: see that what is proposed next is judged by a clock at most a second
- * behind; does not wait. In a cluster retention may end some seconds late. */
+/* On a single server, ensures without waiting that the next command sees a time
+ * at most a second old. In a cluster, retention may end some seconds late. */
 void timekeeper_tell_soon(struct store *store);
 
 #endif

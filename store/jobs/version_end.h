@@ -1,8 +1,8 @@
-/* version_end.h: when a version goes by itself.
+/* version_end.h: computes when a version expires.
  *
- * By a rule of the bucket's lifecycle, or by its policy. Nothing ends what is
- * on hold, nor before its retention ends; but where versions are kept, a
- * lifecycle only hides the newest, which nothing prevents.
+ * A lifecycle rule or the bucket's policy can expire it, but never during a
+ * hold or retention. In a versioned bucket, a lifecycle rule only adds a delete
+ * marker over the current version, which is always allowed.
  *
  * Threads: those that may wait for the catalogue.
  */
@@ -24,8 +24,9 @@ struct version_end {
     const struct s3_lifecycle_rule *rule; /* NULL: none ends it */
 };
 
-/* What a policy_walk has seen of @bucket, with these rules. @keeps: it keeps
- * versions. Fails when its tags cannot be read, and a rule asks for them. */
+/* Computes the expiry of a version that a policy_walk found in @bucket. @keeps
+ * means that the bucket is versioned. Fails if a rule needs the version's tags
+ * and they cannot be read. */
 int version_end(struct store *store, const char *bucket,
                 const struct s3_lifecycle *rules, bool keeps,
                 const struct policy_seen *seen, struct version_end *out,

@@ -1,10 +1,9 @@
 /* master_keys.h: the keys that wrap the data keys of objects.
  *
- * A master key has a name and numbers 1, 2, ...: the newest wraps, all open.
- * They are in the catalogue, wrapped by the root key (crypto/root_key.h), which
- * is not: store/keys/root_source.h says where that is. "s3" is the name
- * behind x-amz-server-side-encryption: AES256 and behind aws:kms without a key
- * id.
+ * A master key has a name and versions 1, 2, ...; the newest encrypts, and all
+ * decrypt. They are stored in the catalogue, wrapped by the root key, which is
+ * stored elsewhere (store/keys/root_source.h). The key "s3" serves AES256, and
+ * aws:kms without a key id.
  *
  *     in the catalogue   8 bytes mark of the root key (older rows have none),
  *                        12 bytes nonce, 32 bytes sealed, 16 bytes tag;
@@ -42,57 +41,63 @@ struct master_keys;
 #define MASTER_S3 "s3" /* the name behind AES256 */
 
 struct master_keys *master_keys_new(void);
-void master_keys_free(struct master_keys *k); /* wipes; NULL is nothing */
+void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 
-/* Read the root keys; with @make the store's own file is made when it is
- * missing. That is no error then: nothing is wrapped or opened. */
+/* Loads the root keys. With @make, the store's own key file is created if
+ * missing. Otherwise a missing file is not an error, but nothing can be
+ * encrypted or decrypted. */
 int master_keys_load(struct store *store, bool make, struct err *err);
-/* The catalogue answers: see that there is "s3" and that the root keys open
- * what is there. ERR_NOT_FOUND: there are none, and must be; ERR_MISMATCH: they
- * are others. Waits. */
+/* Creates the key "s3" if needed, and checks that the root keys open the stored
+ * master keys. Call it once the catalogue is readable; it blocks. Returns
+ * ERR_NOT_FOUND if root keys are needed but missing, and ERR_MISMATCH if they
+ * are wrong. */
 int master_keys_begin(struct store *store, struct err *err);
 
-/* The root key that wraps the master keys now, which receipts, checkpoints and
- * sessions come of, too; wipe it. False: there is none here. */
+/* Copies the current root key, from which the keys for receipts, audit
+ * checkpoints and sessions are also derived. The caller wipes it. Returns false
+ * if this server has none. */
 bool master_keys_root(const struct store *store, uint8_t out[ROOT_KEY]);
 bool master_keys_has_root(const struct store *store);
-/* All root keys, the newest first; wipe them. *@wraps: which one
- * master_keys_root gives. */
+/* Copies all root keys, the newest first; the caller wipes them. *@wraps is the
+ * index of the current one. */
 void master_keys_roots(const struct store *store, struct root_keys *out,
                        size_t *wraps);
 void master_keys_use(struct store *store, const struct root_keys *roots);
-/* The command that has @root wrap all master keys. ERR_UNAVAILABLE: what is
- * there cannot be opened. Waits. */
+/* Builds the command that wraps all master keys with @root. Returns
+ * ERR_UNAVAILABLE if they cannot be opened. Blocks. */
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err);
 
-/* Letters, digits and -_./ ; 1 to META_MASTER_NAME_MAX. */
+/* Returns true if @name has 1 to META_MASTER_NAME_MAX letters, digits or
+ * characters of "-_./". */
 bool master_key_name_valid(const char *name);
 
-/* Wrap and open a data key. ERR_NOT_FOUND: no such name or number; ERR_DENIED:
- * it is disabled; ERR_UNAVAILABLE: there is no root key here, or another one
- * than what wrapped it; ERR_MISMATCH: what was wrapped is damaged. @wait: what
- * this copy of the catalogue does not have is asked of the others, and "s3" is
- * made when it is missing. */
+/* Wrap and unwrap a data key. They return ERR_NOT_FOUND for an unknown name or
+ * version, ERR_DENIED for a disabled key, ERR_UNAVAILABLE if the root key is
+ * missing or wrong, and ERR_MISMATCH for damaged input. With @wait, a key that
+ * the local catalogue lacks is requested from the other servers, and "s3" is
+ * created if missing. */
 int master_keys_wrap(struct store *store, const char *name, bool wait,
                      const uint8_t key[MASTER_KEY], uint32_t *number,
                      uint8_t out[MASTER_WRAPPED], struct err *err);
 int master_keys_open(struct store *store, const char *name, uint32_t number,
                      bool wait, const uint8_t wrapped[MASTER_WRAPPED],
                      uint8_t key[MASTER_KEY], struct err *err);
-/* A key for another purpose, @info, that follows from the master key @name of
- * *@number; 0: the newest, whose number is given. As above. */
+/* Derives a key for the purpose @info from version *@number of the master key
+ * @name. If *@number is 0, it uses the newest version and sets *@number. Errors
+ * are those of master_keys_wrap. */
 int master_keys_derive(struct store *store, const char *name, uint32_t *number,
                        bool wait, const char *info, uint8_t out[MASTER_KEY],
                        struct err *err);
-/* Is there such a name, not disabled? As above. */
+/* Checks that the key exists and is enabled. Errors are those of
+ * master_keys_wrap. */
 int master_keys_check(struct store *store, const char *name, bool wait,
                       struct err *err);
 
 /* ---- administration; these wait ---- */
 
-/* A new name, or (@rotate) a new number of one. ERR_EXISTS, ERR_NOT_FOUND,
- * ERR_DENIED, ERR_LIMIT, ERR_UNAVAILABLE. */
+/* Creates a master key or, with @rotate, a new version of one. Can return
+ * ERR_EXISTS, ERR_NOT_FOUND, ERR_DENIED, ERR_LIMIT or ERR_UNAVAILABLE. */
 int master_keys_add(struct store *store, const char *name, bool rotate,
                     uint32_t *number, struct err *err);
 int master_keys_disable(struct store *store, const char *name, bool disabled,

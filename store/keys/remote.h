@@ -18,20 +18,22 @@ struct meta_remote;
 struct s3_client;
 struct store;
 
-/* Append the sealed @secret. As master_keys_derive. */
+/* Encrypts @secret and appends it to @out. Errors are those of
+ * master_keys_derive. */
 int remote_seal(struct store *store, const char *name, const char *secret,
                 struct buf *out, struct err *err);
-/* A client that asks once, and waits for @answer_ms at most while nothing
- * moves. ERR_BAD_INPUT: its address is none, or is plain http and not this
- * machine's; else as master_keys_derive. */
+/* Creates a client that does not retry, and gives up after @answer_ms without
+ * progress. Returns ERR_BAD_INPUT for an invalid address or plain HTTP to
+ * another machine, or an error of master_keys_derive. */
 int remote_client(struct store *store, const struct meta_remote *r,
                   uint64_t answer_ms, struct s3_client **out, struct err *err);
 
-/* Does the store answer, and know the key? Waits for seconds at most. */
+/* Checks that the remote store answers and accepts the key. Blocks for a few
+ * seconds at most. */
 int remote_try(struct store *store, const struct meta_remote *r,
                struct err *err);
-/* Can @bucket there take versions? ERR_BUCKET_STATE: it keeps none, so what is
- * replaced would be lost. Likewise. */
+/* Like remote_try, and returns ERR_BUCKET_STATE if the remote @bucket is not
+ * versioned, because overwritten objects would be lost there. */
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct err *err);
 

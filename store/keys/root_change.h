@@ -1,4 +1,4 @@
-/* root_change.h: another root key in place of the one that wraps.
+/* root_change.h: rotates the root key, in three steps.
  *
  *     1  the new key goes to every server that has root keys, before the
  *        present one; nothing is wrapped by it yet
@@ -8,10 +8,10 @@
  *        catalogue says so, and the catalogue's traces are overwritten, as they
  *        are after an erasure (meta/meta_wipe.c)
  *
- * Between any two of them a server may end: it has both keys, and the catalogue
- * says which of them wraps. A change that stopped before 2 is begun again with
- * the key that is there. Keys that are not in DATA/master.key are the
- * operator's to put and take away (store/keys/root_source.h).
+ * A server may crash between any two steps: it has both keys, and the catalogue
+ * says which is current. A rotation that stopped before step 2 restarts with
+ * the same new key. Keys outside DATA/master.key must be added and removed by
+ * the operator (store/keys/root_source.h).
  *
  * Threads: any; those that say so wait.
  */
@@ -24,15 +24,16 @@ struct buf;
 struct err;
 struct store;
 
-/* Steps 1 and 2. ERR_PRECONDITION: the source of this server, or of another,
- * has no new key; ERR_UNAVAILABLE: a server does not answer. Waits. */
+/* Performs steps 1 and 2, and blocks. Returns ERR_PRECONDITION if any server's
+ * key source has no new key, and ERR_UNAVAILABLE if a server does not answer.
+ */
 int root_change(struct store *store, struct err *err);
-/* Step 1, at each server: @keys are the new one and the present one. @arg here
- * and below: a struct store. */
+/* Performs step 1 on this server. @keys are the new key and the current one.
+ * Here and below, @arg is the struct store. */
 int root_change_take(void *arg, const uint8_t *keys, struct err *err);
-/* Append all that this server has, the newest first, for who joins. */
+/* Appends all root keys, the newest first, for a server that joins. */
 void root_change_give(void *arg, struct buf *out);
-/* Step 3, when it is time; else nothing. */
+/* Performs step 3 if it is due. */
 void root_change_end(struct store *store);
 
 #endif

@@ -18,16 +18,18 @@ struct store;
 struct root_keys;
 struct server_options;
 
-/* At most one of them may be said. ERR_BAD_INPUT. */
+/* Returns ERR_BAD_INPUT if more than one source is configured. */
 int root_source_check(const struct server_options *o, struct err *err);
 
-/* Is it the store's own file? Its path, then; free(). NULL: another source. */
+/* Returns the path of DATA/master.key if that is the source, and NULL
+ * otherwise. The caller frees it. */
 char *root_source_own(const struct store *store);
 bool root_source_is_none(const struct store *store);
-/* For errors: DATA/master.key, or the option and what it says; free(). */
+/* Describes the source for error messages. The caller frees the text. */
 char *root_source_text(const struct store *store);
 
-/* ERR_NOT_FOUND: there is no such file; else as root_keys_load. */
+/* Reads the root keys. Returns ERR_NOT_FOUND for a missing file, or an error of
+ * root_keys_load. */
 int root_source_read(const struct store *store, struct root_keys *out,
                      struct err *err);
 

@@ -1,11 +1,9 @@
 /* bucket_rules.h: how the bytes of a bucket are to be stored.
  *
- * Read from the bucket's configuration in the catalogue, kinds ERASURE and
- * COMPRESSION, whose values are the texts that the command line takes, and
- * STORE_POLICY, which may name zones. A put asks for its bucket's: what was
- * read is kept for RULES_KEEP_MS, so a bucket that is told something else is
- * obeyed by the puts that begin that much later (on the server that was told,
- * at once).
+ * The rules come from three parts of the bucket's configuration: ERASURE and
+ * COMPRESSION, which hold the same text as the command line, and STORE_POLICY,
+ * which may name zones. They are cached for RULES_KEEP_MS, so on other servers
+ * a change takes effect up to that much later.
  *
  * Threads: any; asking may read the catalogue and block.
  */
@@ -18,7 +16,7 @@
 #include "meta/command/command.h"
 
 #define RULES_KEEP_MS 1000
-/* Of buckets that nothing was said of: docs/DECISIONS.md, "Compression". */
+/* The default for new buckets; see docs/DECISIONS.md, "Compression". */
 #define RULES_COMPRESS false
 
 struct bucket_rules;
@@ -36,33 +34,33 @@ struct bucket_rule {
 };
 
 struct bucket_rules *bucket_rules_new(void);
-void bucket_rules_free(struct bucket_rules *rules); /* NULL is nothing */
+void bucket_rules_free(struct bucket_rules *rules); /* accepts NULL */
 
-/* As the configuration of a bucket that was read has it. */
+/* Computes the rule from the configuration of a loaded bucket. */
 void bucket_rule_of(const struct store *store, const struct meta_bucket *bucket,
                     struct bucket_rule *out);
-/* Those of a bucket that is not there are the defaults: the catalogue will
- * refuse what is put. */
+/* Gets a bucket's rule. A missing bucket gets the defaults, because the
+ * catalogue will refuse the put anyway. */
 void bucket_rules_get(struct store *store, const char *bucket,
                       struct bucket_rule *out);
-/* The same without reading: false if they have to be. */
+/* Like bucket_rules_get, but returns false instead of reading the catalogue. */
 bool bucket_rules_known(struct store *store, const char *bucket,
                         struct bucket_rule *out);
-/* The bucket was told something else. */
+/* Drops the cached rule after the bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
 
-/* Has the bucket that was read still its configuration of these kinds? What
- * goes on for hours asks before each step, so that it ends when what it goes by
- * was removed. */
+/* Returns true if these kinds of configuration are unchanged since @bucket was
+ * loaded. Long jobs call it before each step, so that they stop when their rule
+ * is removed. */
 bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
                       const enum meta_config_kind *kinds, size_t count);
 
-/* A put by the rules of @bucket; what is @sealed no compression makes shorter,
- * and none is tried. */
+/* Opens a put with the rules of @bucket. Data that is @sealed is not
+ * compressed, because it would not shrink. */
 struct object_put *bucket_put_open(struct store *store, const char *bucket,
                                    bool sealed);
 
-/* "zstd" or "off"; ERR_BAD_INPUT. */
+/* Parses "zstd" or "off", or returns ERR_BAD_INPUT. */
 int bucket_compression_parse(const char *text, bool *out, struct err *err);
 const char *bucket_compression_text(bool compress);
 

@@ -37,11 +37,11 @@ struct err;
 struct store;
 
 struct bundler *bundler_new(struct store *store);
-/* The queue must be empty. NULL is nothing. */
+/* Frees @b, which may be NULL. Its queue must be empty. */
 void bundler_free(struct bundler *b);
 
-/* May bodies of @bytes share chunks? By --bundle, and not before all servers of
- * the cluster can read it. */
+/* Returns true if bodies of this size may share chunks: --bundle must allow it,
+ * and all servers must be able to read the format. */
 bool bundle_wanted(const struct store *store, uint64_t bytes);
 
 /* A body in the queue. The caller keeps it and its bytes until @done is called.
@@ -63,16 +63,16 @@ struct bundle_body {
     struct list_node node;
 };
 
-/* Put a body into the queue. @works: the caller is a worker, and writes the
- * queue if nobody else does. Returns false if a worker is needed for that and
- * none is free; @done is not called then. */
+/* Queues a body. @works means that the caller is a worker thread, and will
+ * write the queue if nobody else is. Returns false, and never calls @done, if a
+ * worker is needed and none is free. */
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 
 /* Append the manifest of the body's slice. */
 void bundle_manifest(const struct bundle_body *body, struct buf *out);
 
-/* As store_put_close, for a body of @len bytes. Without @stored for workers
- * only. */
+/* Like store_put_close, for a body of @len bytes. Only a worker may pass false
+ * for @stored. */
 void bundle_close(struct bundle *b, uint32_t len, bool stored);
 
 #endif

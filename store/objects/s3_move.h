@@ -1,10 +1,11 @@
-/* s3_move.h: bytes of an object that are read and stored anew.
+/* s3_move.h: copies an object's bytes by reading and storing them again.
  *
- * For parts that are copies, whose bytes may be any range, and for copies that
- * are sealed otherwise than their source: through store_put.h.
+ * This is needed for UploadPartCopy, which can copy any range, and for copies
+ * that are encrypted differently from their source.
  *
- * Set what is asked, zero the rest, move, name the content in the catalogue,
- * close. Threads: one at a time; moving blocks: a worker's.
+ * Set the input fields and zero the rest, call s3_move_bytes, commit the
+ * content to the catalogue, and call s3_move_close.
+ * Threads: one at a time; copying blocks, so use a worker.
  */
 #ifndef GODWIT_STORE_S3_MOVE_H
 #define GODWIT_STORE_S3_MOVE_H
@@ -41,10 +42,12 @@ struct s3_move {
     struct store_put *put;
 };
 
-/* Make the bytes durable. On failure nothing is left behind; ERR_UNAVAILABLE
- * also when the source was collected since its row was read, or is damaged. */
+/* Copies the bytes and makes them durable. A failure leaves nothing behind.
+ * Returns ERR_UNAVAILABLE also if the source is damaged, or was collected after
+ * its row was read. */
 int s3_move_bytes(struct s3_move *m, struct err *err);
-/* @stored: a command that names them was or may have been taken. */
+/* Ends a copy. @stored means that a command that refers to the bytes was, or
+ * may have been, committed. */
 void s3_move_close(struct s3_move *m, bool stored);
 
 #endif

@@ -60,7 +60,8 @@ struct sse;
 
 /* ---- how an object is encrypted ---- */
 
-/* Whoever has one wipes it. */
+/* The encryption settings of a request. It can hold a key, so its owner wipes
+ * it. */
 struct sse_how {
     enum sse_kind kind;
     uint8_t client[AEAD_KEY];            /* C */
@@ -68,19 +69,20 @@ struct sse_how {
     char name[META_MASTER_NAME_MAX + 1]; /* S3, KMS: of the master key */
     bool bucket_key;                     /* KMS */
 };
-/* By the attrs of an object or upload; without the client's key. */
+/* Reads the settings from the attributes of an object or upload. They do not
+ * include the client's key. */
 void sse_how_of(const void *attrs, size_t len, struct sse_how *how);
-/* As the bucket encrypts by default, or its own policy demands for @key.
+/* Gets the bucket's default encryption, or what its policy requires for @key.
  * Returns false if this server does not know the bucket. */
 bool sse_default(struct store *store, const char *bucket, const char *key,
                  bool wait, struct sse_how *how);
 
 /* ---- arithmetic ---- */
 
-/* Bytes of a run that holds @plain ones. */
+/* Returns the encrypted size of @plain bytes. */
 uint64_t sse_sealed_bytes(uint64_t plain);
-/* How many plain bytes may be put into @room so that they fit sealed: whole
- * segments, if there is room for one. */
+/* Returns how many plaintext bytes fit into @room once encrypted. The result is
+ * whole segments, if at least one fits. */
 uint32_t sse_room(uint32_t room);
 
 /* ---- sealing ----
@@ -98,34 +100,36 @@ int sse_make_part(struct store *store, const void *attrs, size_t len,
                   const struct sse_how *client, bool wait, struct sse **out,
                   struct err *err);
 void sse_free(struct sse *s); /* wipes */
-/* What opens again what it seals, for store_get.h; borrowed. */
+/* Returns the key that decrypts what @s encrypts, for store_get.h. It belongs
+ * to @s. */
 const uint8_t *sse_key(const struct sse *s);
 const struct sse_how *sse_how(const struct sse *s);
-/* Seal the next @len bytes in place; whole segments, but at the end. Gives the
- * sealed length. */
+/* Encrypts the next @len bytes in place and returns the encrypted length. Only
+ * the last call may pass a partial segment. */
 uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len);
-/* The ETag of bytes with this MD5. */
+/* Computes the ETag of an encrypted object from the MD5 of its plaintext. */
 void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33]);
 void sse_attrs(const struct sse *s, struct buf *attrs);
-/* What stands before the checksum of a part: free(). @s NULL: a copy. */
+/* Returns a part's checksum @check with the salt in front, or a plain copy if
+ * @s is NULL. The caller frees it. */
 char *sse_salted(const struct sse *s, const char *check);
 
 /* ---- opening ---- */
 
-/* The data key of an object or upload with these attrs, which is encrypted.
- * @client has the client's key for SSE-C; who has none, such as a job, gives
- * NULL. ERR_MISMATCH then says that it is another key, or none. */
+/* Unwraps the data key of an encrypted object or upload. @client has the
+ * client's key for SSE-C, and is NULL for callers such as jobs. With SSE-C,
+ * ERR_MISMATCH means that the key is wrong or missing. */
 int sse_unwrap(struct store *store, const void *attrs, size_t len,
                const struct sse_how *client, bool wait, uint8_t key[AEAD_KEY],
                struct err *err);
-/* Make the key of a part. Returns false if its @check has no salt. */
+/* Derives the key of a part. Returns false if its @check has no salt. */
 bool sse_part_key(const uint8_t key[AEAD_KEY], const char *check,
                   uint8_t out[AEAD_KEY]);
-/* What a part's check says without its salt. */
+/* Returns a part's checksum without the salt. */
 const char *sse_unsalted(const char *check);
 
-/* A part's checksum as the catalogue keeps it, "x-amz-checksum-crc32:VALUE":
- * *@value points into @check. False when @check is NULL or not one. */
+/* Parses a part's stored checksum, such as "x-amz-checksum-crc32:VALUE";
+ * *@value points into @check. Returns false if @check is NULL or invalid. */
 bool sse_part_check(const char *check, enum digest_kind *kind,
                     const char **value);
 

@@ -1,10 +1,10 @@
-/* store_get.h: the bytes of an object in order, wherever they lie.
+/* store_get.h: reads an object's bytes in order, wherever they are stored.
  *
- * In its row, in a run of chunks, or in the parts of a multipart object, which
- * lie in rows or runs of their own. Set store, object, offset and left, zero
- * the rest, and read; what is kept between reads is freed by store_get_close.
+ * They may be in its catalogue row, in a run of chunks, or in parts that each
+ * have a row or run. Set store, object, offset and left, zero the other fields,
+ * and read. store_get_close frees the reader's state.
  *
- * Threads: one at a time; reads may block: a worker's.
+ * Threads: one at a time; reads may block, so use a worker.
  */
 #ifndef GODWIT_STORE_STORE_GET_H
 #define GODWIT_STORE_STORE_GET_H
@@ -39,14 +39,15 @@ struct store_get {
     uint64_t run_offset, run_size; /* plain ones */
 };
 
-/* Up to @max bytes; none only when none are left. Give them back with
- * object_bytes_free. ERR_NOT_FOUND: replaced and collected since the row was
- * read; ERR_CORRUPT, and what object_get_take gives. */
+/* Returns up to @max bytes; none means the end. Release them with
+ * object_bytes_free. Returns ERR_NOT_FOUND if the object was replaced and
+ * collected after its row was read, ERR_CORRUPT, or an error of
+ * object_get_take. */
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err);
-/* Put up to @max bytes into @out and give how many, as far as they are in
- * memory and in the clear: 0 when somebody would have to be waited for, and
- * store_get_take goes on. Any thread. */
+/* Copies up to @max bytes that are cached and unencrypted to @out, and returns
+ * their number. Returns 0 if it would have to wait; continue with
+ * store_get_take then. Any thread may call it. */
 size_t store_get_now(struct store_get *s, void *out, size_t max);
 void store_get_close(struct store_get *s);
 

@@ -22,22 +22,24 @@ struct store_policy;
 /* Read the layout from the catalogue, or, in a new store, make one for this
  * server's drives and propose it. map_list_free it. */
 int layout_load(struct store *store, struct map_list *out, struct err *err);
-/* Was the store, if it is not new, made over so many @drives? Asked before they
- * are opened, which makes drives of empty folders. ERR_BAD_INPUT. */
+/* Returns ERR_BAD_INPUT if an existing store was created with another number of
+ * drives. Call it before opening them, because that turns empty folders into
+ * drives. */
 int layout_check_drives(const struct store *store, size_t drives,
                         struct err *err);
-/* Let the objects go by it. */
+/* Makes the object store use the layout @maps. */
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err);
-/* See to it that puts can be by @policy, in the zones that @demands (NULL:
- * none) has: on this server when it returns, on others when they have heard.
- * With @look_only it is only found out whether they could be.
- * ERR_NOT_FOUND: there is no such zone. ERR_PRECONDITION: the drives cannot
- * hold it, and the error says what it would survive. */
+/* Ensures that the layout supports the code @policy in the zones of @demands,
+ * which may be NULL. This server can use it on return, and others once they
+ * have the change. With @look_only, it only checks. Returns ERR_NOT_FOUND for
+ * an unknown zone, and ERR_PRECONDITION if the drives cannot hold the code; the
+ * message says what it would survive. */
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err);
-/* ERR_BAD_INPUT: --ec was given, and the store was made with another. */
+/* Returns ERR_BAD_INPUT if --ec differs from the code that the store was
+ * created with. */
 int layout_check_policy(const struct store *store, struct ec_policy made,
                         struct err *err);
 

@@ -26,31 +26,33 @@ struct err;
 struct server_options;
 struct store;
 
-/* Take the lock of DATA, made when missing. ERR_LOCKED. */
+/* Creates DATA if needed and locks it. Returns ERR_LOCKED if another process
+ * has the lock. */
 int store_lock(struct store *store, struct err *err);
-/* DATA/cluster: "godwit 1" and the id in hex, a line each. ERR_NOT_FOUND: a
- * new folder. */
+/* Read and write DATA/cluster, whose two lines are "godwit 1" and the id in
+ * hex. ERR_NOT_FOUND means that the folder is new. */
 int store_read_cluster(struct store *store, struct err *err);
 int store_write_cluster(const struct store *store, struct err *err);
-/* Is DATA of a server of a cluster? */
+/* Returns true if DATA belongs to a server of a cluster. */
 bool store_is_member(const struct server_options *o);
-/* Everything but HTTP. On failure store_close undoes what was done. */
+/* Opens a standalone store. After a failure, call store_close to clean up. */
 int store_open_alone(struct store *store, struct err *err);
-/* In a cluster: all that needs no other server. Joins when that is asked. */
+/* Opens those parts of a cluster member that need no other server, and joins if
+ * requested. */
 int store_open_member(struct store *store, struct err *err);
-/* In a cluster, without it: drives and catalogue as they are here, to verify.
- */
+/* Opens a stopped cluster member's local drives and catalogue, for
+ * verification. */
 int store_open_stopped(struct store *store, struct err *err);
-/* The cluster port is served. Credentials are set. Others learn that S3 is
- * served at @endpoint. */
+/* Starts serving the cluster port, sets the credentials, and announces that S3
+ * is served at @endpoint. */
 void store_start_member(struct store *store, const char *endpoint);
 /* Open the objects as soon as the catalogue answers. Returns false if the store
  * is stopping. */
 bool store_wait_member(struct store *store);
 void store_close(struct store *store);
 
-/* Does a shard of a whole chunk by @policy fit into a segment? ERR_BAD_INPUT.
- */
+/* Returns ERR_BAD_INPUT if a shard of a full chunk with the code @policy does
+ * not fit into a segment. */
 int store_check_segments(const struct store *store, struct ec_policy policy,
                          struct err *err);
 

@@ -1,4 +1,4 @@
-/* stopped.h: what is done with a store whose server is stopped.
+/* stopped.h: operations on a store whose server is stopped.
  *
  * Threads: one.
  */
@@ -13,11 +13,10 @@ struct meta_backup_info;
 struct meta_rebuild;
 struct server_options;
 
-/* Open catalogue and drives of @options->data (no HTTP) and check everything:
- * the database, and for each object every shard. One line for each defect to
- * @report. With @repair what can be rebuilt is. Gives the count of defects in
- * *@defects. For `godwit verify` on a stopped store; of a server of a cluster
- * its own drives are checked, and nothing is repaired. */
+/* Implements `godwit verify`: checks the database and every shard of every
+ * object, passes one line per defect to @report, and counts them in *@defects.
+ * With @repair it rebuilds what it can. On a cluster member it checks only the
+ * local drives, and repairs nothing. */
 int store_verify(const struct server_options *options, bool repair,
                  void (*report)(void *arg, const char *line), void *arg,
                  uint64_t *defects, struct err *err);
@@ -26,15 +25,17 @@ int store_verify(const struct server_options *options, bool repair,
  * Of the options data and those of the root key are used. ERR_LOCKED: the
  * server runs. Others as meta/meta_rebuild.h has them. */
 
-/* Sealed by the root key, unless that is "none". ERR_PRECONDITION: it is not
- * clear which that is. */
+/* Writes a backup, encrypted with the root key unless that is "none". Returns
+ * ERR_PRECONDITION if it is unclear which root key is current. */
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
-/* From @r's backup, or, when that is NULL, from what this server has. from and
- * replace are the caller's; gives log_unread, applied, made_ms and aside. */
+/* Rebuilds the catalogue from the backup in @r or, if there is none, from this
+ * server's copy. The caller sets from and replace; this sets log_unread,
+ * applied, made_ms and aside. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
-/* Set the catalogue aside: the server takes a copy of the others'. */
+/* Moves the catalogue aside, so that the server fetches a copy from the others.
+ */
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err);
 
 #endif
