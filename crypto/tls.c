@@ -1,6 +1,5 @@
 #include "crypto/tls.h"
 
-#include <limits.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -13,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/tls_wire.h"
 #include "crypto/x509_dates.h"
 
 #define STREAM_MAGIC 0x47544c53u
@@ -31,15 +31,13 @@ struct tls_context {
 struct tls_stream {
     uint32_t magic;
     SSL *ssl;
-    BIO *in, *out; /* the SSL's: from the wire, to the wire */
+    struct tls_wire wire;
     bool server, stranger;
     uint8_t cluster[PKI_CLUSTER_ID];
     uint8_t pin[PKI_FINGERPRINT];
     bool ready, failed;
     uint32_t peer;
     uint64_t peer_until_s;
-    struct buf wire; /* taken out of @out, not yet sent */
-    size_t wire_at;
 };
 
 static int on_verify(X509_STORE_CTX *ctx, void *arg);
@@ -279,6 +277,7 @@ static int know_peer(struct tls_stream *s, struct err *err)
 struct tls_stream *tls_stream_new(struct tls_context *c, bool server)
 {
     struct tls_stream *s = mem_alloc(sizeof *s);
+    BIO *bio = tls_wire_bio(&s->wire);
 
     s->magic = STREAM_MAGIC;
     s->server = server;
@@ -286,11 +285,8 @@ struct tls_stream *tls_stream_new(struct tls_context *c, bool server)
     memcpy(s->cluster, c->cluster, sizeof s->cluster);
     memcpy(s->pin, c->pin, sizeof s->pin);
     s->ssl = SSL_new(c->ctx);
-    s->in = BIO_new(BIO_s_mem());
-    s->out = BIO_new(BIO_s_mem());
-    CHECK(s->ssl != NULL && s->in != NULL && s->out != NULL);
-    BIO_set_mem_eof_return(s->in, -1);
-    SSL_set_bio(s->ssl, s->in, s->out);
+    CHECK(s->ssl != NULL);
+    SSL_set_bio(s->ssl, bio, bio);
     SSL_set_app_data(s->ssl, s);
     if (server) {
         SSL_set_accept_state(s->ssl);
@@ -307,7 +303,7 @@ void tls_stream_free(struct tls_stream *s)
     }
     CHECK_OBJ(s, STREAM_MAGIC);
     SSL_free(s->ssl);
-    buf_free(&s->wire);
+    tls_wire_close(&s->wire);
     s->magic = 0;
     free(s);
 }
@@ -315,12 +311,7 @@ void tls_stream_free(struct tls_stream *s)
 void tls_feed(struct tls_stream *s, const void *p, size_t len)
 {
     CHECK_OBJ(s, STREAM_MAGIC);
-    while (len > 0) {
-        int n = len < INT_MAX ? (int)len : INT_MAX;
-        CHECK(BIO_write(s->in, p, n) == n);
-        p = (const char *)p + n;
-        len -= (size_t)n;
-    }
+    tls_queue_add(&s->wire.in, p, len);
 }
 
 /* Why the last call of OpenSSL gave nothing. 0: it wants more of the wire. */
@@ -430,29 +421,18 @@ void tls_close(struct tls_stream *s)
 const void *tls_pending(struct tls_stream *s, size_t *len)
 {
     CHECK_OBJ(s, STREAM_MAGIC);
-    if (s->wire_at == s->wire.len) {
-        size_t have = BIO_ctrl_pending(s->out);
-        buf_clear(&s->wire);
-        s->wire_at = 0;
-        if (have > 0) {
-            buf_reserve(&s->wire, have);
-            CHECK(BIO_read(s->out, s->wire.data, (int)have) == (int)have);
-            s->wire.len = have;
-        }
-    }
-    *len = s->wire.len - s->wire_at;
-    return *len > 0 ? s->wire.data + s->wire_at : NULL;
+    *len = tls_unsent(s);
+    return *len > 0 ? s->wire.out.bytes.data + s->wire.out.at : NULL;
 }
 
 size_t tls_unsent(const struct tls_stream *s)
 {
-    return s->wire.len - s->wire_at + BIO_ctrl_pending(s->out);
+    return tls_queue_len(&s->wire.out);
 }
 
 void tls_sent(struct tls_stream *s, size_t len)
 {
-    CHECK(len <= s->wire.len - s->wire_at);
-    s->wire_at += len;
+    tls_queue_take(&s->wire.out, len);
 }
 
 bool tls_ready(const struct tls_stream *s)

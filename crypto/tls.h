@@ -64,7 +64,7 @@ void tls_write(struct tls_stream *s, const void *p, size_t len);
 void tls_close(struct tls_stream *s);
 /* Bytes for the wire, borrowed until the next call on @s; NULL when none. */
 const void *tls_pending(struct tls_stream *s, size_t *len);
-/* How many there are, also of those that tls_pending gives later. */
+/* How many there are. */
 size_t tls_unsent(const struct tls_stream *s);
 /* The first @len of them were sent. */
 void tls_sent(struct tls_stream *s, size_t len);
