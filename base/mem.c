@@ -69,11 +69,22 @@ char *mem_printf(const char *fmt, ...)
 
 /* Straight from the system: large blocks must not fragment the heap, and
  * given back they leave the process at once. */
+static void *map_pages(size_t size_bytes, int flags)
+{
+    void *p =
+        mmap(NULL, mem_round_up(size_bytes, MEM_PAGE), PROT_READ | PROT_WRITE,
+             MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
+    return p == MAP_FAILED ? NULL : p;
+}
+
 void *mem_pages(size_t size_bytes)
 {
-    void *p = mmap(NULL, mem_round_up(size_bytes, MEM_PAGE),
-                   PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    return p == MAP_FAILED ? NULL : p;
+    return map_pages(size_bytes, 0);
+}
+
+void *mem_pages_present(size_t size_bytes)
+{
+    return map_pages(size_bytes, MAP_POPULATE);
 }
 
 void mem_pages_free(void *ptr, size_t size_bytes)

@@ -26,6 +26,9 @@ char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Give @size_bytes (rounded up to MEM_PAGE) at a page boundary, not zeroed;
  * NULL when there is none. Caller frees with mem_pages_free. */
 void *mem_pages(size_t size_bytes);
+/* The same for memory that is written whole at once: one system call makes all
+ * pages present, instead of a fault for each. */
+void *mem_pages_present(size_t size_bytes);
 void mem_pages_free(void *ptr, size_t size_bytes);
 
 /* Overwrite with zeros in a way that the compiler keeps. */

@@ -19,7 +19,8 @@
 #include "net/net_internal.h"
 
 #define READ_BYTES ((size_t)128 << 10)
-#define WIRE_MAX ((size_t)1 << 20) /* encrypted and not sent; then wait */
+#define WIRE_MAX ((size_t)1 << 20)      /* encrypted and not sent; then wait */
+#define RECORD_BYTES ((size_t)16 << 10) /* the most that one of TLS holds */
 #define UNANSWERED_MAX ((size_t)64 << 20)
 #define STUCK_MS 2000 /* so long full: what is held is not slow, it hangs */
 #define CONNECT_MS 3000
@@ -185,19 +186,40 @@ static void fail(struct link *l, const char *text)
 
 /* ---- writing ---- */
 
+/* Each write makes at least one TLS record, which costs as much as a kilobyte
+ * does. So the parts of a frame are joined, as far as they fit into one. */
+static void encrypt_frame(struct link *l, const struct frame *f,
+                          const void *head, const void *body)
+{
+    const struct {
+        const void *p;
+        size_t len;
+    } parts[] = {{head, f->head_len}, {body, f->body_len}};
+    uint8_t record[RECORD_BYTES];
+    size_t len = FRAME_BYTES, i = 0;
+
+    frame_encode(f, record);
+    for (; i < 2 && parts[i].len <= sizeof record - len; i++) {
+        if (parts[i].len > 0) {
+            memcpy(record + len, parts[i].p, parts[i].len);
+            len += parts[i].len;
+        }
+    }
+    tls_write(l->tls, record, len);
+    for (; i < 2; i++) {
+        tls_write(l->tls, parts[i].p, parts[i].len);
+    }
+}
+
 /* Whole frames, while there is little on the way. */
 static void encrypt_some(struct link *l)
 {
     while (!list_empty(&l->out) && tls_unsent(l->tls) <= WIRE_MAX) {
         struct out_frame *o = LIST_OF(l->out.next, struct out_frame, node);
-        uint8_t header[FRAME_BYTES];
         const void *head = o->head_ptr != NULL ? o->head_ptr : o->head.data;
         o->frame.head_crc = crc32c(0, head, o->frame.head_len);
         o->frame.body_crc = crc32c(0, o->body, o->frame.body_len);
-        frame_encode(&o->frame, header);
-        tls_write(l->tls, header, sizeof header);
-        tls_write(l->tls, head, o->frame.head_len);
-        tls_write(l->tls, o->body, o->frame.body_len);
+        encrypt_frame(l, &o->frame, head, o->body);
         atomic_fetch_add(&l->net->bytes_out,
                          FRAME_BYTES + o->frame.head_len + o->frame.body_len);
         if (o->flight != NULL) {
@@ -305,7 +327,7 @@ static bool prepare(struct link *l)
         l->body = l->reply_to->call->into;
         l->body_is_into = true;
     } else if (f->body_len > 0 && !l->discard) {
-        l->body = mem_pages(f->body_len);
+        l->body = mem_pages_present(f->body_len);
         if (l->body == NULL) {
             fail(l, "no memory for a frame");
             return false;
