@@ -35,7 +35,11 @@ SYNCED = ("4 KiB", "1 MiB")  # PUTs whose syncs are counted
 Figures = dict[str, float]
 Got = dict[tuple[str, str], list[Figures | None]]  # by case and peer
 
-GOAL = 1  # times the operations of the fastest other store
+# Times the operations of the fastest other store, and of nginx.
+GOALS = {"PUT 4 KiB": (10, 1.0), "GET 4 KiB": (8, 0.6),
+         "PUT 64 KiB": (3, 0.6), "GET 64 KiB": (6, 0.6),
+         "PUT 1 MiB": (2.5, 0.7), "GET 1 MiB": (4, 0.7),
+         "PUT 64 MiB": (2, 0.6), "GET 64 MiB": (1.5, 0.9)}
 
 README_MARKS = ("<!-- figures of bench/run.sh peers -->", "<!-- end -->")
 
@@ -45,8 +49,13 @@ load, `godwit bench`, which signs requests but not bodies.
 
 For Godwit: on one server its catalogue has small objects once, on no second
 folder. Against it: who syncs nothing answers before the bytes are on the disk, who
-keeps one copy writes less and loses it with its folder, and nginx checks neither
-signature nor checksum.
+keeps one copy writes less and loses it with its folder, Garage stores the equal
+bodies of the load only once, and nginx checks neither signature nor checksum.
+
+Godwit copies a body twice on its way out, to check every block in between; nginx
+hands the file to the socket and copies nothing. On its way in, Godwit computes an
+MD5, two CRCs and the parity, and writes 1.5 times the bytes, or three times for
+objects from 4 to 64 KiB. Where the disk is the limit, that bounds the ratio.
 """
 
 
@@ -163,19 +172,20 @@ def table(names: list[str], cell: Callable[[str, str], str],
     return [*lines, ""]
 
 
-def ratios(got: Got, running: list[Peer]) -> list[str]:
-    stores = [p.name for p in running[1:] if p.is_store]
-    columns = {f"to {p.name}": [p.name] for p in running[1:]}
-    if stores:
-        columns = {"to the fastest store": stores, **columns}
-
-    def cell(case: str, column: str) -> str:
-        value = ratio(got, case, *columns[column])
-        missed = (columns[column] is stores and value is not None
-                  and value < GOAL)
-        return text_of(value) + (", **missed**" if missed else "")
-    return table(list(columns), cell,
+def ratios(got: Got, peers: list[Peer]) -> list[str]:
+    return table([f"to {p.name}" for p in peers],
+                 lambda case, column: text_of(ratio(got, case, column[3:])),
                  "Godwit's operations a second, as a ratio")
+
+
+def judge(result: Any, got: Got, running: list[Peer]) -> None:
+    stores = [p.name for p in running[1:] if p.is_store]
+    for case, goals in GOALS.items():
+        for whom, names, goal in zip(("the fastest other store", "nginx"),
+                                     (stores, ["nginx"]), goals):
+            value = ratio(got, case, *names)
+            if value is not None:
+                result.figure(f"{case}, to {whom}", value, goal)
 
 
 def about(running: list[Peer], syncs: dict[str, list[str]]) -> list[str]:
@@ -199,8 +209,7 @@ def page(got: Got, running: list[Peer], syncs: dict[str, list[str]],
             for name in figures)
     written = table(stores, cells("server_written_per_byte"), "")
     return [
-        *ratios(got, running),
-        f"The goal is at least {GOAL} to the fastest store.", "",
+        *ratios(got, running[1:]),
         *missing, *[""] * bool(missing), *about(running, syncs), FAIR,
         "Operations a second:", "", *table(names, cells("ops_per_s"), ""),
         "Time of a request in ms, median / 99th percentile:", "",
@@ -235,12 +244,13 @@ def bench_peers(result: Any, rounds: int, seconds: float, readme: str) -> None:
                  for peer in running}
         time.sleep(1)
         got = measure(running, rounds, seconds)
+        judge(result, got, running)
         result.text += page(got, running, syncs, missing)
     finally:
         for peer in running:
             peer.stop()
         shutil.rmtree(folder)
     result.write()
-    if len(running) > 1:
-        write_readme(readme, [line for line in ratios(got, running)
-                              if not line.endswith("| - |")])
+    shown = [p for p in running[1:] if not isinstance(p, SyncedSeaweedFS)]
+    if shown:
+        write_readme(readme, ratios(got, shown))

@@ -112,7 +112,7 @@ class Peer:
     def says_version(self) -> str:
         """What it prints, or else what `go install` has noted in it."""
         said = self.ask(self.path, *self.version).partition("\n")[0]
-        match = re.search(r"(\d+(?:\.\d+)+|RELEASE\S+)", said)
+        match = re.search(r"(\d+(?:\.\d+)+|RELEASE\S+|git:\w+)", said)
         if match is None and shutil.which("go"):
             match = re.search(r"\tmod\t\S+\t(\S+)",
                               self.ask("go", "version", "-m", self.path))
