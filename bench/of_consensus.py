@@ -11,6 +11,7 @@ import of_cluster
 import release
 from cluster import ACCESS, SECRET, Cluster
 from server import GODWIT
+from threads import Watch, total
 
 Load = Callable[[str, tuple[str, str], str, str, int], dict[str, float]]
 CONNECTIONS = (1, 64)
@@ -45,8 +46,13 @@ def measure(load: Load, rounds: int, flags: list[str]
         for _ in range(rounds):
             for connections in CONNECTIONS:
                 for name, c in both:
-                    rate = load(c.leader().endpoint, (ACCESS, SECRET), "put",
-                                "1KiB", connections)["ops_per_s"]
+                    endpoint = c.leader().endpoint
+                    watch = Watch(m.process.pid for m in c.members)
+                    done = load(endpoint, (ACCESS, SECRET), "put", "1KiB",
+                                connections)
+                    rate = done["ops_per_s"]
+                    got.setdefault((name, f"CPU {connections}"), []).append(
+                        total(watch.used()) * 1e6 / done["ops"])
                     got.setdefault((name, f"PUT {connections}"),
                                    []).append(rate)
                     print(f"  {name}, {connections}: {rate:.0f}/s", flush=True)
@@ -62,6 +68,9 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
         if what == "death":
             result.measured("from kill -9 of the leader to the next write, "
                             + name, values, "s")
+        elif what.startswith("CPU"):
+            result.measured(f"{what[4:]} connections: processor time of all "
+                            f"three for each PUT, {name}", values, "µs")
         else:
             result.measured(f"{what[4:]} connections: PUT of 1 KiB, {name}",
                             values, "/s")
@@ -74,4 +83,9 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
     result.figure("median from kill -9 of the leader to the next write",
                   statistics.median(got["present", "death"]), 1,
                   at_least=False, unit=" s")
+    result.text.append(
+        "The three servers and the load share this machine's cores. With 64 "
+        "connections both programs put many commands into each entry and keep "
+        "the cores busy, so the ratio is that of their processor times. Most of "
+        "that is HTTP and SQLite, which the log's pipeline does not shorten.")
     result.write()
