@@ -5,6 +5,7 @@ import subprocess
 import sys
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 
@@ -33,12 +34,15 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     assert of_peers.ratio(got, case, "MinIO") == 4
     assert of_peers.ratio(got, case, "MinIO", "SeaweedFS") == 0.5
     assert of_peers.ratio(got, case, "nobody") is None
-    lines = of_peers.ratios(got, [peers.Godwit, peers.MinIO, peers.SeaweedFS,
-                                  peers.Nginx])
-    assert lines[0].endswith(
-        "| to the fastest store | to MinIO | to SeaweedFS | to nginx |")
-    assert f"| {case} | 0.50, **missed** | 4.00 | 0.50 | - |" in lines
-    assert lines[3].endswith("| - | - | - | - |")
+    running = [peers.Godwit, peers.MinIO, peers.SeaweedFS, peers.Nginx]
+    lines = of_peers.ratios(got, running[1:])
+    assert lines[0].endswith("| to MinIO | to SeaweedFS | to nginx |")
+    assert f"| {case} | 4.00 | 0.50 | - |" in lines
+    assert lines[3].endswith("| - | - | - |")
+    judged = []
+    of_peers.judge(SimpleNamespace(figure=lambda *row: judged.append(row)), got,
+                   running)
+    assert judged == [(f"{case}, to the fastest other store", 0.5, 10)]
 
 
 def test_the_readme_has_the_figures_of_the_last_run(tmp):
