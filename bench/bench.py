@@ -16,6 +16,7 @@ import sys
 import tempfile
 import threading
 import time
+from contextlib import closing
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../tests/e2e"))
@@ -569,13 +570,12 @@ def bench_peers():
 def bench_cores():
     """Which thread is full first, and so how many cores are of use."""
     import of_cores
-    server = Server(flags=DEFAULTS)
-    try:
+    parted = DEFAULTS + ["--partitions", str(of_cores.PARTITIONS)]
+    with closing(Server(flags=DEFAULTS)) as one, \
+            closing(Server(flags=parted)) as several:
         of_cores.measure(
-            Result("cores", "How many cores a server can use", SHORT), server,
-            ROUNDS, SHORT)
-    finally:
-        server.close()
+            Result("cores", "How many cores a server can use", SHORT), one,
+            several, ROUNDS, SHORT)
 
 
 def bench_peers_cluster():

@@ -10,6 +10,7 @@ from peers import bench
 from threads import Kinds, Watch, cores, total
 
 LOADS = (1, 2, 4)
+PARTITIONS = 4
 CONNECTIONS = 32  # of each process
 CASES = {f"{what} {size}": (what.lower(), "--size", size.replace(" ", ""),
                             "--objects", objects)
@@ -63,7 +64,10 @@ def shares(kinds_of: dict[str, list[Kinds]]) -> list[str]:
         for limit in limits) + " |", ""]
 
 
-def measure(result: Any, server: Any, rounds: int, seconds: float) -> None:
+def measure(result: Any, server: Any, parted: Any, rounds: int,
+            seconds: float) -> None:
+    """@parted is a server whose catalogue has PARTITIONS partitions."""
+    of_parted: list[Kinds] = []
     got: dict[tuple[str, int], list[tuple[float, float, Kinds]]] = {}
     for case, (what, *flags) in CASES.items():
         if what == "get":
@@ -74,6 +78,7 @@ def measure(result: Any, server: Any, rounds: int, seconds: float) -> None:
             for load in LOADS:
                 got.setdefault((case, load), []).append(
                     run(server, case, load, seconds))
+        of_parted.append(run(parted, "PUT 4 KiB", LOADS[-1], seconds)[2])
         print(f"  round {turn + 1} of {rounds} is done", flush=True)
 
     def table(title: str, index: int) -> list[str]:
@@ -93,6 +98,7 @@ def measure(result: Any, server: Any, rounds: int, seconds: float) -> None:
         "load. There is an http thread for each core. Of the others, the one "
         "with the largest share is full first, and so limits how many cores can "
         "be busy:", "",
-        *shares({case: [r[2] for r in got[case, LOADS[-1]]]
-                 for case in CASES})]
+        *shares({**{case: [r[2] for r in got[case, LOADS[-1]]]
+                    for case in CASES},
+                 f"PUT 4 KiB, --partitions {PARTITIONS}": of_parted})]
     result.write()
