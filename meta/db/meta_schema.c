@@ -1,0 +1,326 @@
+/* The tables of the catalogue, format by format. */
+#include "meta/db/meta_sql.h"
+
+#include <stddef.h>
+
+/* The tables of a new database are made format by format, as those of an old
+ * one are brought up to date: the statements of steps[n] lead from format n to
+ * n + 1. */
+static const char *const tables =
+    "CREATE TABLE state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " applied INTEGER NOT NULL,"
+    " buckets INTEGER NOT NULL, objects INTEGER NOT NULL,"
+    " uploads INTEGER NOT NULL, garbage INTEGER NOT NULL) STRICT;"
+    "INSERT INTO state VALUES (1, 0, 0, 0, 0, 0);"
+
+    "CREATE TABLE bucket ("
+    " id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,"
+    " owner TEXT NOT NULL, created INTEGER NOT NULL) STRICT;"
+
+    "CREATE TABLE version ("
+    " bucket INTEGER NOT NULL, key BLOB NOT NULL,"
+    " version INTEGER NOT NULL, size INTEGER NOT NULL,"
+    " etag TEXT NOT NULL, modified INTEGER NOT NULL,"
+    " body INTEGER NOT NULL, attrs BLOB NOT NULL,"
+    " PRIMARY KEY (bucket, key, version)) STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE body ("
+    " id INTEGER PRIMARY KEY, refs INTEGER NOT NULL,"
+    " kind INTEGER NOT NULL, parts INTEGER NOT NULL,"
+    " content BLOB NOT NULL) STRICT;"
+
+    "CREATE TABLE part ("
+    " body INTEGER NOT NULL, number INTEGER NOT NULL,"
+    " offset INTEGER NOT NULL, size INTEGER NOT NULL,"
+    " etag TEXT NOT NULL, modified INTEGER NOT NULL,"
+    " checksum TEXT, kind INTEGER NOT NULL, content BLOB NOT NULL,"
+    " PRIMARY KEY (body, number)) STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE upload ("
+    " id BLOB PRIMARY KEY, bucket INTEGER NOT NULL, key BLOB NOT NULL,"
+    " created INTEGER NOT NULL, body INTEGER NOT NULL,"
+    " attrs BLOB NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX upload_by_key ON upload (bucket, key, created, id);"
+    "CREATE INDEX upload_by_age ON upload (created, id);"
+
+    "CREATE TABLE run ("
+    " hi INTEGER NOT NULL, lo INTEGER NOT NULL,"
+    " refs INTEGER NOT NULL, garbage INTEGER NOT NULL,"
+    " PRIMARY KEY (hi, lo)) STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE garbage ("
+    " id INTEGER PRIMARY KEY AUTOINCREMENT, since INTEGER NOT NULL,"
+    " manifest BLOB NOT NULL) STRICT;"
+    "CREATE INDEX garbage_by_age ON garbage (since, id);"
+
+    "CREATE TABLE layout ("
+    " epoch INTEGER PRIMARY KEY, content BLOB NOT NULL) STRICT;";
+
+/* Format 2. State 2 is removed: a name or address may then be used again. */
+static const char *const registry =
+    "CREATE TABLE cluster ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), id BLOB NOT NULL,"
+    " created INTEGER NOT NULL, revision INTEGER NOT NULL,"
+    " next_server INTEGER NOT NULL, next_drive INTEGER NOT NULL,"
+    " next_zone INTEGER NOT NULL) STRICT;"
+
+    "CREATE TABLE zone ("
+    " id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE) STRICT;"
+
+    "CREATE TABLE server ("
+    " id INTEGER PRIMARY KEY, name TEXT NOT NULL,"
+    " address TEXT NOT NULL, endpoint TEXT NOT NULL,"
+    " zone INTEGER NOT NULL, roles INTEGER NOT NULL,"
+    " state INTEGER NOT NULL, joined INTEGER NOT NULL,"
+    " fingerprint BLOB NOT NULL UNIQUE, token BLOB NOT NULL,"
+    " format INTEGER NOT NULL) STRICT;"
+    "CREATE UNIQUE INDEX server_by_name ON server (name)"
+    " WHERE state <> 2;"
+    "CREATE UNIQUE INDEX server_by_address ON server (address)"
+    " WHERE state <> 2;"
+
+    "CREATE TABLE drive ("
+    " id INTEGER PRIMARY KEY, server INTEGER NOT NULL,"
+    " weight INTEGER NOT NULL, state INTEGER NOT NULL,"
+    " uuid BLOB NOT NULL UNIQUE, added INTEGER NOT NULL) STRICT;"
+    "CREATE INDEX drive_by_server ON drive (server, id);"
+
+    "CREATE TABLE token ("
+    " hash BLOB PRIMARY KEY, created INTEGER NOT NULL,"
+    " expires INTEGER NOT NULL, uses INTEGER NOT NULL,"
+    " note TEXT NOT NULL) STRICT, WITHOUT ROWID;";
+
+/* Format 3. */
+static const char *const bucket_config =
+    "CREATE TABLE bucket_config ("
+    " bucket INTEGER NOT NULL, kind INTEGER NOT NULL,"
+    " value BLOB NOT NULL, PRIMARY KEY (bucket, kind))"
+    " STRICT, WITHOUT ROWID;";
+
+/* Table version has the current version of each key, unless that is a delete
+ * marker; all others stand in history, newest first, so that what comes after
+ * the newest is one seek. Flags: VERSION_* in meta_core.h. */
+static const char *const versions =
+    "ALTER TABLE bucket ADD COLUMN flags INTEGER NOT NULL DEFAULT 0;"
+
+    "ALTER TABLE version ADD COLUMN seq INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE version ADD COLUMN flags INTEGER NOT NULL DEFAULT 1;"
+    "ALTER TABLE version ADD COLUMN lock INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE version ADD COLUMN retain INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE version ADD COLUMN tags BLOB NOT NULL DEFAULT x'';"
+
+    "CREATE TABLE history ("
+    " bucket INTEGER NOT NULL, key BLOB NOT NULL,"
+    " seq INTEGER NOT NULL, size INTEGER NOT NULL,"
+    " etag TEXT NOT NULL, modified INTEGER NOT NULL,"
+    " body INTEGER NOT NULL, attrs BLOB NOT NULL,"
+    " flags INTEGER NOT NULL, lock INTEGER NOT NULL,"
+    " retain INTEGER NOT NULL, tags BLOB NOT NULL,"
+    " PRIMARY KEY (bucket, key, seq DESC)) STRICT, WITHOUT ROWID;"
+    "CREATE UNIQUE INDEX history_null ON history (bucket, key)"
+    " WHERE (flags & 1) <> 0;"
+
+    "ALTER TABLE upload ADD COLUMN flags INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE upload ADD COLUMN lock INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE upload ADD COLUMN retain INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE upload ADD COLUMN tags BLOB NOT NULL DEFAULT x'';";
+
+static const char *const clock_table =
+    "CREATE TABLE clock ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), ms INTEGER NOT NULL) STRICT;";
+
+static const char *const users =
+    "CREATE TABLE user ("
+    " name TEXT PRIMARY KEY, created INTEGER NOT NULL,"
+    " policy BLOB NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE access_key ("
+    " id TEXT PRIMARY KEY, user TEXT NOT NULL, secret TEXT NOT NULL,"
+    " created INTEGER NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX access_key_by_user ON access_key (user, id);"
+    "CREATE INDEX bucket_by_owner ON bucket (owner, name);";
+
+/* Wrapped by a key that is not here. Disabled is of a name: all its rows say
+ * the same. */
+static const char *const master_keys =
+    "CREATE TABLE master_key ("
+    " name TEXT NOT NULL, number INTEGER NOT NULL, created INTEGER NOT NULL,"
+    " disabled INTEGER NOT NULL, wrapped BLOB NOT NULL,"
+    " PRIMARY KEY (name, number)) STRICT, WITHOUT ROWID;";
+
+/* Format 4. Groups of users have the columns of users. */
+static const char *const groups =
+    "CREATE TABLE user_group ("
+    " name TEXT PRIMARY KEY, created INTEGER NOT NULL,"
+    " policy BLOB NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE group_member ("
+    " user TEXT NOT NULL, user_group TEXT NOT NULL,"
+    " PRIMARY KEY (user, user_group)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX member_by_group ON group_member (user_group, user);";
+
+/* Format 4. What wraps the master keys, once it took the place of another: its
+ * mark, and the log's entry where it did. */
+static const char *const root_keys =
+    "CREATE TABLE root_key ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), mark BLOB NOT NULL,"
+    " changed INTEGER NOT NULL, entry INTEGER NOT NULL) STRICT;";
+
+/* What changes with each delivery stands apart from what seldom does. State:
+ * enum meta_device_state; number 0: never enrolled. */
+static const char *const devices =
+    "CREATE TABLE device ("
+    " name TEXT PRIMARY KEY, number INTEGER NOT NULL,"
+    " state INTEGER NOT NULL, created INTEGER NOT NULL,"
+    " enrolled INTEGER NOT NULL, policy BLOB NOT NULL,"
+    " settings BLOB NOT NULL, code BLOB, expires INTEGER NOT NULL,"
+    " fingerprint BLOB) STRICT, WITHOUT ROWID;"
+    "CREATE UNIQUE INDEX device_by_number ON device (number)"
+    " WHERE number <> 0;"
+    "CREATE UNIQUE INDEX device_by_code ON device (code)"
+    " WHERE code IS NOT NULL;"
+    "CREATE UNIQUE INDEX device_by_key ON device (fingerprint)"
+    " WHERE fingerprint IS NOT NULL;"
+    "CREATE TABLE device_floor ("
+    " number INTEGER PRIMARY KEY, floor INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE device_report ("
+    " number INTEGER PRIMARY KEY, seen INTEGER NOT NULL,"
+    " report BLOB NOT NULL) STRICT;"
+    "CREATE TABLE delivered ("
+    " device INTEGER NOT NULL, sequence INTEGER NOT NULL,"
+    " PRIMARY KEY (device, sequence)) STRICT, WITHOUT ROWID;";
+
+/* Requests, what each has erased (up to META_ERASE_LISTED_MAX versions), and up
+ * to which index of the log each server has no trace left. State: enum
+ * meta_erase_state; entry: up to where in the log it left traces. */
+static const char *const erasures =
+    "CREATE TABLE erasure ("
+    " id INTEGER PRIMARY KEY, bucket TEXT NOT NULL,"
+    " selector INTEGER NOT NULL, key BLOB NOT NULL,"
+    " version INTEGER NOT NULL, field TEXT NOT NULL,"
+    " value TEXT NOT NULL, reason TEXT NOT NULL, who TEXT NOT NULL,"
+    " created INTEGER NOT NULL, state INTEGER NOT NULL,"
+    " versions INTEGER NOT NULL, keys INTEGER NOT NULL,"
+    " bytes INTEGER NOT NULL, held INTEGER NOT NULL,"
+    " retained INTEGER NOT NULL, until INTEGER NOT NULL,"
+    " digest BLOB NOT NULL, done INTEGER NOT NULL,"
+    " entry INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE erased ("
+    " request INTEGER NOT NULL, n INTEGER NOT NULL, key BLOB NOT NULL,"
+    " version INTEGER NOT NULL, size INTEGER NOT NULL,"
+    " etag TEXT NOT NULL, how INTEGER NOT NULL,"
+    " PRIMARY KEY (request, n)) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE erase_clean ("
+    " server INTEGER PRIMARY KEY, upto INTEGER NOT NULL) STRICT;";
+
+/* Level: enum audit_level; base: up to which entry all were removed. */
+static const char *const audit =
+    "CREATE TABLE audit ("
+    " number INTEGER PRIMARY KEY, hash BLOB NOT NULL,"
+    " content BLOB NOT NULL) STRICT;"
+    "CREATE TABLE audit_checkpoint ("
+    " number INTEGER PRIMARY KEY, clock INTEGER NOT NULL,"
+    " server INTEGER NOT NULL, hash BLOB NOT NULL, key BLOB NOT NULL,"
+    " signature BLOB NOT NULL) STRICT;"
+    "CREATE TABLE audit_state ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), number INTEGER NOT NULL,"
+    " hash BLOB NOT NULL, base INTEGER NOT NULL, level INTEGER NOT NULL,"
+    " hash_keys INTEGER NOT NULL, keep INTEGER NOT NULL) STRICT;"
+    "INSERT INTO audit_state VALUES (1, 0, zeroblob(32), 0, 1, 0,"
+    " 31536000000);";
+
+/* Format 4. Room: how many events may wait; lost: how many found none. */
+static const char *const events =
+    "CREATE TABLE event_target ("
+    " name TEXT PRIMARY KEY, url TEXT NOT NULL, secret TEXT NOT NULL,"
+    " created INTEGER NOT NULL, room INTEGER NOT NULL,"
+    " waiting INTEGER NOT NULL, sent INTEGER NOT NULL,"
+    " lost INTEGER NOT NULL, sent_at INTEGER NOT NULL,"
+    " trouble TEXT NOT NULL, trouble_since INTEGER NOT NULL)"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE TABLE event ("
+    " target TEXT NOT NULL, number INTEGER NOT NULL,"
+    " content BLOB NOT NULL, PRIMARY KEY (target, number))"
+    " STRICT, WITHOUT ROWID;";
+
+/* Format 5. Buckets with rules that end something note which keys have changed
+ * since their rules were gone by (bucket.seen: when that was), and when to
+ * look at the others again. */
+static const char *const due =
+    "ALTER TABLE bucket ADD COLUMN due INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE bucket ADD COLUMN seen INTEGER NOT NULL DEFAULT 0;"
+    "CREATE TABLE changed ("
+    " bucket INTEGER NOT NULL, number INTEGER NOT NULL, key BLOB NOT NULL,"
+    " PRIMARY KEY (bucket, number)) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE due ("
+    " bucket INTEGER NOT NULL, key BLOB NOT NULL, at INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, key)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX due_by_time ON due (bucket, at, key);";
+
+/* Format 6. A row while the cluster's time is earlier than it has been. */
+static const char *const clock_latest =
+    "CREATE TABLE clock_latest ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), ms INTEGER NOT NULL) STRICT;";
+
+/* Format 6. What an account is called, whose keys may change. Number 1 is
+ * root's. */
+static const char *const accounts =
+    "CREATE TABLE account ("
+    " number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,"
+    " created INTEGER NOT NULL) STRICT;";
+
+/* Format 6, too. To find a name whatever its case. */
+static const char *const names =
+    "CREATE INDEX user_by_letters ON user (name COLLATE NOCASE);"
+    "CREATE INDEX group_by_letters ON user_group (name COLLATE NOCASE);";
+
+/* Format 7. Which bodies share a chunk, and how many of its bytes belong to
+ * none any more. Share: those bytes in hundredths, or META_HOLLOW_ERASED.
+ * Forgotten: the latest of the shared chunks that went with their garbage. */
+static const char *const bundles =
+    "CREATE TABLE bundled ("
+    " hi INTEGER NOT NULL, lo INTEGER NOT NULL, body INTEGER NOT NULL,"
+    " PRIMARY KEY (hi, lo, body)) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE hollow ("
+    " hi INTEGER NOT NULL, lo INTEGER NOT NULL, dead INTEGER NOT NULL,"
+    " share INTEGER NOT NULL, PRIMARY KEY (hi, lo)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX hollow_by_share ON hollow (share);"
+    "CREATE TABLE bundle_forgotten ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), hi INTEGER NOT NULL) STRICT;";
+
+/* Format 8. Other stores, and the changes that each linked bucket must still
+ * send to one. Only the first change of a key may be sent; the others wait with
+ * the largest next (apply_link.c). */
+static const char *const links =
+    "CREATE TABLE remote ("
+    " name TEXT PRIMARY KEY, url TEXT NOT NULL, region TEXT NOT NULL,"
+    " access_key TEXT NOT NULL, secret BLOB NOT NULL, users TEXT NOT NULL,"
+    " created INTEGER NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE link ("
+    " bucket INTEGER PRIMARY KEY, owed INTEGER NOT NULL,"
+    " bytes INTEGER NOT NULL, walk INTEGER NOT NULL, reached BLOB NOT NULL,"
+    " walked INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE owed ("
+    " bucket INTEGER NOT NULL, key BLOB NOT NULL, version INTEGER NOT NULL,"
+    " number INTEGER NOT NULL, what INTEGER NOT NULL, size INTEGER NOT NULL,"
+    " since INTEGER NOT NULL, next INTEGER NOT NULL, fails INTEGER NOT NULL,"
+    " trouble TEXT NOT NULL, PRIMARY KEY (bucket, key, version))"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE INDEX owed_by_next ON owed (bucket, next, number);"
+    "CREATE INDEX owed_failed ON owed (bucket, since) WHERE trouble <> '';";
+
+#define STEP_MAX 16
+static const char *const *const steps[META_FORMAT][STEP_MAX] = {
+    {&tables},
+    {&registry},
+    {&bucket_config, &versions, &clock_table, &users, &master_keys, &devices,
+     &erasures, &audit},
+    {&root_keys, &groups, &events},
+    {&due},
+    {&accounts, &clock_latest, &names},
+    {&bundles},
+    {&links}};
+
+const char *meta_sql_step(int format, int n)
+{
+    return n < STEP_MAX && steps[format][n] != NULL ? *steps[format][n] : NULL;
+}
