@@ -6,13 +6,14 @@
 
 /* The tests build a program of the next format out of this one (Makefile). */
 #ifndef GODWIT_FORMAT
-#define GODWIT_FORMAT 5
+#define GODWIT_FORMAT 6
 #endif
 
 /* Of what older programs do not know though they know its command. */
 #define FORMAT_ALONE 3
 #define FORMAT_SLICE 4
 #define FORMAT_CONFIG 5
+#define FORMAT_USAGE 6
 
 uint32_t format_own(void)
 {
@@ -51,6 +52,10 @@ uint32_t format_of_options(const struct command *c)
     if (c->type == COMMAND_BUCKET_CONFIG &&
         c->config >= META_CONFIG_REPLICATION) {
         format = FORMAT_CONFIG;
+    }
+    if ((c->type == COMMAND_BUCKET_SHADOW && c->owner.p != NULL) ||
+        (c->type == COMMAND_OBJECT_PUT && c->upload != NULL)) {
+        format = FORMAT_USAGE;
     }
     return format;
 }

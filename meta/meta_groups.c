@@ -224,7 +224,7 @@ void meta_pieces_propose(struct meta *m, struct meta_piece *pieces)
     uint64_t asked = 0;
 
     latch_init(&latch);
-    for (unsigned i = 0; i < m->groups->count; i++) {
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
         struct meta_proposal *p = &pieces[i].proposal;
         if (pieces[i].command.len > 0) {
             p->command = pieces[i].command.data;
@@ -232,7 +232,7 @@ void meta_pieces_propose(struct meta *m, struct meta_piece *pieces)
             p->done = piece_done;
             p->owner = &latch;
             asked++;
-            meta_propose(m->groups->group[i], p);
+            meta_propose(meta_partition(m, i), p);
         }
     }
     /* The log answers or the process ends. */
@@ -243,12 +243,12 @@ void meta_pieces_propose(struct meta *m, struct meta_piece *pieces)
 
 struct meta_piece *meta_pieces_new(const struct meta *m)
 {
-    return mem_calloc(m->groups->count, sizeof(struct meta_piece));
+    return mem_calloc(meta_partitions(m), sizeof(struct meta_piece));
 }
 
 void meta_pieces_free(const struct meta *m, struct meta_piece *pieces)
 {
-    for (unsigned i = 0; i < m->groups->count; i++) {
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
         buf_free(&pieces[i].command);
         free(pieces[i].proposal.codes);
     }
@@ -258,7 +258,7 @@ void meta_pieces_free(const struct meta *m, struct meta_piece *pieces)
 int meta_pieces_status(const struct meta *m, const struct meta_piece *pieces,
                        struct err *err)
 {
-    for (unsigned i = 0; i < m->groups->count; i++) {
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
         const struct meta_proposal *p = &pieces[i].proposal;
         if (pieces[i].command.len > 0 && p->status != 0) {
             return err_set(err, p->status, "%s", p->err.text);

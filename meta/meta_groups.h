@@ -22,6 +22,10 @@ void meta_pieces_propose(struct meta *m, struct meta_piece *pieces);
 int meta_pieces_status(const struct meta *m, const struct meta_piece *pieces,
                        struct err *err);
 
+/* Corrects every shadow that differs from its bucket, unless the bucket is
+ * being deleted. */
+int meta_tell_shadows(struct meta *m, struct err *err);
+
 /* DIR itself of the first, else DIR/partition-N; free(). */
 char *meta_partition_dir(const char *dir, unsigned partition);
 

@@ -21,6 +21,7 @@
  * lost. Who dies between is followed by meta_settle_buckets, which lets go of
  * tickets that are older than its last walk.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +30,7 @@
 #include "base/wire.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/event.h"
+#include "meta/format.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
@@ -40,6 +42,7 @@
 /* What one partition has of a bucket. */
 struct row {
     bool there;
+    char owner[META_USER_MAX + 1];
     uint64_t flags;
     uint64_t ticket;
     uint64_t revision; /* applied when it was read */
@@ -86,6 +89,21 @@ int meta_config_on(struct meta_db *db, uint64_t bucket, unsigned kind,
     return rc;
 }
 
+static int read_owner(struct meta_db *db, const char *bucket, struct row *out,
+                      struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(db, STMT_BUCKET_GET);
+    int rc = 0;
+
+    bind_text(s, 1, bucket, strlen(bucket));
+    if (meta_read_step(db, s, &rc, err) == 1) {
+        snprintf(out->owner, sizeof out->owner, "%s",
+                 (const char *)sqlite3_column_text(s, 1));
+    }
+    meta_db_done(db, STMT_BUCKET_GET);
+    return rc;
+}
+
 /* Gives a row for row_free, also when it fails. */
 static int row_on(struct meta_db *db, const char *bucket, struct row *out,
                   struct err *err)
@@ -121,6 +139,9 @@ static int row_on(struct meta_db *db, const char *bucket, struct row *out,
     if (rc == 0 && out->there && (out->flags & BUCKET_RULED) != 0) {
         rc = read_config(db, id, META_CONFIG_STORE_POLICY, &out->policy, err);
     }
+    if (rc == 0 && out->there) {
+        rc = read_owner(db, bucket, out, err);
+    }
     if (rc == 0) {
         rc = meta_state_get(db, &state, err);
         out->revision = state.applied;
@@ -148,6 +169,12 @@ static int read_row(struct meta *one, const char *bucket, bool latest,
 
 /* ---- telling the shadows ---- */
 
+/* Shadows know their owner once all servers count usage. */
+static bool tells_owners(struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_USAGE_COUNT);
+}
+
 static int tell_once(struct meta *m, const char *bucket, bool *any,
                      struct err *err)
 {
@@ -164,6 +191,7 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
     shadow.rules_len = row.rules.len;
     shadow.policy = row.policy.data;
     shadow.policy_len = row.policy.len;
+    shadow.owner = tells_owners(m) ? row.owner : NULL;
     shadow.revision = row.revision;
     shadow.flags = (uint8_t)row.flags;
     shadow.lock = row.lock_len > 0 ? row.lock : NULL;
@@ -319,16 +347,17 @@ static bool agrees(const struct row *truth, const struct row *shadow)
              is_same(&truth->policy, &shadow->policy)));
 }
 
-/* One bucket that any partition knows. *@busy: it is being deleted. */
-static int settle(struct meta *m, const char *bucket, bool *busy,
-                  struct err *err)
+/* One bucket that any partition knows. Tickets below @stale are let go of.
+ * *@busy: it is being deleted. */
+static int settle(struct meta *m, const char *bucket, uint64_t stale,
+                  bool *busy, struct err *err)
 {
     struct row truth, shadow;
     bool any, same = true;
     int rc = read_row(meta_first(m), bucket, false, &truth, err);
 
     if (rc == 0 && truth.ticket != 0) {
-        if (truth.ticket >= m->groups->settled_id) {
+        if (truth.ticket >= stale) {
             *busy = true;
             row_free(&truth);
             return 0;
@@ -338,7 +367,8 @@ static int settle(struct meta *m, const char *bucket, bool *busy,
     }
     for (unsigned i = 1; i < meta_partitions(m) && rc == 0 && same; i++) {
         rc = read_row(meta_partition(m, i), bucket, false, &shadow, err);
-        same = rc == 0 && agrees(&truth, &shadow);
+        same = rc == 0 && agrees(&truth, &shadow) &&
+               (!tells_owners(m) || strcmp(truth.owner, shadow.owner) == 0);
         row_free(&shadow);
     }
     row_free(&truth);
@@ -350,8 +380,8 @@ static int settle(struct meta *m, const char *bucket, bool *busy,
     return rc == ERR_BUCKET_NOT_EMPTY ? 0 : rc;
 }
 
-static int settle_known_to(struct meta *m, struct meta *one, bool *busy,
-                           struct err *err)
+static int settle_known_to(struct meta *m, struct meta *one, uint64_t stale,
+                           bool *busy, struct err *err)
 {
     char after[META_BUCKET_MAX + 1] = "";
     size_t count = PAGE;
@@ -361,7 +391,7 @@ static int settle_known_to(struct meta *m, struct meta *one, bool *busy,
         struct meta_bucket *list = NULL;
         rc = meta_buckets(one, after, PAGE, &list, &count, err);
         for (size_t i = 0; rc == 0 && i < count; i++) {
-            rc = settle(m, list[i].name, busy, err);
+            rc = settle(m, list[i].name, stale, busy, err);
         }
         if (rc == 0 && count > 0) {
             memcpy(after, list[count - 1].name, sizeof after);
@@ -372,6 +402,14 @@ static int settle_known_to(struct meta *m, struct meta *one, bool *busy,
         free(list);
     }
     return rc;
+}
+
+int meta_tell_shadows(struct meta *m, struct err *err)
+{
+    bool busy = false;
+
+    return m->groups != NULL ? settle_known_to(m, meta_first(m), 0, &busy, err)
+                             : 0;
 }
 
 int meta_settle_buckets(struct meta *m, struct err *err)
@@ -390,7 +428,8 @@ int meta_settle_buckets(struct meta *m, struct err *err)
     }
     rc = read_row(meta_first(m), "", true, &now, err);
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        rc = settle_known_to(m, meta_partition(m, i), &busy, err);
+        rc = settle_known_to(m, meta_partition(m, i), m->groups->settled_id,
+                             &busy, err);
     }
     if (rc == 0) {
         m->groups->settled_id = now.revision * META_IDS_PER_ENTRY;

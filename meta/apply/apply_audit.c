@@ -124,6 +124,9 @@ static bool is_change(const struct command *c)
         case COMMAND_EVENT_SENT:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:
+        case COMMAND_USAGE_COUNT:
+        case COMMAND_ALLOWANCE_LOWER:
+        case COMMAND_ALLOWANCE_SET:
         case COMMAND_ROOT_ACCOUNT:
             return false;
         case COMMAND_OBJECT_DELETE:
@@ -184,6 +187,16 @@ static struct command_bytes without_path(struct command_bytes url)
     return url;
 }
 
+static void put_limits(struct buf *b, const struct command *c)
+{
+    for (unsigned i = 0; i < META_LIMIT_KINDS; i++) {
+        if (command_amount(c, i) != META_LIMIT_KEEP) {
+            buf_printf(b, " %s=%llu", meta_limit_names[i],
+                       (unsigned long long)command_amount(c, i));
+        }
+    }
+}
+
 /* What was changed; of long values and secrets the digest, or nothing. */
 static void put_detail(struct buf *b, const struct command *c)
 {
@@ -233,6 +246,9 @@ static void put_detail(struct buf *b, const struct command *c)
             break;
         case COMMAND_DRIVE_STATE:
             buf_printf(b, "drive=%u state=%s", c->drive, states[c->state]);
+            break;
+        case COMMAND_LIMIT_SET:
+            put_limits(b, c);
             break;
         case COMMAND_CLOCK_SET_BACK:
             buf_printf(b, "from_ms=%llu", (unsigned long long)c->after);

@@ -93,7 +93,7 @@ int apply_bucket_config(struct step *s)
 
 int apply_object_put(struct step *s)
 {
-    uint64_t bucket;
+    uint64_t bucket, ended[META_QUOTAS] = {0};
     struct version_row old;
     int rc = step_place(s, &bucket, &old);
 
@@ -102,6 +102,12 @@ int apply_object_put(struct step *s)
     }
     if (rc == 0 && s->status == 0) {
         rc = apply_content_check(s);
+    }
+    if (rc == 0 && s->status == 0 && s->c->upload != NULL) {
+        rc = upload_usage(s, ended);
+    }
+    if (rc == 0 && s->status == 0) {
+        rc = version_judge_room(s, bucket, &old, s->c->size_bytes, ended);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -117,7 +123,7 @@ int apply_object_put(struct step *s)
         rc = step_version_put(s, bucket, &old, s->c->size_bytes, s->id,
                               &s->c->attrs);
     }
-    return rc;
+    return rc == 0 && s->c->upload != NULL ? apply_upload_abort(s) : rc;
 }
 
 /* One key or version; *@code is what becomes of it. */
@@ -255,6 +261,7 @@ static int judge_sharing(struct step *s, bool from, uint64_t from_bucket,
 
 int apply_object_copy(struct step *s)
 {
+    static const uint64_t nothing[META_QUOTAS];
     uint64_t src_bucket, bucket;
     struct version_row src, old;
     bool resident = false;
@@ -285,6 +292,10 @@ int apply_object_copy(struct step *s)
     if (src.body != s->c->body) {
         s->status = ERR_PRECONDITION;
         return 0;
+    }
+    rc = version_judge_room(s, bucket, &old, src.size_bytes, nothing);
+    if (rc != 0 || s->status != 0) {
+        return rc;
     }
     if (s->c->tags.p == NULL) {
         rc = copy_tags(s, src_bucket, &src);

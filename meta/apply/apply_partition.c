@@ -85,6 +85,9 @@ int bucket_remove(struct step *s, uint64_t id)
     if (rc == 0) {
         rc = link_remove(s, id);
     }
+    if (rc == 0) {
+        rc = usage_remove(s, id);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -156,7 +159,7 @@ static int shadow_insert(struct step *s, uint64_t flags)
 
     bind_u64(q, 1, s->id);
     bind_text(q, 2, s->c->bucket.p, s->c->bucket.len);
-    bind_text(q, 3, "", 0); /* who owns it only the first partition knows */
+    bind_text(q, 3, "", 0); /* shadow_owner follows */
     bind_u64(q, 4, 0);
     bind_u64(q, 5, flags);
     s->a->state.buckets++;
@@ -170,6 +173,21 @@ static int shadow_config(struct step *s, uint64_t id,
     return value->len > 0
                ? version_config_put(s, id, kind, value->p, value->len)
                : config_remove(s, id, kind);
+}
+
+/* The allowance of an account goes by the owner. */
+static int shadow_owner(struct step *s, uint64_t id)
+{
+    sqlite3_stmt *q;
+    int rc = usage_write(s->a, s->err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = meta_db_stmt(s->db, STMT_BUCKET_OWNER);
+    bind_u64(q, 1, id);
+    bind_text(q, 2, s->c->owner.p, s->c->owner.len);
+    return step_run(s, STMT_BUCKET_OWNER, q);
 }
 
 static int shadow_put(struct step *s, uint64_t id, bool there, uint64_t flags)
@@ -188,6 +206,9 @@ static int shadow_put(struct step *s, uint64_t id, bool there, uint64_t flags)
     }
     if (rc == 0) {
         rc = link_flags(s, id, flags);
+    }
+    if (rc == 0 && s->c->owner.p != NULL) {
+        rc = shadow_owner(s, id);
     }
     if (rc != 0) {
         return rc;

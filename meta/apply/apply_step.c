@@ -220,7 +220,10 @@ int step_version_put(struct step *s, uint64_t bucket,
     } else if ((s->bucket_flags & BUCKET_SUSPENDED) != 0) {
         s->version = META_VERSION_NULL;
     }
-    rc = due_note(s, bucket, &c->key, true);
+    rc = usage_note(s, bucket, &c->key, USAGE_CURRENT, 1, size_bytes);
+    if (rc == 0) {
+        rc = due_note(s, bucket, &c->key, true);
+    }
     if (rc == 0) {
         rc = link_note(s, bucket, &c->key, s->version, META_OWED_NEW,
                        size_bytes);
@@ -233,7 +236,8 @@ int step_version_put(struct step *s, uint64_t bucket,
         return rc;
     }
     if (old->there && !kept) {
-        return apply_body_release(s, old->body);
+        rc = usage_note(s, bucket, &c->key, USAGE_CURRENT, -1, old->size_bytes);
+        return rc == 0 ? apply_body_release(s, old->body) : rc;
     }
     s->a->state.objects++;
     return 0;

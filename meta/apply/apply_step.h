@@ -134,6 +134,12 @@ int version_judge_delete(struct step *s, uint64_t bucket,
 /* ... and what a put asks for. */
 int version_judge_put(struct step *s, uint64_t bucket,
                       const struct version_row *old);
+/* Sets status ERR_QUOTA if the bucket has no room for a new version of the
+ * command's key. @ended is what the command frees apart from the version that
+ * it replaces. */
+int version_judge_room(struct step *s, uint64_t bucket,
+                       const struct version_row *old, uint64_t size_bytes,
+                       const uint64_t ended[META_QUOTAS]);
 /* Keep in the history what the key names now, if its bucket keeps versions, and
  * remove the null version from there if a new one comes. *@kept: @old is not to
  * be released. */
@@ -163,6 +169,11 @@ int version_config(struct step *s, uint64_t bucket);
 int version_config_put(struct step *s, uint64_t bucket,
                        enum meta_config_kind kind, const void *value,
                        size_t len);
+
+/* ---- apply_upload.c ---- */
+
+/* Reads what the command's upload counts for. Status ERR_NO_UPLOAD. */
+int upload_usage(struct step *s, uint64_t out[META_QUOTAS]);
 
 /* ---- apply_event.c: what is told of objects ---- */
 

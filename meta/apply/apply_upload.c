@@ -11,6 +11,8 @@
 struct upload_row {
     uint64_t bucket;
     uint64_t body;
+    uint8_t key[META_KEY_MAX];
+    size_t key_len;
 };
 
 /* What was said when the upload was created is of the object. */
@@ -55,6 +57,9 @@ static int upload_find(struct step *s, bool named, struct upload_row *u)
     if (found) {
         u->bucket = column_u64(q, 0);
         u->body = column_u64(q, 2);
+        u->key_len = (size_t)sqlite3_column_bytes(q, 1);
+        CHECK(u->key_len > 0 && u->key_len <= sizeof u->key);
+        memcpy(u->key, sqlite3_column_blob(q, 1), u->key_len);
         if (s->c->type == COMMAND_UPLOAD_COMPLETE) {
             take_made(s, q);
         }
@@ -65,10 +70,48 @@ static int upload_find(struct step *s, bool named, struct upload_row *u)
     return 0;
 }
 
-static int upload_remove(struct step *s)
+/* Sums the sizes of the parts with numbers @first to @last. */
+static int parts_bytes(struct step *s, const struct upload_row *u,
+                       uint32_t first, uint32_t last, uint64_t *out)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_UPLOAD_REMOVE);
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PARTS_BYTES);
+    bool found;
+    int rc;
 
+    bind_u64(q, 1, u->body);
+    bind_u64(q, 2, first);
+    bind_u64(q, 3, last);
+    rc = step_find(s, q, &found);
+    *out = found ? column_u64(q, 0) : 0;
+    meta_db_done(s->db, STMT_PARTS_BYTES);
+    return rc;
+}
+
+int upload_usage(struct step *s, uint64_t out[META_QUOTAS])
+{
+    struct upload_row u;
+    int rc = upload_find(s, true, &u);
+
+    out[META_COUNT_OBJECTS] = 1;
+    return rc == 0 && s->status == 0
+               ? parts_bytes(s, &u, 1, META_PARTS_MAX, &out[META_COUNT_BYTES])
+               : rc;
+}
+
+/* Call it while the upload still has all its parts: they stop counting. */
+static int upload_remove(struct step *s, const struct upload_row *u)
+{
+    sqlite3_stmt *q;
+    uint64_t bytes;
+    int rc = parts_bytes(s, u, 1, META_PARTS_MAX, &bytes);
+
+    if (rc == 0) {
+        rc = usage_note(s, u->bucket, &s->c->key, USAGE_UPLOAD, -1, bytes);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    q = meta_db_stmt(s->db, STMT_UPLOAD_REMOVE);
     bind_bytes(q, 1, s->c->upload, META_UPLOAD_ID);
     s->a->state.uploads--;
     return step_run(s, STMT_UPLOAD_REMOVE, q);
@@ -76,6 +119,7 @@ static int upload_remove(struct step *s)
 
 int apply_upload_create(struct step *s)
 {
+    static const uint64_t adds[META_QUOTAS] = {0, 1}, frees[META_QUOTAS];
     uint64_t bucket;
     struct upload_row u;
     sqlite3_stmt *q;
@@ -100,6 +144,9 @@ int apply_upload_create(struct step *s)
         return 0;
     }
     rc = policy_judge_name(s, bucket, &s->c->key);
+    if (rc == 0 && s->status == 0) {
+        rc = limit_judge(s, bucket, adds, frees);
+    }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
@@ -115,7 +162,8 @@ int apply_upload_create(struct step *s)
     bind_u64(q, 9, s->c->retain_ms);
     bind_bytes(q, 10, s->c->tags.p, s->c->tags.len);
     s->a->state.uploads++;
-    return step_run(s, STMT_UPLOAD_INSERT, q);
+    rc = step_run(s, STMT_UPLOAD_INSERT, q);
+    return rc == 0 ? usage_note(s, bucket, &s->c->key, USAGE_UPLOAD, 1, 0) : rc;
 }
 
 /* Remove a part if it is there. */
@@ -156,6 +204,24 @@ static int part_release(struct step *s, uint64_t body, uint32_t number)
     return step_run(s, STMT_PART_REMOVE, q);
 }
 
+/* Counts the command's part in the place of the one with its number, or sets
+ * status ERR_QUOTA. No later check may refuse the command. */
+static int count_part(struct step *s, const struct upload_row *u)
+{
+    const struct command_bytes key = {u->key, u->key_len};
+    const uint64_t adds[META_QUOTAS] = {s->c->size_bytes, 0};
+    uint64_t frees[META_QUOTAS] = {0};
+    int rc = parts_bytes(s, u, s->c->number, s->c->number, &frees[0]);
+
+    if (rc == 0) {
+        rc = limit_judge(s, u->bucket, adds, frees);
+    }
+    return rc == 0 && s->status == 0
+               ? usage_note(s, u->bucket, &key, USAGE_PART, 1,
+                            adds[0] - frees[0])
+               : rc;
+}
+
 int apply_part_put(struct step *s)
 {
     const struct command *c = s->c;
@@ -169,6 +235,9 @@ int apply_part_put(struct step *s)
     }
     if (rc == 0 && s->status == 0) {
         rc = apply_content_check(s);
+    }
+    if (rc == 0 && s->status == 0) {
+        rc = count_part(s, &u);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -338,9 +407,9 @@ int apply_upload_complete(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = parts_place(s, u.body);
+    rc = upload_remove(s, &u);
     if (rc == 0) {
-        rc = upload_remove(s);
+        rc = parts_place(s, u.body);
     }
     if (rc == 0) {
         rc = apply_body_insert(s, u.body, APPLY_BODY_PARTS, s->c->count, &none);
@@ -360,6 +429,6 @@ int apply_upload_abort(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = apply_parts_release(s, u.body);
-    return rc == 0 ? upload_remove(s) : rc;
+    rc = upload_remove(s, &u);
+    return rc == 0 ? apply_parts_release(s, u.body) : rc;
 }

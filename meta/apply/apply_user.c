@@ -153,6 +153,9 @@ int apply_user_remove(struct step *s)
     if (rc == 0) { /* nobody is in them */
         rc = run(s, STMT_GROUPS_BELOW_REMOVE, &s->c->name);
     }
+    if (rc == 0) {
+        rc = run(s, STMT_LIMIT_OF_USER_REMOVE, &s->c->name);
+    }
     return rc == 0 ? run(s, STMT_USER_REMOVE, &s->c->name) : rc;
 }
 

@@ -160,22 +160,31 @@ void version_judge_retained(struct step *s, const struct version_row *v,
     }
 }
 
+/* Finds the version that a put or a delete marker would remove for good. */
+static int find_replaced(struct step *s, uint64_t bucket,
+                         const struct command_bytes *key,
+                         const struct version_row *old, struct version_row *out)
+{
+    if (bucket_is(s, BUCKET_VERSIONED)) {
+        *out = (struct version_row){.there = false};
+        return 0;
+    }
+    *out = *old;
+    return bucket_is(s, BUCKET_SUSPENDED) &&
+                   !(old->there && (old->flags & VERSION_IS_NULL) != 0)
+               ? history_null(s, bucket, key, out)
+               : 0;
+}
+
 int version_judge_delete(struct step *s, uint64_t bucket,
                          const struct command_bytes *key,
                          const struct version_row *old)
 {
-    struct version_row null = *old;
-    int rc = 0;
+    struct version_row replaced;
+    int rc = find_replaced(s, bucket, key, old, &replaced);
 
-    if (bucket_is(s, BUCKET_VERSIONED)) {
-        return 0; /* nothing is replaced */
-    }
-    if (bucket_is(s, BUCKET_SUSPENDED) &&
-        !(old->there && (old->flags & VERSION_IS_NULL) != 0)) {
-        rc = history_null(s, bucket, key, &null);
-    }
     if (rc == 0) {
-        version_judge_retained(s, &null, false);
+        version_judge_retained(s, &replaced, false);
     }
     return rc;
 }
@@ -202,7 +211,36 @@ int version_judge_put(struct step *s, uint64_t bucket,
                : rc;
 }
 
+int version_judge_room(struct step *s, uint64_t bucket,
+                       const struct version_row *old, uint64_t size_bytes,
+                       const uint64_t ended[META_QUOTAS])
+{
+    const uint64_t adds[META_QUOTAS] = {size_bytes, !old->there};
+    uint64_t frees[META_QUOTAS] = {ended[0], ended[1]};
+    struct version_row replaced;
+    int rc;
+
+    if (!s->a->usage.limited) {
+        return 0;
+    }
+    rc = find_replaced(s, bucket, &s->c->key, old, &replaced);
+    if (rc == 0 && replaced.there) {
+        frees[META_COUNT_BYTES] += replaced.size_bytes;
+    }
+    return rc == 0 ? limit_judge(s, bucket, adds, frees) : rc;
+}
+
 /* ---- moving ---- */
+
+/* A version of the key stops being a @from and becomes a @to. */
+static int note_move(struct step *s, uint64_t bucket,
+                     const struct command_bytes *key, enum usage_row from,
+                     enum usage_row to)
+{
+    int rc = usage_note(s, bucket, key, from, -1, 0);
+
+    return rc == 0 ? usage_note(s, bucket, key, to, 1, 0) : rc;
+}
 
 static int by_key(struct step *s, enum meta_statement name, uint64_t bucket,
                   const struct command_bytes *key)
@@ -236,6 +274,7 @@ static int retire(struct step *s, uint64_t bucket,
     }
     if (rc == 0) {
         s->a->state.objects--;
+        rc = note_move(s, bucket, key, USAGE_CURRENT, USAGE_OLDER);
     }
     return rc;
 }
@@ -258,6 +297,7 @@ static int promote(struct step *s, uint64_t bucket,
     }
     if (rc == 0) {
         s->a->state.objects++;
+        rc = note_move(s, bucket, key, USAGE_OLDER, USAGE_CURRENT);
     }
     return rc;
 }
@@ -266,6 +306,9 @@ static int promote(struct step *s, uint64_t bucket,
 static int drop(struct step *s, uint64_t bucket,
                 const struct command_bytes *key, const struct version_row *v)
 {
+    enum usage_row row = (v->flags & VERSION_IS_MARKER) != 0 ? USAGE_MARKER
+                         : v->in_history                     ? USAGE_OLDER
+                                                             : USAGE_CURRENT;
     int rc;
 
     if (v->in_history) {
@@ -274,10 +317,10 @@ static int drop(struct step *s, uint64_t bucket,
         rc = by_key(s, STMT_VERSION_REMOVE, bucket, key);
         s->a->state.objects--;
     }
-    if (rc != 0 || (v->flags & VERSION_IS_MARKER) != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = usage_note(s, bucket, key, row, -1, v->size_bytes);
     }
-    return apply_body_release(s, v->body);
+    return rc == 0 && row != USAGE_MARKER ? apply_body_release(s, v->body) : rc;
 }
 
 /* A null version takes the place of the one in the history. */
@@ -357,6 +400,9 @@ int version_delete_newest(struct step *s, uint64_t bucket,
     }
     if (rc == 0) {
         rc = put_marker(s, bucket, key, i);
+    }
+    if (rc == 0) {
+        rc = usage_note(s, bucket, key, USAGE_MARKER, 1, 0);
     }
     if (rc == 0) {
         rc = due_note(s, bucket, key, true);

@@ -132,10 +132,17 @@ static int apply_delivery(struct step *s)
 
 /* ---- entries and transactions ---- */
 
+static int load(struct meta_apply *a, struct err *err)
+{
+    int rc = meta_state_get(a->db, &a->state, err);
+
+    return rc == 0 ? usage_load(a, err) : rc;
+}
+
 int meta_apply_init(struct meta_apply *a, struct meta_db *db, struct err *err)
 {
     *a = (struct meta_apply){.db = db};
-    return meta_state_get(db, &a->state, err);
+    return load(a, err);
 }
 
 static int plain(struct meta_apply *a, enum meta_statement name, struct err *e)
@@ -168,7 +175,7 @@ int meta_apply_write_state(struct meta_apply *a, struct err *err)
         return meta_db_error(a->db, "state", err);
     }
     meta_db_done(a->db, STMT_STATE_SET);
-    return 0;
+    return usage_write(a, err);
 }
 
 int meta_apply_commit(struct meta_apply *a, struct err *err)
@@ -182,7 +189,7 @@ int meta_apply_rollback(struct meta_apply *a, struct err *err)
 {
     int rc = plain(a, STMT_ROLLBACK, err);
 
-    return rc == 0 ? meta_state_get(a->db, &a->state, err) : rc;
+    return rc == 0 ? load(a, err) : rc;
 }
 
 static int apply_one(struct meta_apply *a, uint64_t id,
@@ -216,7 +223,8 @@ static int apply_one(struct meta_apply *a, uint64_t id,
     if (result != NULL) {
         result->status = s.status;
         result->body = s.status == 0 ? s.body : s.refusal;
-        result->version = s.status == 0 ? s.version : 0;
+        result->version =
+            s.status == 0 || s.status == ERR_QUOTA ? s.version : 0;
     }
     return 0;
 }

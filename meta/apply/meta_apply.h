@@ -17,6 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/apply/apply_usage.h"
 #include "meta/db/meta_db.h"
 
 struct command;
@@ -40,6 +41,7 @@ struct meta_apply {
     uint64_t owed;           /* rows that can be sent, since start */
     uint64_t erased; /* index of the last entry that ended a pass of erasure */
     struct apply_bucket bucket;
+    struct apply_usage usage;
 };
 
 struct meta_result {
@@ -47,7 +49,8 @@ struct meta_result {
     uint64_t body; /* of OBJECT_PUT, OBJECT_COPY, UPLOAD_COMPLETE; the id that
                       the registry gives; with a refusal, its reason */
     uint64_t version; /* of META_VERSION_*: what a put made, what a delete made
-                         (with META_VERSION_MARKER) or removed */
+                         (with META_VERSION_MARKER) or removed; with ERR_QUOTA,
+                         command_need_pack */
     uint8_t *codes;   /* in: room for META_DELETE_MAX codes or NULL */
 };
 
@@ -59,7 +62,8 @@ int meta_apply_init(struct meta_apply *a, struct meta_db *db, struct err *err);
  * does not go on. */
 int meta_apply_begin(struct meta_apply *a, struct err *err);
 int meta_apply_commit(struct meta_apply *a, struct err *err);
-/* What commit does before COMMIT: the row of table state. */
+/* What commit does before COMMIT: the row of table state, and the counts of
+ * buckets. */
 int meta_apply_write_state(struct meta_apply *a, struct err *err);
 /* Forget what begin began; the state is read anew. */
 int meta_apply_rollback(struct meta_apply *a, struct err *err);

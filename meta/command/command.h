@@ -730,6 +730,7 @@ struct command_shadow {
     size_t rules_len;
     const void *policy; /* STORE_POLICY's value, or NULL */
     size_t policy_len;
+    const char *owner; /* NULL leaves it as it is */
 };
 void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
 /* In the first partition: begin to delete a bucket (@ticket 0) and give the
@@ -838,6 +839,7 @@ struct command {
     uint64_t ticket;            /* BUCKET_CLOSE, BUCKET_DELETE */
     uint8_t flags;              /* BUCKET_SHADOW; its lock is content */
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
+    const uint8_t *amounts;     /* read with command_amount */
     /* EVENT_TARGET: address is its URL, revision its room. EVENT_SENT: revision
      * is the number, reason the trouble. */
     /* REMOTE_PUT: address is its URL, field its region, by its users.

@@ -408,6 +408,10 @@ static void take_option(struct decoder *d, struct command *c, unsigned option)
         case OPTION_ALONE:
             take_alone(d, c, &value);
             break;
+        case OPTION_OWNER:
+        case OPTION_UPLOAD:
+            decode_usage_option(d, c, option, &value);
+            break;
         case OPTION_ACTOR:
             take_actor(d, c, &value);
             break;

@@ -32,7 +32,9 @@ enum option {
     OPTION_ORIGIN = 42, /* u64 partition, after, up to */
     OPTION_POLICY = 43,
     OPTION_ALONE = 44, /* empty */
-    OPTION_ACTOR = 255 /* so that it can be added behind any other */
+    OPTION_OWNER = 45,
+    OPTION_UPLOAD = 46, /* META_UPLOAD_ID bytes */
+    OPTION_ACTOR = 255  /* so that it can be added behind any other */
 };
 
 struct decoder {
@@ -110,6 +112,13 @@ void decode_event(struct decoder *d, struct command *c);
 void decode_link(struct decoder *d, struct command *c);
 /* An item of OWED_WALK. */
 void decode_walked(struct decoder *d, struct command_item *out);
+
+/* ---- command_usage.c ---- */
+
+void decode_usage(struct decoder *d, struct command *c);
+/* Takes OPTION_OWNER or OPTION_UPLOAD. */
+void decode_usage_option(struct decoder *d, struct command *c, unsigned option,
+                         const struct command_bytes *value);
 
 /* ---- command_cluster.c ---- */
 

@@ -1,4 +1,6 @@
 /* Commands of shadows of buckets, and commands for some partitions only. */
+#include <string.h>
+
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
@@ -23,6 +25,11 @@ void command_bucket_shadow(struct buf *out, const struct command_shadow *s)
         out->data[start + 1] = COMMAND_VERSION_MORE;
         put_u8(out, OPTION_POLICY);
         put_blob(out, s->policy, s->policy_len);
+    }
+    if (s->owner != NULL) {
+        out->data[start + 1] = COMMAND_VERSION_MORE;
+        put_u8(out, OPTION_OWNER);
+        put_blob(out, s->owner, strlen(s->owner));
     }
 }
 

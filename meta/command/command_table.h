@@ -84,7 +84,11 @@
     X(REMOTE_PUT, 100, 5, link, remote_put)                   \
     X(REMOTE_REMOVE, 101, 5, link, remote_remove)             \
     X(OWED_TOLD, 102, 5, link, owed_told)                     \
-    X(OWED_WALK, 103, 5, link, owed_walk)
+    X(OWED_WALK, 103, 5, link, owed_walk)                     \
+    X(USAGE_COUNT, 110, 6, usage, usage_count)                \
+    X(LIMIT_SET, 111, 6, usage, limit_set)                    \
+    X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \
+    X(ALLOWANCE_SET, 113, 6, usage, allowance)
 /* clang-format on */
 
 #endif

@@ -76,8 +76,8 @@ static int pragma_number(struct meta_db *db, const char *text, int64_t *out,
 }
 
 /* From format @from (0: an empty file) to ours, in the transaction under way.
- */
-static int take_steps(struct meta_db *db, int from, struct err *err)
+ * Programs older than @since stay shut out. */
+static int take_steps(struct meta_db *db, int from, int since, struct err *err)
 {
     char version[128];
     int rc = 0;
@@ -92,9 +92,8 @@ static int take_steps(struct meta_db *db, int from, struct err *err)
         snprintf(version, sizeof version,
                  "PRAGMA application_id = %d; PRAGMA user_version = %d",
                  APPLICATION_ID,
-                 META_FORMAT_SINCE < META_FORMAT
-                     ? META_FORMAT_SINCE << 16 | META_FORMAT
-                     : META_FORMAT);
+                 (since > META_FORMAT_SINCE ? since : META_FORMAT_SINCE) << 16 |
+                     META_FORMAT);
         rc = meta_db_exec(db, version, err);
     }
     return rc == 0 ? meta_db_exec(db, "COMMIT", err) : rc;
@@ -125,12 +124,26 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
     }
     rc = meta_db_exec(db, "BEGIN IMMEDIATE", err);
     if (rc == 0) {
-        rc = take_steps(db, (int)format, err);
+        rc = take_steps(db, (int)format, (int)(user_version >> 16), err);
     }
     /* On failure the connection is closed, which rolls back. */
     return rc == 0 ? 0
                    : err_wrap(err, rc, "%s: from format %lld to %d", path,
                               (long long)format, META_FORMAT);
+}
+
+int meta_db_require_format(struct meta_db *db, int format, struct err *err)
+{
+    int64_t version = 0;
+    char text[64];
+    int rc = pragma_number(db, "PRAGMA user_version", &version, err);
+
+    if (rc != 0 || version >> 16 >= format) {
+        return rc;
+    }
+    snprintf(text, sizeof text, "PRAGMA user_version = %d",
+             format << 16 | (int)(version & 0xffff));
+    return meta_db_exec(db, text, err);
 }
 
 void meta_db_close(struct meta_db *db)

@@ -308,6 +308,27 @@ static const char *const links =
     "CREATE INDEX owed_by_next ON owed (bucket, next, number);"
     "CREATE INDEX owed_failed ON owed (bucket, since) WHERE trouble <> '';";
 
+/* Format 9. What each bucket holds (enum meta_count), up to which key that is
+ * counted, limits (enum meta_limit_kind) and this partition's part of them. */
+static const char *const usage =
+    "CREATE TABLE usage ("
+    " bucket INTEGER PRIMARY KEY, bytes INTEGER NOT NULL,"
+    " objects INTEGER NOT NULL, versions INTEGER NOT NULL,"
+    " markers INTEGER NOT NULL, uploads INTEGER NOT NULL,"
+    " upload_bytes INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE usage_reached ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), bucket INTEGER NOT NULL,"
+    " key BLOB NOT NULL) STRICT;"
+    "CREATE TABLE limits ("
+    " subject TEXT PRIMARY KEY, bytes INTEGER NOT NULL,"
+    " objects INTEGER NOT NULL, warn INTEGER NOT NULL,"
+    " requests INTEGER NOT NULL, upload INTEGER NOT NULL,"
+    " download INTEGER NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE allowance ("
+    " id INTEGER PRIMARY KEY, subject TEXT NOT NULL UNIQUE,"
+    " turn INTEGER NOT NULL, bytes INTEGER NOT NULL,"
+    " objects INTEGER NOT NULL) STRICT;";
+
 #define STEP_MAX 16
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
@@ -318,7 +339,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&due},
     {&accounts, &clock_latest, &names},
     {&bundles},
-    {&links}};
+    {&links},
+    {&usage}};
 
 const char *meta_sql_step(int format, int n)
 {

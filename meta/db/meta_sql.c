@@ -30,6 +30,12 @@
     " s.roles, s.state, s.joined, s.fingerprint, s.format"        \
     " FROM server s JOIN zone z ON z.id = s.zone"
 
+#define USAGE_COLUMNS "bytes, objects, versions, markers, uploads, upload_bytes"
+#define PARTS_BYTES "SELECT CAST(total(size) AS INTEGER) FROM part"
+#define AFTER_KEY " WHERE (bucket, key) > (?1, ?2)"
+#define IS_LIMITED "min(a.bytes, a.objects) < 9223372036854775807"
+#define NAME_OF_BUCKET "(SELECT name FROM bucket WHERE id = ?1)"
+
 /* Column version of table version is 0: of the time before history. */
 const char *const meta_sql[STMT_COUNT] = {
     [STMT_BEGIN] = "BEGIN IMMEDIATE",
@@ -641,4 +647,54 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT l.bucket, b.name, b.flags & 64 <> 0, l.owed, l.bytes, l.walk,"
         " l.reached, l.walked FROM link l JOIN bucket b ON b.id = l.bucket"
         " ORDER BY b.name",
+
+    [STMT_BUCKET_OWNER] = "UPDATE bucket SET owner = ?2 WHERE id = ?1",
+    [STMT_USAGE_GET] = "SELECT " USAGE_COLUMNS " FROM usage WHERE bucket = ?1",
+    [STMT_USAGE_PUT] =
+        "INSERT OR REPLACE INTO usage VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+    [STMT_USAGE_REMOVE] = "DELETE FROM usage WHERE bucket = ?1",
+    [STMT_USAGE_OF] =
+        "SELECT bytes, objects FROM bucket b JOIN usage ON bucket = b.id"
+        " WHERE name = ?1 UNION ALL"
+        " SELECT bytes, objects FROM bucket b JOIN usage ON bucket = b.id"
+        " WHERE owner = substr(?1, 9) AND substr(?1, 1, 8) = 'account/'",
+    [STMT_USAGE_LIST] =
+        "SELECT name, owner,"
+        " b.id < ifnull((SELECT bucket FROM usage_reached), 0), " USAGE_COLUMNS
+        " FROM bucket b LEFT JOIN usage ON bucket = b.id ORDER BY name",
+    /* The third column is an enum usage_row. SQLite merges the three indexes,
+     * so a step costs only the rows that it reads. */
+    [STMT_USAGE_ROWS] =
+        "SELECT bucket, key, 0, size FROM version" AFTER_KEY
+        " UNION ALL"
+        " SELECT bucket, key, iif(flags & 2, 2, 1), size FROM history" AFTER_KEY
+        " UNION ALL SELECT bucket, key, 3, (" PARTS_BYTES
+        " WHERE body = u.body) FROM upload u" AFTER_KEY " ORDER BY 1, 2",
+    [STMT_USAGE_REACHED_GET] = "SELECT bucket, key FROM usage_reached",
+    [STMT_USAGE_REACHED_SET] =
+        "INSERT OR REPLACE INTO usage_reached VALUES (1, ?1, ?2)",
+    [STMT_PARTS_BYTES] =
+        PARTS_BYTES " WHERE body = ?1 AND number BETWEEN ?2 AND ?3",
+    [STMT_LIMIT_GET] = "SELECT * FROM limits WHERE subject = ?1",
+    [STMT_LIMIT_LIST] = "SELECT * FROM limits ORDER BY subject",
+    [STMT_LIMIT_PUT] =
+        "INSERT OR REPLACE INTO limits VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+    [STMT_LIMIT_REMOVE] = "DELETE FROM limits WHERE subject = ?1",
+    [STMT_LIMIT_OF_BUCKET_REMOVE] =
+        "DELETE FROM limits WHERE subject = " NAME_OF_BUCKET,
+    [STMT_LIMIT_OF_USER_REMOVE] =
+        "DELETE FROM limits WHERE subject = 'account/' || ?1",
+    [STMT_ALLOWANCE_GET] =
+        "SELECT bytes, objects, turn FROM allowance WHERE subject = ?1",
+    [STMT_ALLOWANCE_PUT] =
+        "INSERT INTO allowance VALUES (NULL, ?1, ?2, ?3, ?4)"
+        " ON CONFLICT (subject) DO UPDATE"
+        " SET turn = ?2, bytes = ?3, objects = ?4",
+    [STMT_ALLOWANCE_ANY] = "SELECT subject FROM allowance a WHERE " IS_LIMITED,
+    [STMT_ALLOWANCE_OF_BUCKET] =
+        "SELECT a.id, subject, subject <> name FROM bucket b JOIN allowance a"
+        " ON subject IN (name, 'account/' || owner)"
+        " WHERE b.id = ?1 AND " IS_LIMITED,
+    [STMT_ALLOWANCE_REMOVE] =
+        "DELETE FROM allowance WHERE subject = " NAME_OF_BUCKET,
 };

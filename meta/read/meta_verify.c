@@ -304,6 +304,10 @@ static const char *const dumps[] = {
     "SELECT 'remote', * FROM remote ORDER BY name",
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",
+    "SELECT 'usage', * FROM usage ORDER BY bucket",
+    "SELECT 'usage_reached', * FROM usage_reached",
+    "SELECT 'limits', * FROM limits ORDER BY subject",
+    "SELECT 'allowance', * FROM allowance ORDER BY id",
 };
 
 /* Returns false if @db has a table that no statement above reads. */
@@ -615,6 +619,31 @@ static const struct {
     {"bucket with other flags than its rules for events:",
      "SELECT name FROM bucket b WHERE ((flags & 16) <> 0) <>"
      " EXISTS (SELECT 1 FROM bucket_config WHERE bucket = b.id AND kind = 12)"},
+    /* Each column is the recount less the count. total() cannot overflow, and
+     * is exact below 2^53. */
+    {"usage of a bucket counted wrong:",
+     "WITH r(bucket, key, b, o, v, m, u, p) AS ("
+     " SELECT bucket, key, size, 1, 1, 0, 0, 0 FROM version UNION ALL"
+     " SELECT bucket, key, size, 0, (flags & 2) = 0, (flags & 2) <> 0, 0, 0"
+     "  FROM history UNION ALL"
+     " SELECT bucket, key, 0, 1, 0, 0, 1, 0 FROM upload UNION ALL"
+     " SELECT bucket, key, size, 0, 0, 0, 0, size"
+     "  FROM upload CROSS JOIN part USING (body))"
+     " SELECT bucket, total(b) AS bytes, total(o) AS objects,"
+     " total(v) AS versions, total(m) AS markers, total(u) AS uploads,"
+     " total(p) AS upload_bytes FROM ("
+     " SELECT * FROM r"
+     "  WHERE (bucket, key) <= (SELECT bucket, key FROM usage_reached)"
+     " UNION ALL SELECT bucket, x'', -bytes, -objects, -versions, -markers,"
+     "  -uploads, -upload_bytes FROM usage)"
+     " GROUP BY bucket HAVING max(b) - min(b) < 1 << 53 AND"
+     " (bytes OR objects OR versions OR markers OR uploads OR upload_bytes)"},
+    {"usage or limit without a bucket:",
+     "SELECT bucket FROM usage WHERE bucket NOT IN (SELECT id FROM bucket)"
+     " UNION ALL SELECT subject FROM"
+     " (SELECT subject FROM limits UNION SELECT subject FROM allowance)"
+     " WHERE instr(subject, '/') = 0"
+     " AND subject NOT IN (SELECT name FROM bucket)"},
     {"rows counted wrong:",
      "SELECT * FROM state WHERE"
      " buckets <> (SELECT count(*) FROM bucket)"
