@@ -1,0 +1,78 @@
+/* rates.h: limits of requests and bandwidth that hold for a whole cluster.
+ *
+ * Each server has a *meter* for every limited rate: a token bucket that fills
+ * at this server's share of the limit and holds one second of it. Once a second
+ * the servers tell each other their demand, and each computes the same max-min
+ * fair division: a server that wants little gets that, and the others share the
+ * rest equally. No request waits for another server.
+ *
+ * It does no I/O and is told the time (clock_mono_us); store/jobs/rates_job.c
+ * drives it.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_STORE_RATES_H
+#define GODWIT_STORE_RATES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+struct meta_limit;
+struct rates;
+
+#define RATES_TICK_MS 1000
+
+/* In the order of enum meta_limit_kind. */
+enum rate_kind { RATE_REQUESTS, RATE_UPLOAD, RATE_DOWNLOAD, RATE_KINDS };
+
+struct rates *rates_new(void);
+void rates_free(struct rates *r);
+
+/* ---- requests ---- */
+
+/* Whose limits a request counts against: a bucket, and the account that owns
+ * it. */
+struct rate_subject {
+    const char *bucket, *owner;
+};
+
+/* A transfer's place in the queues of its two meters. */
+struct rate_ticket {
+    double place[2];
+};
+
+/* Returns false if no rate at all is limited. It takes no lock. */
+bool rates_any(struct rates *r);
+/* Returns true if this rate of @who is limited. */
+bool rates_apply(struct rates *r, const struct rate_subject *who,
+                 enum rate_kind kind);
+/* Counts a request. Returns false if it is one too many. */
+bool rates_admit(struct rates *r, const struct rate_subject *who,
+                 uint64_t now_us);
+/* Queues @bytes behind those of other transfers. */
+void rates_queue(struct rates *r, const struct rate_subject *who,
+                 enum rate_kind kind, uint64_t bytes, uint64_t now_us,
+                 struct rate_ticket *out);
+/* Returns 0 once these bytes may pass, or the milliseconds after which to ask
+ * again. */
+uint64_t rates_wait_ms(struct rates *r, const struct rate_subject *who,
+                       enum rate_kind kind, const struct rate_ticket *ticket,
+                       uint64_t now_us);
+
+/* ---- limits and shares ---- */
+
+/* Replaces all limits; @limits are in the order of their subjects. @servers
+ * take requests, this one included. */
+void rates_set(struct rates *r, const struct meta_limit *limits, size_t count,
+               size_t servers, uint64_t now_us);
+/* Ends a period: computes the shares anew, and appends this server's demand to
+ * @message, for all others. For each busy subject that is a u8 length and the
+ * name, then a u64 for each rate_kind, in thousandths a second. */
+void rates_tick(struct rates *r, uint64_t now_us, struct buf *message);
+/* Keeps the @message of another @server for the next ticks. */
+void rates_hear(struct rates *r, uint32_t server, const void *message,
+                size_t len, uint64_t now_us);
+
+#endif
