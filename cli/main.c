@@ -51,7 +51,8 @@ static const struct cli_command *const commands[] = {
     &cli_bucket,     &cli_clock,    &cli_cluster,      &cli_job,
     &cli_identity,   &cli_seal,     &cli_open_command, &verify_command,
     &cli_bench,      &cli_simulate, &cli_policy,       &cli_remote,
-    &cli_link,       &cli_move,     &cli_provider,
+    &cli_link,       &cli_move,     &cli_provider,     &cli_usage_command,
+    &cli_limit,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])

@@ -662,6 +662,50 @@ paths:
                 required: [links]
                 properties:
                   links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+  /-/usage:
+    get:
+      operationId: AdminUsage
+      tags: [buckets]
+      summary: What each bucket and account holds, and its limits
+      responses:
+        "200":
+          description: "Both lists are sorted by name; see docs/LIMITS.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [buckets, accounts]
+                properties:
+                  buckets: {type: array, items: {$ref: "#/components/schemas/Usage"}}
+                  accounts: {type: array, items: {$ref: "#/components/schemas/Usage"}}
+  /-/limits:
+    post:
+      operationId: AdminLimitSet
+      tags: [buckets]
+      summary: Change the limits of a bucket or an account
+      description: A limit that is not named stays as it is. The value 0 removes one.
+      parameters:
+        - {name: bucket, in: query, description: "Give either this or account", schema: {type: string}}
+        - {name: account, in: query, description: "As /-/usage names it", schema: {type: string}}
+        - {name: bytes, in: query, schema: {type: integer, minimum: 0}}
+        - {name: objects, in: query, schema: {type: integer, minimum: 0}}
+        - {name: warn_at, in: query, description: "Percent of bytes or objects", schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: requests, in: query, description: "Requests a second", schema: {type: integer, minimum: 0}}
+        - {name: upload, in: query, description: "Bytes a second", schema: {type: integer, minimum: 0}}
+        - {name: download, in: query, description: "Bytes a second", schema: {type: integer, minimum: 0}}
+      responses:
+        "200":
+          description: The limits are stored
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [counted]
+                properties:
+                  counted: {type: boolean, description: "False while limits of bytes and objects wait for the store to be counted"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "501": {$ref: "#/components/responses/Error"}
   /-/audit:
     get:
       operationId: AdminAudit
@@ -1039,6 +1083,7 @@ components:
         drives: {type: array, description: "Of this server", items: {$ref: "#/components/schemas/OwnDrive"}}
         cluster: {$ref: "#/components/schemas/Cluster"}
         recoding: {$ref: "#/components/schemas/Recoding"}
+        limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         jobs:
           type: array
           description: Background jobs of this server; none before it is ready
@@ -1286,6 +1331,25 @@ components:
         failed: {$ref: "#/components/schemas/Count"}
         trouble: {type: string, description: "Why one of those failed"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
+    Usage:
+      type: object
+      required: [account, counted, bytes, objects, versions, delete_markers, uploads, upload_bytes, warning, limits]
+      properties:
+        bucket: {type: string, description: "Missing in the sum of an account"}
+        account: {type: string, description: "The owner. Root is called root; a user of that name is user:root"}
+        counted: {type: boolean, description: "False while the counts may still be too low"}
+        bytes: {type: integer, description: "Of all versions, and of the parts of open uploads"}
+        objects: {type: integer, description: "Current objects and open uploads"}
+        versions: {type: integer, description: "Current and older ones, without delete markers"}
+        delete_markers: {$ref: "#/components/schemas/Count"}
+        uploads: {$ref: "#/components/schemas/Count"}
+        upload_bytes: {$ref: "#/components/schemas/Count"}
+        percent: {type: integer, description: "How much is used of the nearer of the limits of bytes and objects, if there is one"}
+        warning: {type: boolean, description: "True from warn_at on, or from 100 percent without it"}
+        limits:
+          type: object
+          description: Those that are set, named as the parameters of /-/limits
+          additionalProperties: {type: integer}
     MasterKey:
       type: object
       required: [name, number, created_ms, rotated_ms, disabled]

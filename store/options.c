@@ -29,6 +29,8 @@ const struct config_row server_table[] = {
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
         "Serve the console and admin API only here. --listen keeps S3, "
         "/-/live, /-/ready and devices."),
+    ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
+        "Name the N largest buckets in /-/metrics, which needs no signature."),
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",

@@ -19,9 +19,11 @@
 #include "store/jobs/audit.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/lifecycle.h"
+#include "store/jobs/rates_job.h"
 #include "store/jobs/server_log.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/master_keys.h"
+#include "store/limits/rates.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
 #include "store/open/open.h"
@@ -58,6 +60,7 @@ struct store *store_new(const struct server_options *options)
     store->access = access_new();
     store->sessions = sessions_new();
     store->issuers = issuers_new();
+    store->rates = rates_new();
     store->audit = audit_new(store);
     store->server_logs = server_logs_new(store);
     store->master = master_keys_new();
@@ -75,6 +78,7 @@ void store_free(struct store *store)
     access_free(store->access);
     sessions_free(store->sessions);
     issuers_free(store->issuers);
+    rates_free(store->rates);
     audit_free(store->audit);
     server_logs_free(store->server_logs);
     master_keys_free(store->master);
@@ -130,6 +134,7 @@ static void stop_opener(struct store *store)
 void store_begin(struct store *store, const char *endpoint)
 {
     if (store->options->cluster != NULL) {
+        rates_listen(store);
         store_start_member(store, endpoint);
         CHECK(pthread_create(&store->opener, NULL, opener_main, store) == 0);
         pthread_setname_np(store->opener, "opener");

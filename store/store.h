@@ -35,6 +35,7 @@ struct master_keys;
 struct meta;
 struct object_store;
 struct pool;
+struct rates;
 struct recode;
 struct server_logs;
 struct sessions;
@@ -73,6 +74,7 @@ struct store {
     struct access *access;
     struct sessions *sessions;
     struct issuers *issuers;
+    struct rates *rates;
     struct audit *audit;
     struct server_logs *server_logs;
     struct master_keys *master;

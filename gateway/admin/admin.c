@@ -1,6 +1,7 @@
 /* The gateway's own paths: /-/live, /-/ready, /-/metrics and /-/status.
  * live and ready are for load balancers, metrics for Prometheus; none of the
- * three shows names or keys, so they need no signature. status does.
+ * three shows keys, or names without --bucket-metrics, so they need no
+ * signature. status does.
  */
 #include <sys/stat.h>
 
@@ -100,6 +101,7 @@ void admin_metrics(struct request *r)
     reply(r, 200);
     reply_header(r, "Content-Type", "text/plain; version=0.0.4");
     metrics_print(&r->reply_body);
+    admin_usage_metrics(r->store, &r->reply_body);
 }
 
 /* ---- status ---- */
@@ -249,6 +251,7 @@ void admin_status(struct request *r)
     }
     admin_recode_json(store, b);
     admin_jobs_json(store, b);
+    admin_limits_json(store, b);
     catalogue_json(b, store->meta);
     traffic_json(b);
     buf_str(b, "\"clock\":");

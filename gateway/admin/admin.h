@@ -42,6 +42,14 @@ void admin_recode_json(struct store *store, struct buf *b);
 /* The member "jobs" of /-/status, with a comma behind. */
 void admin_jobs_json(struct store *store, struct buf *b);
 
+/* ---- admin_usage.c ---- */
+
+/* Appends the member "limit_warnings" of /-/status, with a comma behind. */
+void admin_limits_json(struct store *store, struct buf *b);
+/* Appends the metrics of buckets, whose labels change from one time to the
+ * next. */
+void admin_usage_metrics(struct store *store, struct buf *b);
+
 /* ---- admin_cluster.c ---- */
 
 /* The member "cluster" of /-/status, with a comma behind. @r is empty while no

@@ -15,6 +15,7 @@
 #include "base/pool.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/http_loop.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "object/object_bytes.h"
 
@@ -38,6 +39,8 @@ struct stream {
     uint32_t magic;
     struct request *request;
     const struct reply_source *from;
+    uint64_t size;
+    bool paced;    /* its bandwidth is limited */
     uint64_t left; /* bytes not yet read */
     bool near;     /* they have been in memory so far */
     size_t window_bytes;
@@ -103,7 +106,7 @@ static void on_filled(struct loop_call *call)
     CHECK_OBJ(s, STREAM_MAGIC);
     s->filling = false;
     s->windows[s->target].ready = s->status == 0;
-    if (r->at == REQUEST_STARVED) {
+    if (r->at == REQUEST_STARVED && !r->pace.waits) {
         request_move(r, REQUEST_SENDING);
     }
     request_release(r);
@@ -179,8 +182,14 @@ static ssize_t on_read(void *cls, uint64_t pos, char *out, size_t max)
     struct window *w;
     size_t n = 0;
 
-    (void)pos;
     CHECK_OBJ(s, STREAM_MAGIC);
+    if (s->paced && max > PACE_PIECE_BYTES) {
+        max = PACE_PIECE_BYTES;
+    }
+    if (!pace_bytes(r, RATE_DOWNLOAD,
+                    max < s->size - pos ? pos + max : s->size)) {
+        return 0;
+    }
     w = window_at_hand(s);
     if (w == NULL && s->near) {
         n = read_near(s, out, max);
@@ -214,7 +223,8 @@ static struct stream *stream_new(struct request *r, uint64_t size,
     s->magic = STREAM_MAGIC;
     s->request = r;
     s->from = from;
-    s->left = size;
+    s->size = s->left = size;
+    s->paced = pace_limits_download(r);
     atomic_fetch_add(&r->gateway->streams, 1);
     s->window_bytes = choose_window(r->gateway, size);
     return s;
@@ -225,7 +235,8 @@ static struct MHD_Response *new_response(struct stream *s)
     struct object_bytes *b = &s->windows[0].bytes;
     size_t block = WINDOW_MIN;
 
-    if (s->left == 0) { /* all is there: it is sent from where it lies */
+    if (s->left == 0 &&
+        !s->paced) { /* all is there: it is sent from where it lies */
         s->request->bytes_out += b->len;
         return MHD_create_response_from_buffer(b->len, b->p,
                                                MHD_RESPMEM_PERSISTENT);

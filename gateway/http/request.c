@@ -12,6 +12,7 @@
 #include "gateway/http/http_loop.h"
 #include "gateway/http/sts_reply.h"
 #include "gateway/http/website_reply.h"
+#include "meta/meta_limit.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/jobs/audit.h"
@@ -329,7 +330,7 @@ void reply_err(struct request *r, int code, const struct err *err)
          * the log. */
         if (code == ERR_BAD_INPUT || code == ERR_MISMATCH ||
             err_is_no_room(code) || code == ERR_UNSUPPORTED ||
-            code == ERR_UNAVAILABLE) {
+            code == ERR_UNAVAILABLE || code == ERR_QUOTA) {
             message = err->text;
         }
     }
@@ -372,14 +373,36 @@ static void on_proposed(struct loop_call *call)
     r->work_fn(r);
 }
 
+static void post_proposed(struct request *r)
+{
+    r->call.fn = on_proposed;
+    loop_post(r->http->loop, &r->call);
+}
+
+static void retry_in_worker(struct work *w)
+{
+    struct request *r = LIST_OF(w, struct request, work);
+
+    CHECK_OBJ(r, REQUEST_MAGIC);
+    meta_limit_retry(r->store->meta, r->bucket, r->key, &r->command,
+                     &r->proposal);
+    post_proposed(r);
+}
+
 /* On the catalogue's thread, of which there is one: it makes no answers. */
 static void proposal_done(struct meta_proposal *p)
 {
     struct request *r = LIST_OF(p, struct request, proposal);
 
     CHECK_OBJ(r, REQUEST_MAGIC);
-    r->call.fn = on_proposed;
-    loop_post(r->http->loop, &r->call);
+    if (p->status == ERR_QUOTA) { /* other partitions may have room */
+        r->work.fn = retry_in_worker;
+        if (workers_run(r->store->workers, &r->work)) {
+            return;
+        }
+        p->status = err_set(&p->err, ERR_BUSY, "too many requests wait");
+    }
+    post_proposed(r);
 }
 
 void request_who(const struct request *r, struct command_actor *out)
@@ -420,7 +443,8 @@ int request_change_wait(struct request *r, struct meta_proposal *p,
                         struct err *err)
 {
     say_who(r);
-    return meta_propose_wait(r->store->meta, &r->command, p, err);
+    return meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
+                               p, err);
 }
 
 void request_propose(struct request *r, void (*then)(struct request *r))

@@ -43,6 +43,9 @@
  *   GONE         libmicrohttpd has forgotten   nobody: the last
  *                the request                   request_release frees it
  *
+ * A transfer above its limit of bandwidth also waits in STALLED, HELD_BACK or
+ * STARVED, until pace.c moves it on.
+ *
  * The connection is suspended in the states with a star. In any other but
  * HANDLING, which is over when the loop goes on, the client may go: GONE.
  *
@@ -66,6 +69,7 @@
 #include "gateway/http/s3_ops.h"
 #include "meta/meta.h"
 #include "store/documents/s3_error.h"
+#include "store/limits/rates.h"
 
 struct access_bucket;
 struct access_user;
@@ -181,11 +185,18 @@ struct request {
     struct loop_call call;
     struct http_connection *conn; /* NULL once it is gone */
     unsigned holds;               /* loop: who may still touch this struct */
-    struct loop_timer penalty;    /* while it is HELD_BACK */
+    struct loop_timer penalty;    /* while it is HELD_BACK, or paced */
     uint64_t drained;             /* body bytes thrown away after a refusal */
     /* For the minimum rate: since when, the bytes that came since then, and
      * those that the client had taken by then, and one (0: not known). */
     uint64_t rate_mark_us, rate_bytes, rate_taken;
+    struct { /* of pace.c */
+        enum rate_kind kind;
+        uint64_t queued; /* bytes of the body that have passed, or wait to */
+        struct rate_ticket ticket;
+        bool waits;   /* it is suspended for them */
+        bool refused; /* it was one request too many */
+    } pace;
     struct list_node node;          /* in http.c's list of requests */
     const struct s3_tags *tags;     /* of the body, while they are judged */
     const struct s3_tags *existing; /* the object's, while they are */

@@ -67,6 +67,11 @@
     X(AdminRemoteRemove, NONE, admin_remote_remove) \
     X(AdminLinks, NONE, admin_links)
 
+/* Usage and limits: admin_usage.c. */
+#define ADMIN_USAGE_OPS(X)           \
+    X(AdminUsage, NONE, admin_usage) \
+    X(AdminLimitSet, NONE, admin_limit_set)
+
 /* Identity providers: admin_providers.c. */
 #define ADMIN_PROVIDER_OPS(X)                           \
     X(AdminProviders, NONE, admin_providers)            \
@@ -227,6 +232,7 @@
     ADMIN_ERASE_OPS(X)                                      \
     ADMIN_EVENT_OPS(X)                                      \
     ADMIN_LINK_OPS(X)                                       \
+    ADMIN_USAGE_OPS(X)                                      \
     ADMIN_PROVIDER_OPS(X)                                   \
     ADMIN_POLICY_OPS(X)                                     \
     S3_CONTROL_OPS(X)                                       \

@@ -13,6 +13,8 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/format.h"
+#include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/s3_move.h"
@@ -202,6 +204,9 @@ static int name_it(struct request *r, struct edge_whole *w,
 {
     const struct meta_upload *u = w->upload;
     struct buf attrs = {0};
+    /* A limit must not count the parts and the object together. */
+    bool at_once =
+        meta_format(r->store->meta) >= format_of_command(COMMAND_LIMIT_SET);
     int rc;
 
     s3_attrs_begin(&attrs);
@@ -214,11 +219,17 @@ static int name_it(struct request *r, struct edge_whole *w,
     command_object_put(&r->command, r->bucket, r->key, w->condition,
                        &m->content, m->etag, attrs.data, attrs.len, r->date_ms);
     command_add_more(&r->command, 0, w->more);
-    rc = meta_propose_wait(r->store->meta, &r->command, &r->proposal, err);
+    if (at_once) {
+        command_add_upload(&r->command, 0, u->id);
+    }
+    rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
+                             &r->proposal, err);
     buf_free(&attrs);
     if (rc == 0) {
         memcpy(w->etag, m->etag, sizeof w->etag);
         memcpy(w->check, m->value, sizeof w->check);
+    }
+    if (rc == 0 && !at_once) {
         /* If this fails the upload is one that was abandoned. */
         buf_clear(&r->command);
         command_upload_abort(&r->command, r->bucket, r->key, u->id, r->time_ms);

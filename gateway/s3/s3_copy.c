@@ -23,6 +23,7 @@
 #include "gateway/s3/s3_range.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
+#include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
@@ -606,7 +607,8 @@ static int propose_part(struct part_copy *c, struct err *err)
                      m->etag, salted, r->time_ms);
     free(salted);
     free(check);
-    return meta_propose_wait(r->store->meta, &r->command, NULL, err);
+    return meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
+                               NULL, err);
 }
 
 /* ---- UploadPartCopy: what is asked ---- */

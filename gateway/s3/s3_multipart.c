@@ -34,6 +34,7 @@
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/meta_limit.h"
 #include "meta/read/meta_device.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_xml.h"
@@ -131,7 +132,8 @@ void s3_create_upload(struct request *r)
     command_upload_create(&r->command, r->bucket, r->key, id, attrs.data,
                           attrs.len, r->date_ms);
     s3_more_add(r, &more);
-    rc = meta_propose_wait(r->store->meta, &r->command, NULL, &err);
+    rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
+                             NULL, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
         goto out;

@@ -18,6 +18,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
+#include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/objects/s3_move.h"
@@ -170,7 +171,10 @@ static int end_round(struct snowball *s, struct err *err)
     }
     for (size_t i = 0; i < s->count; i++) {
         struct item *item = &s->items[i];
-        int status = item->proposal.status;
+        int status;
+        meta_limit_retry(s->r->store->meta, s->r->bucket, item->key,
+                         &item->command, &item->proposal);
+        status = item->proposal.status;
         if (status == 0) {
             s->extracted++;
         } else if (rc == 0) {

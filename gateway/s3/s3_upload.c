@@ -17,6 +17,7 @@
 #include "gateway/s3/s3_form.h"
 #include "gateway/s3/s3_form_policy.h"
 #include "gateway/s3/s3_post.h"
+#include "gateway/s3/s3_room.h"
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload_internal.h"
@@ -111,16 +112,24 @@ static void choose_inline(struct s3_upload *u)
     }
 }
 
+/* Returns false if an error reply was sent. */
+static bool ask_catalogue(struct s3_upload *u)
+{
+    return s3_sse_new(u->request, &u->sse) &&
+           (!u->ask_room || s3_room_check(u->request, u->declared));
+}
+
 static bool parse_all_checks(struct request *r, struct s3_upload *u)
 {
     if (!s3_claims_read(r, &u->claims)) {
         return false;
     }
-    if (u->store->cluster != NULL && s3_sse_must_ask(r)) {
+    u->ask_room = !u->no_length && s3_room_is_doubtful(r, u->declared);
+    if (u->store->cluster != NULL && (u->ask_room || s3_sse_must_ask(r))) {
         u->ask_sse = true; /* the catalogue may be elsewhere */
         return true;
     }
-    if (!s3_sse_new(r, &u->sse)) {
+    if (!ask_catalogue(u)) {
         return false;
     }
     choose_inline(u);
@@ -421,7 +430,7 @@ static void ask_in_worker(struct work *w)
 {
     struct s3_upload *u = LIST_OF(w, struct s3_upload, work);
 
-    u->sse_refused = !s3_sse_new(u->request, &u->sse);
+    u->sse_refused = !ask_catalogue(u);
     u->call.fn = on_sse_asked;
     loop_post(u->request->http->loop, &u->call);
 }

@@ -41,6 +41,7 @@ struct s3_upload {
     bool form_ended;
     struct sse *sse;  /* NULL: not sealed */
     bool ask_sse;     /* is it to be? A worker asks, before the first byte */
+    bool ask_room;    /* ... and whether a limit leaves room for it */
     bool sse_refused; /* and it replied */
 
     struct s3_claims claims;

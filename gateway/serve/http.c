@@ -26,6 +26,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/strikes.h"
 #include "gateway/s3/access_line.h"
@@ -373,6 +374,13 @@ static void on_penalty_served(struct loop_timer *t)
     request_move(r, REQUEST_ANSWERED);
 }
 
+/* Returns true if the reply is an object that does not go out as a stream. */
+static bool is_small_download(const struct request *r)
+{
+    return (r->op == S3_OP_GetObject || r->op == S3_OP_Website) &&
+           r->error == S3_OK && r->response == NULL && !is_bodyless(r);
+}
+
 /* There is a reply, and nothing more to come: it may go out, or who guesses at
  * keys waits for it. */
 static void answer(struct request *r)
@@ -380,7 +388,10 @@ static void answer(struct request *r)
     uint64_t ms = penalty_of(r);
 
     if (ms == 0) {
-        request_move(r, REQUEST_ANSWERED);
+        if (!is_small_download(r) ||
+            pace_bytes(r, RATE_DOWNLOAD, r->reply_body.len)) {
+            request_move(r, REQUEST_ANSWERED);
+        }
         return;
     }
     request_move(r, REQUEST_HELD_BACK);
@@ -530,7 +541,9 @@ static enum MHD_Result take_body(struct request *r, const char *data,
     }
     switch (s3_operation(r->op)->body) {
         case S3_BODY_OBJECT:
-            take_object(r, data, len);
+            if (pace_bytes(r, RATE_UPLOAD, r->bytes_in + given)) {
+                take_object(r, data, len);
+            }
             break;
         case S3_BODY_XML:
             buf_append(&r->document, data, given);
@@ -652,7 +665,8 @@ void *http_on_uri(void *cls, const char *uri, struct MHD_Connection *c)
 static void log_request(const struct request *r)
 {
     enum log_level level = r->status >= 500 && r->status != 501 &&
-                                   r->op != S3_OP_Ready && r->op != S3_OP_Health
+                                   !r->pace.refused && r->op != S3_OP_Ready &&
+                                   r->op != S3_OP_Health
                                ? LOG_WARN
                                : LOG_DEBUG;
     char status[16], us[24];
@@ -686,7 +700,8 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
     r->conn->since_us = clock_mono_us();
     r->conn->unread = request_is_read(r);
     if (r->status != 0) {
-        struct metric **row = r->status >= 500   ? requests_server
+        struct metric **row = r->status >= 500 && !r->pace.refused
+                                  ? requests_server
                               : r->status >= 400 ? requests_client
                                                  : requests_ok;
         metric_add(row[r->op], 1);

@@ -18,6 +18,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/access/sts_form.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
 #include "gateway/s3/s3_control.h"
@@ -308,6 +309,8 @@ static const struct {
     {"POST", "/-/remotes", S3_OP_AdminRemotePut},
     {"DELETE", "/-/remotes", S3_OP_AdminRemoteRemove},
     {"GET", "/-/links", S3_OP_AdminLinks},
+    {"GET", "/-/usage", S3_OP_AdminUsage},
+    {"POST", "/-/limits", S3_OP_AdminLimitSet},
     {"POST", EDGE_PATH "v1/enroll", S3_OP_EdgeEnroll},
     {"POST", EDGE_PATH "v1/renew", S3_OP_EdgeRenew},
     {"POST", EDGE_PATH "v1/batch", S3_OP_EdgeBatch},
@@ -488,7 +491,8 @@ static bool judge_website(struct request *r)
         reply_error(r, S3_MethodNotAllowed, NULL);
         return false;
     }
-    return set_key(r, path) && is_serving(r) && judge_body(r);
+    return set_key(r, path) && is_serving(r) && pace_request(r) &&
+           judge_body(r);
 }
 
 bool http_judge_headers(struct request *r)
@@ -541,5 +545,5 @@ bool http_judge_headers(struct request *r)
     if (!s3_post_is(r) && !is_query(r) && !s3_authorize(r)) {
         return false;
     }
-    return judge_body(r);
+    return pace_request(r) && judge_body(r);
 }

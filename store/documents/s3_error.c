@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "meta/command/command_usage.h"
 
 static const struct {
     const char *code;
@@ -86,6 +87,8 @@ enum s3_error s3_error_of(int err_code)
             return S3_InvalidRange;
         case ERR_LIMIT:
             return S3_EntityTooLarge;
+        case ERR_QUOTA:
+            return S3_QuotaExceeded;
         case ERR_FULL:
         case ERR_READ_ONLY:
             return S3_StorageFull;

@@ -184,6 +184,8 @@
     X(SignatureDoesNotMatch, 403,                                              \
       "The request signature we calculated does not match the signature you "  \
       "provided. Check your key and signing method.")                          \
+    X(QuotaExceeded, 403,                                                      \
+      "The limit of the bucket or its account is reached.")                    \
     X(SlowDown, 503, "Please reduce your request rate.")                       \
     X(StorageFull, 507,                                                        \
       "The storage is full; the write was refused and nothing was changed.")   \

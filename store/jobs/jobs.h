@@ -26,6 +26,8 @@ struct jobs;
     X(eraser)     \
     X(events)     \
     X(links)      \
+    X(usage)      \
+    X(rates)      \
     X(access_log) \
     X(audit)      \
     X(timekeeper)

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "meta/meta.h"
+#include "meta/meta_limit.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_attrs.h"
@@ -209,7 +210,8 @@ static int put_object(struct store *store, const struct open_log *o,
     if (rc == 0) {
         command_object_put(&command, o->to.target, key, NULL, &content, etag,
                            attrs.data, attrs.len, store_date_ms(store));
-        rc = meta_propose_wait(store->meta, &command, NULL, err);
+        rc = meta_propose_within(store->meta, o->to.target, key, &command, NULL,
+                                 err);
     }
     /* Unknown: the catalogue may yet name the shards. */
     store_put_close(put, rc == 0 || rc == ERR_UNKNOWN);

@@ -85,7 +85,9 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
     third.may_end = True
     third.spawn()
     assert third.ended() != 0
-    assert "have a newer Godwit by now" in third.log()
+    # Once usage is counted, the release does not even open the catalogue.
+    assert ("have a newer Godwit by now" in third.log()
+            or "is not known (this program writes" in third.log())
     third.program = GODWIT
     third.start()
     three.settle()
@@ -192,9 +194,14 @@ def test_who_was_away_takes_a_copy_of_the_other(
     note(judge(load.stop(), least=500))
 
 
-def test_a_website_waits_for_the_last_server(three: Cluster) -> None:
-    """The release could not read its configuration in the log."""
+def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
+    """The release could not read their commands in the log."""
     three.members[0].raw().request("PUT", "site")
+    assert three.members[0].raw().put("site", "i", b"hello").status == 200
+
+    def usage() -> tuple[bool, int]:
+        line = json.loads(three.members[0].cli("usage", "--json").stdout)
+        return line["buckets"][0]["counted"], line["buckets"][0]["bytes"]
 
     def put(member: Member) -> int:
         return member.raw().request("PUT", "site", query=[("website", "")], body=(
@@ -203,5 +210,9 @@ def test_a_website_waits_for_the_last_server(three: Cluster) -> None:
     for member in three.members[:2]:
         run_with(member, GODWIT)
         assert put(member) == 501
+        assert "are upgraded" in member.cli("limit", "set", "s3://site",
+                                            "--bytes", "9").stderr
+        assert usage() == (False, 0)
     run_with(three.members[2], GODWIT)
     eventually(lambda: put(three.members[0]) == 200)
+    eventually(lambda: usage() == (True, 5))

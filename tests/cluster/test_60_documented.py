@@ -545,6 +545,18 @@ def test_websites(machines):
         == "a guide\n"
 
 
+def test_limits(machines):
+    ran.add("limits")
+    m = machines()
+    m.daemon("S3.md", "godwit server --data D --website-domain")
+    ready(m, "--data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    m.sh("godwit mb s3://photos && godwit user add science")
+    m.sh("set -e\n" + docs.pasted("LIMITS.md"))
+    assert m.sh("godwit limit ls") == \
+        "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
+
+
 def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")

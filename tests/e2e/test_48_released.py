@@ -15,6 +15,7 @@ import tempfile
 import pytest
 
 import test_18_edge
+from recount import counts, recount
 from server import GODWIT, Server, environment, run_godwit
 from util import eventually, md5, need, refused
 
@@ -84,6 +85,17 @@ def test_every_object_is_there(s3, expect):
         assert head["ContentLength"] == o["size"], o
         assert o.get("etag") in (None, head["ETag"]), o
         assert o.get("meta") in (None, head["Metadata"]), o
+
+
+def test_its_buckets_are_counted(store):
+    def buckets():
+        reply = store.raw().request("GET", path="/-/usage")
+        return json.loads(reply.body)["buckets"]
+    eventually(lambda: all(line["counted"] for line in buckets()))
+    # Lifecycle rules may be deleting old objects meanwhile.
+    eventually(lambda: all(counts(line) == recount(store.raw(), line["bucket"])
+                           for line in buckets()))
+    assert sum(line["bytes"] for line in buckets()) > 0
 
 
 def test_what_belongs_to_an_object_is_there(s3):

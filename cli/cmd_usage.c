@@ -1,0 +1,355 @@
+/* godwit usage and godwit limit: what buckets and accounts hold, and may. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "cli/cli.h"
+
+#define ACCOUNT "account/"
+#define NUMBER_MAX 24
+
+/* How a limit is written on the command line. */
+enum unit { UNIT_BYTES, UNIT_COUNT, UNIT_PERCENT };
+
+static const struct kind {
+    const char *flag, *name; /* name: in the admin API */
+    enum unit unit;
+    const char *suffix; /* may be left out */
+    const char *example;
+} kinds[] = {
+    {"bytes", "bytes", UNIT_BYTES, "", "500GiB"},
+    {"objects", "objects", UNIT_COUNT, "", "10M"},
+    {"warn-at", "warn_at", UNIT_PERCENT, "%", "80%"},
+    {"requests", "requests", UNIT_COUNT, "/s", "500/s"},
+    {"upload", "upload", UNIT_BYTES, "/s", "100MiB/s"},
+    {"download", "download", UNIT_BYTES, "/s", "100MiB/s"},
+};
+#define KINDS (sizeof kinds / sizeof kinds[0])
+
+struct limit_options {
+    struct cli_admin_options admin;
+    char *value[KINDS];
+};
+
+#define ROW(key, i, arg, help) \
+    CLI_ROW(struct limit_options, key, STRING, value[i], NULL, 0, 0, arg, help)
+
+static const struct config_row limit_table[] = {
+    ROW("bytes", 0, "SIZE", "Most bytes of all versions and open uploads."),
+    ROW("objects", 1, "N",
+        "Most current objects and open uploads; K, M and G are powers of "
+        "1000."),
+    ROW("warn-at", 2, "PERCENT",
+        "Warn when this much of --bytes or --objects is used."),
+    ROW("requests", 3, "N/s", "Most requests a second, in the whole cluster."),
+    ROW("upload", 4, "SIZE/s", "Most bytes received a second, likewise."),
+    ROW("download", 5, "SIZE/s", "Most bytes sent a second, likewise."),
+    CLI_ROW(struct limit_options, "json", BOOL, admin.json, NULL, 0, 0, NULL,
+            "Print the server's JSON as it is."),
+    CLI_ROW_DATA(struct cli_admin_options), /* admin stands first */
+    CLI_ROWS(struct cli_admin_options),
+    CLI_ROWS_END,
+};
+
+/* ---- showing ---- */
+
+/* Appends "bytes 1 TiB" and so on; with @quotas_only "1 TiB, 9 objects".
+ */
+static void put_limits(struct buf *b, const char *line, bool quotas_only)
+{
+    size_t len;
+    const char *limits = json_find(line, "limits", &len);
+
+    for (size_t k = 0; k < KINDS && limits != NULL; k++) {
+        uint64_t value = json_u64(limits, kinds[k].name);
+        char text[NUMBER_MAX];
+        if (value == 0 || (quotas_only && kinds[k].suffix[0] != '\0')) {
+            continue;
+        }
+        buf_str(b, b->len > 0 ? ", " : "");
+        cli_size(value, kinds[k].unit == UNIT_BYTES, text);
+        if (quotas_only) {
+            buf_printf(b, "%s%s", text,
+                       kinds[k].unit == UNIT_COUNT ? " objects" : "");
+        } else {
+            buf_printf(b, "%s %s%s", kinds[k].flag, text, kinds[k].suffix);
+        }
+    }
+}
+
+/* Appends how much of the limits is used. */
+static void put_state(struct buf *b, const char *line)
+{
+    size_t len;
+
+    if (!json_true(line, "counted")) {
+        buf_str(b, b->len > 0 ? " (counting)" : "counting");
+    } else if (json_find(line, "percent", &len) != NULL) {
+        buf_printf(b, " (%llu%% used)%s",
+                   (unsigned long long)json_u64(line, "percent"),
+                   json_true(line, "warning") ? " WARNING" : "");
+    }
+}
+
+/* Returns the width of the longest @member in @list, at least that of a head.
+ */
+static int widest(const char *json, const char *list, const char *member)
+{
+    size_t most = strlen(member);
+
+    for (const char *line = json_item(json, list, 0); line != NULL;
+         line = json_next(line)) {
+        char *text = json_text(line, member);
+        most = strlen(text) > most ? strlen(text) : most;
+        free(text);
+    }
+    return (int)most;
+}
+
+static void print_usage(const char *line, int bucket_width, int account_width)
+{
+    char *bucket = json_text(line, "bucket");
+    char *account = json_text(line, "account");
+    char bytes[NUMBER_MAX], uploads[NUMBER_MAX];
+    struct buf limit = {0};
+
+    put_limits(&limit, line, true);
+    put_state(&limit, line);
+    printf("%-*s  %-*s  %10s %10llu %10llu %10s  %s\n", bucket_width,
+           bucket[0] != '\0' ? bucket : "(all)", account_width, account,
+           cli_size(json_u64(line, "bytes"), true, bytes),
+           (unsigned long long)json_u64(line, "objects"),
+           (unsigned long long)json_u64(line, "versions"),
+           cli_size(json_u64(line, "upload_bytes"), true, uploads),
+           limit.len > 0 ? (const char *)limit.data : "-");
+    buf_free(&limit);
+    free(bucket);
+    free(account);
+}
+
+static const char *const lists[] = {"buckets", "accounts"};
+
+static void print_usages(const char *json)
+{
+    int buckets = widest(json, "buckets", "bucket");
+    int accounts = widest(json, "accounts", "account");
+
+    printf("%-*s  %-*s  %10s %10s %10s %10s  %s\n", buckets, "BUCKET", accounts,
+           "ACCOUNT", "BYTES", "OBJECTS", "VERSIONS", "UPLOADS", "LIMIT");
+    for (size_t i = 0; i < 2; i++) {
+        for (const char *line = json_item(json, lists[i], 0); line != NULL;
+             line = json_next(line)) {
+            print_usage(line, buckets, accounts);
+        }
+    }
+}
+
+static void print_limits(const char *json)
+{
+    for (size_t i = 0; i < 2; i++) {
+        for (const char *line = json_item(json, lists[i], 0); line != NULL;
+             line = json_next(line)) {
+            char *name = json_text(line, i == 0 ? "bucket" : "account");
+            struct buf text = {0};
+            put_limits(&text, line, false);
+            if (text.len > 0) {
+                put_state(&text, line);
+                printf("%s%s: %s\n", i == 0 ? "s3://" : ACCOUNT, name,
+                       (const char *)text.data);
+            }
+            buf_free(&text);
+            free(name);
+        }
+    }
+}
+
+static int show(const struct cli_admin_options *o,
+                void (*print)(const char *json), struct err *err)
+{
+    struct buf json = {0};
+    int rc = cli_ask(&o->common, o->data, "GET", "/-/usage", NULL, &json, err);
+
+    if (rc == 0 && o->json) {
+        fputs((const char *)json.data, stdout);
+    } else if (rc == 0) {
+        print((const char *)json.data);
+    }
+    buf_free(&json);
+    return rc;
+}
+
+/* ---- setting ---- */
+
+static bool read_count(const char *text, uint64_t *out)
+{
+    static const char units[] = "KMG";
+    size_t len = strlen(text);
+    const char *unit = len > 0 ? strchr(units, text[len - 1]) : NULL;
+    uint64_t factor = 1;
+
+    for (const char *u = units; unit != NULL && u <= unit; u++) {
+        factor *= 1000;
+    }
+    if (!text_u64_n(text, len - (unit != NULL), out) ||
+        *out > UINT64_MAX / factor) {
+        return false;
+    }
+    *out *= factor;
+    return true;
+}
+
+/* Writes the value as the admin API takes it, where 0 is no limit. */
+static int read_value(const struct kind *kind, const char *given,
+                      char out[NUMBER_MAX], struct err *err)
+{
+    size_t len = strlen(given), suffix = strlen(kind->suffix);
+    uint64_t value = 0;
+    char text[2 * NUMBER_MAX];
+    bool good;
+
+    if (len > suffix && strcmp(given + len - suffix, kind->suffix) == 0) {
+        len -= suffix;
+    }
+    snprintf(text, sizeof text, "%.*s", (int)len, given);
+    good = len < sizeof text &&
+           (kind->unit == UNIT_BYTES ? text_size(text, &value)
+                                     : read_count(text, &value)) &&
+           value > 0 &&
+           value <= (kind->unit == UNIT_PERCENT ? 100 : INT64_MAX - 1);
+    if (!good && strcmp(given, "none") != 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--%s: \"%.40s\" is not a limit; give %s such as %s, or "
+                       "none to remove the limit",
+                       kind->flag, given,
+                       kind->unit == UNIT_PERCENT ? "1 to 100 percent,"
+                                                  : "a whole amount above 0,",
+                       kind->example);
+    }
+    cli_size(good ? value : 0, false, out);
+    return 0;
+}
+
+static int set_limits(const struct limit_options *o, const char *subject,
+                      bool remove, struct err *err)
+{
+    bool bucket = cli_is_remote(subject);
+    const char *pairs[2 * KINDS + 3] = {bucket ? "bucket" : "account"};
+    char values[KINDS][NUMBER_MAX];
+    struct buf json = {0};
+    size_t n = 2;
+    int rc = 0;
+
+    if (!bucket && !text_starts(subject, ACCOUNT)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "\"%.80s\" is neither s3://BUCKET nor account/NAME",
+                       subject);
+    }
+    pairs[1] = subject + strlen(bucket ? "s3://" : ACCOUNT);
+    for (size_t k = 0; k < KINDS && rc == 0; k++) {
+        if (remove || o->value[k] != NULL) {
+            rc = read_value(&kinds[k], remove ? "none" : o->value[k], values[k],
+                            err);
+            pairs[n++] = kinds[k].name;
+            pairs[n++] = values[k];
+        }
+    }
+    if (rc == 0) {
+        rc = cli_ask(&o->admin.common, o->admin.data, "POST", "/-/limits",
+                     pairs, &json, err);
+    }
+    if (rc == 0 && o->admin.json) {
+        fputs((const char *)json.data, stdout);
+    } else if (rc == 0 && !remove &&
+               !json_true((const char *)json.data, "counted")) {
+        printf(
+            "Limits of bytes and objects apply once the store has counted "
+            "what it holds (godwit job ls).\n");
+    }
+    buf_free(&json);
+    return rc;
+}
+
+/* ---- the commands ---- */
+
+static int act_limit(void *options, int rest, char **argv, struct err *err)
+{
+    const struct limit_options *o = options;
+    bool set = rest == 2 && strcmp(argv[1], "set") == 0;
+    bool remove = rest == 2 && strcmp(argv[1], "rm") == 0;
+    bool given = false;
+
+    if (!set && !remove && (rest != 1 || strcmp(argv[1], "ls") != 0)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expected ls, set SUBJECT or rm SUBJECT");
+    }
+    for (size_t k = 0; k < KINDS; k++) {
+        if (o->value[k] != NULL && !set) {
+            return err_set(err, ERR_BAD_INPUT, "--%s: only set takes a limit",
+                           kinds[k].flag);
+        }
+        given = given || o->value[k] != NULL;
+    }
+    if (set && !given) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "set needs a limit, such as --bytes 500GiB");
+    }
+    return set || remove ? set_limits(o, argv[2], remove, err)
+                         : show(&o->admin, print_limits, err);
+}
+
+static int run_limit(int argc, char **argv)
+{
+    struct limit_options o;
+
+    return cli_do(&cli_limit, &o, argc, argv, 1, 2, act_limit);
+}
+
+static int act_usage(void *options, int rest, char **argv, struct err *err)
+{
+    (void)rest;
+    (void)argv;
+    return show(options, print_usages, err);
+}
+
+static int run_usage(int argc, char **argv)
+{
+    struct cli_admin_options o;
+
+    return cli_do(&cli_usage_command, &o, argc, argv, 0, 0, act_usage);
+}
+
+const struct cli_command cli_usage_command = {
+    "usage",
+    "[options]",
+    "show what each bucket and account holds",
+    "Shows each bucket, then the sum of each account's buckets. The numbers "
+    "are "
+    "exact and include every write that was acknowledged.\n\n"
+    "BYTES is the size that clients see of all versions and of the parts of "
+    "open uploads; UPLOADS is the size of those parts alone. OBJECTS counts "
+    "current objects and open uploads. VERSIONS counts current and older "
+    "versions, without delete markers. LIMIT says \"counting\" while a store "
+    "that was upgraded still counts what it held before.",
+    cli_admin_table,
+    run_usage,
+};
+
+const struct cli_command cli_limit = {
+    "limit",
+    "ls | set SUBJECT [limits] | rm SUBJECT",
+    "limit the size and the traffic of a bucket or account",
+    "SUBJECT is s3://BUCKET, or account/NAME for all buckets of that owner "
+    "together; root's account is account/root. set changes the limits that are "
+    "given and keeps the others; the value none removes one. rm removes "
+    "all.\n\n"
+    "A write that would exceed --bytes or --objects gets 403 QuotaExceeded; "
+    "deletes always work. Requests above --requests get 503 SlowDown. "
+    "Transfers "
+    "above --upload or --download are slowed.",
+    limit_table,
+    run_limit,
+};

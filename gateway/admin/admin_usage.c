@@ -1,0 +1,304 @@
+/* Usage and limits of buckets and accounts: /-/usage, /-/limits, and their part
+ * of /-/status and /-/metrics. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "gateway/admin/admin.h"
+#include "gateway/admin/usage_report.h"
+#include "gateway/http/request.h"
+#include "meta/meta_limit.h"
+#include "meta/read/meta_usage.h"
+#include "meta/read/meta_user.h"
+#include "store/documents/s3_names.h"
+#include "store/identity/access.h"
+#include "store/jobs/jobs.h"
+#include "store/store.h"
+
+#define WARNINGS_MAX 100 /* in /-/status; /-/usage has all */
+
+static const char *const count_names[META_COUNTS] = {
+    "bytes",          "objects", "versions",
+    "delete_markers", "uploads", "upload_bytes"};
+
+/* ---- JSON ---- */
+
+static void put_line(struct buf *b, const struct usage_line *line)
+{
+    const char *comma = "";
+
+    buf_char(b, '{');
+    if (line->bucket[0] != '\0') {
+        put_json_member(b, "bucket", line->bucket, false);
+    }
+    put_json_member(b, "account", line->account, false);
+    put_json_bool(b, "counted", line->counted, false);
+    for (int c = 0; c < META_COUNTS; c++) {
+        put_json_u64(b, count_names[c], line->count[c], false);
+    }
+    if (usage_has_quota(line)) {
+        put_json_u64(b, "percent", usage_percent(line), false);
+    }
+    put_json_bool(b, "warning", usage_warns(line), false);
+    buf_str(b, "\"limits\":{");
+    for (int k = 0; k < META_LIMIT_KINDS; k++) {
+        if (line->limit[k] > 0) {
+            buf_str(b, comma);
+            put_json_u64(b, meta_limit_names[k], line->limit[k], true);
+            comma = ",";
+        }
+    }
+    buf_str(b, "}}");
+}
+
+static void put_lines(struct buf *b, const char *name,
+                      const struct usage_line *lines, size_t count)
+{
+    buf_printf(b, "\"%s\":[", name);
+    for (size_t i = 0; i < count; i++) {
+        buf_str(b, i > 0 ? "," : "");
+        put_line(b, &lines[i]);
+    }
+    buf_char(b, ']');
+}
+
+void admin_usage(struct request *r)
+{
+    struct usage_report report;
+    struct err err = {{0}};
+    int rc;
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    rc = usage_report_read(r->store, false, &report, &err);
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+        return;
+    }
+    reply_json(r);
+    buf_char(&r->reply_body, '{');
+    put_lines(&r->reply_body, "buckets", report.buckets, report.bucket_count);
+    buf_char(&r->reply_body, ',');
+    put_lines(&r->reply_body, "accounts", report.accounts,
+              report.account_count);
+    buf_str(&r->reply_body, "}\n");
+    usage_report_free(&report);
+}
+
+/* Copies up to @max lines that warn to @out; returns how many warn. */
+static size_t find_warnings(const struct usage_report *report,
+                            struct usage_line *out, size_t max)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < report->account_count + report->bucket_count; i++) {
+        const struct usage_line *line =
+            i < report->account_count
+                ? &report->accounts[i]
+                : &report->buckets[i - report->account_count];
+        if (usage_warns(line) && count++ < max) {
+            out[count - 1] = *line;
+        }
+    }
+    return count;
+}
+
+void admin_limits_json(struct store *store, struct buf *b)
+{
+    struct usage_line warnings[WARNINGS_MAX];
+    struct usage_report report = {.buckets = NULL};
+    struct meta_limit *limits = NULL;
+    size_t count = 0;
+
+    if (atomic_load(&store->ready) &&
+        meta_limits(store->meta, true, &limits, &count, NULL) == 0 &&
+        count > 0) {
+        (void)usage_report_read(store, true, &report, NULL);
+    }
+    count = find_warnings(&report, warnings, WARNINGS_MAX);
+    put_lines(b, "limit_warnings", warnings,
+              count < WARNINGS_MAX ? count : WARNINGS_MAX);
+    buf_char(b, ',');
+    usage_report_free(&report);
+    free(limits);
+}
+
+/* ---- metrics ---- */
+
+static int largest_first(const void *a, const void *b)
+{
+    const struct usage_line *x = a, *y = b;
+
+    if (x->count[META_COUNT_BYTES] != y->count[META_COUNT_BYTES]) {
+        return x->count[META_COUNT_BYTES] < y->count[META_COUNT_BYTES] ? 1 : -1;
+    }
+    return strcmp(x->bucket, y->bucket);
+}
+
+static void put_gauge_head(struct buf *b, const char *name, const char *help)
+{
+    buf_printf(b, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
+}
+
+/* The first @named buckets have a line each. Their names need no escapes. */
+static void put_gauge(struct buf *b, const struct usage_report *report,
+                      size_t named, enum meta_count which, const char *name,
+                      const char *help)
+{
+    uint64_t rest = 0;
+
+    put_gauge_head(b, name, help);
+    for (size_t i = 0; i < report->bucket_count; i++) {
+        const struct usage_line *line = &report->buckets[i];
+        if (i < named) {
+            buf_printf(b, "%s{bucket=\"%s\"} %llu\n", name, line->bucket,
+                       (unsigned long long)line->count[which]);
+        } else {
+            rest += line->count[which];
+        }
+    }
+    buf_printf(b, "%s{bucket=\"(others)\"} %llu\n", name,
+               (unsigned long long)rest);
+}
+
+void admin_usage_metrics(struct store *store, struct buf *b)
+{
+    size_t named = (size_t)store->options->bucket_metrics, counting = 0;
+    struct usage_report report;
+
+    if (!atomic_load(&store->ready) ||
+        usage_report_read(store, true, &report, NULL) != 0) {
+        return;
+    }
+    qsort(report.buckets, report.bucket_count, sizeof *report.buckets,
+          largest_first);
+    put_gauge(b, &report, named, META_COUNT_BYTES, "godwit_bucket_bytes",
+              "Bytes of all versions and of open uploads.");
+    put_gauge(b, &report, named, META_COUNT_OBJECTS, "godwit_bucket_objects",
+              "Current objects and open uploads.");
+    put_gauge(b, &report, named, META_COUNT_VERSIONS, "godwit_bucket_versions",
+              "Versions, without delete markers.");
+    for (size_t i = 0; i < report.bucket_count; i++) {
+        counting += !report.buckets[i].counted;
+    }
+    put_gauge_head(b, "godwit_buckets_counting",
+                   "Buckets whose usage is not fully counted yet.");
+    buf_printf(b, "godwit_buckets_counting %zu\n", counting);
+    put_gauge_head(b, "godwit_limit_warnings",
+                   "Buckets and accounts at their soft or hard limit.");
+    buf_printf(b, "godwit_limit_warnings %zu\n",
+               find_warnings(&report, NULL, 0));
+    usage_report_free(&report);
+}
+
+/* ---- setting limits ---- */
+
+/* Returns false if an error reply was sent. */
+static bool find_account(struct request *r, const char *shown,
+                         char subject[META_SUBJECT_MAX + 1])
+{
+    const char *owner =
+        strcmp(shown, USAGE_USER_ROOT) == 0 ? USAGE_ROOT : shown;
+    struct meta_user user = {.policy = NULL};
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (strcmp(shown, USAGE_ROOT) == 0) {
+        owner = access_root_name(r->store);
+    } else {
+        rc = admin_is_user_name(owner)
+                 ? meta_user_get(r->store->meta, owner, &user, &err)
+                 : ERR_NOT_FOUND;
+        meta_user_free(&user);
+    }
+    if (rc == ERR_NOT_FOUND) {
+        reply_error(r, S3_NotFound, "account: there is no account \"%.64s\"",
+                    shown);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    }
+    snprintf(subject, META_SUBJECT_MAX + 1, META_ACCOUNT_PREFIX "%s", owner);
+    return rc == 0;
+}
+
+/* Returns false if an error reply was sent. */
+static bool read_subject(struct request *r, char subject[META_SUBJECT_MAX + 1])
+{
+    const char *bucket = request_param(r, "bucket");
+    const char *account = request_param(r, "account");
+    const char *why = NULL;
+
+    if ((bucket == NULL) == (account == NULL)) {
+        reply_error(r, S3_InvalidArgument,
+                    "bucket, account: give exactly one of them");
+        return false;
+    }
+    if (account != NULL) {
+        return find_account(r, account, subject);
+    }
+    if (!s3_bucket_name_valid(bucket, &why)) {
+        reply_error(r, S3_InvalidBucketName, "bucket: %s", why);
+        return false;
+    }
+    snprintf(subject, META_SUBJECT_MAX + 1, "%s", bucket);
+    return true;
+}
+
+/* Returns false if an error reply was sent. */
+static bool read_values(struct request *r, uint64_t value[META_LIMIT_KINDS])
+{
+    bool any = false;
+
+    for (int k = 0; k < META_LIMIT_KINDS; k++) {
+        if (!request_param_u64(r, meta_limit_names[k], META_LIMIT_KEEP, 0,
+                               k == META_LIMIT_WARN ? 100 : META_UNLIMITED - 1,
+                               &value[k])) {
+            return false;
+        }
+        any = any || value[k] != META_LIMIT_KEEP;
+    }
+    if (!any) {
+        reply_error(r, S3_InvalidArgument,
+                    "give at least one of bytes, objects, warn_at, requests, "
+                    "upload and download");
+    }
+    return any;
+}
+
+void admin_limit_set(struct request *r)
+{
+    char subject[META_SUBJECT_MAX + 1];
+    uint64_t value[META_LIMIT_KINDS];
+    struct err err = {{0}};
+    bool counted;
+    int rc;
+
+    if (!admin_is_ready(r) || !read_subject(r, subject) ||
+        !read_values(r, value)) {
+        return;
+    }
+    /* A small store that has just started need not wait for the job. */
+    rc = meta_count_usage(r->store->meta, META_COUNT_ROWS_MAX, &counted, &err);
+    if (rc == 0) {
+        command_limit_set(&r->command, subject, value, r->time_ms);
+        rc = request_propose_wait(r, NULL, &err);
+    }
+    if (rc == 0) {
+        rc = meta_limit_enforce(r->store->meta, subject, &err);
+        job_wake(jobs_find(r->store->jobs, rates_job.name));
+    }
+    if (rc == ERR_BAD_INPUT) {
+        reply_error(r, S3_InvalidArgument,
+                    "warn_at: is a percentage of the limit of bytes or "
+                    "objects, and neither is set");
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_char(&r->reply_body, '{');
+        put_json_bool(&r->reply_body, "counted", counted, true);
+        buf_str(&r->reply_body, "}\n");
+    }
+}

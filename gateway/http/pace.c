@@ -1,0 +1,111 @@
+#include "gateway/http/pace.h"
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "gateway/http/http_loop.h"
+#include "gateway/http/request.h"
+#include "store/identity/access.h"
+#include "store/store.h"
+
+/* Returns the bucket that @who borrows from (access_bucket_free), or NULL if no
+ * limit can apply. */
+static struct access_bucket *find_subject(struct request *r,
+                                          struct rate_subject *who)
+{
+    struct access_bucket *bucket = NULL;
+
+    if (!rates_any(r->store->rates) || r->bucket[0] == '\0' ||
+        access_bucket(r->store, r->bucket, &bucket, NULL) != 0) {
+        return NULL;
+    }
+    *who = (struct rate_subject){r->bucket, bucket->owner};
+    return bucket;
+}
+
+bool pace_request(struct request *r)
+{
+    struct rate_subject who;
+    struct access_bucket *bucket = find_subject(r, &who);
+    bool admitted =
+        bucket == NULL || rates_admit(r->store->rates, &who, clock_mono_us());
+
+    access_bucket_free(bucket);
+    if (!admitted) {
+        r->pace.refused = true;
+        reply_error(r, S3_SlowDown,
+                    "The bucket or its account is at its limit of requests a "
+                    "second.");
+    }
+    return admitted;
+}
+
+bool pace_limits_download(struct request *r)
+{
+    struct rate_subject who;
+    struct access_bucket *bucket = find_subject(r, &who);
+    bool limited =
+        bucket != NULL && rates_apply(r->store->rates, &who, RATE_DOWNLOAD);
+
+    access_bucket_free(bucket);
+    return limited;
+}
+
+/* Queues the bytes up to @upto that are not queued yet; returns the wait. A
+ * server that stops lets everything pass, so that requests end in time. */
+static uint64_t wait_ms(struct request *r, uint64_t upto)
+{
+    struct rate_subject who;
+    struct access_bucket *bucket = find_subject(r, &who);
+    uint64_t ms = 0;
+
+    if (bucket != NULL && !atomic_load(&r->store->leaving)) {
+        uint64_t now_us = clock_mono_us();
+        if (upto > r->pace.queued) {
+            rates_queue(r->store->rates, &who, r->pace.kind,
+                        upto - r->pace.queued, now_us, &r->pace.ticket);
+        }
+        ms = rates_wait_ms(r->store->rates, &who, r->pace.kind, &r->pace.ticket,
+                           now_us);
+    }
+    r->pace.queued = upto;
+    access_bucket_free(bucket);
+    return ms;
+}
+
+static void on_waited(struct loop_timer *t)
+{
+    struct request *r = LIST_OF(t, struct request, penalty);
+    uint64_t ms;
+
+    CHECK_OBJ(r, REQUEST_MAGIC);
+    ms = wait_ms(r, r->pace.queued);
+    if (ms > 0) {
+        loop_timer_set(r->http->loop, t, ms);
+        return;
+    }
+    r->pace.waits = false;
+    request_move(r, r->at == REQUEST_STALLED   ? REQUEST_RECEIVING
+                    : r->at == REQUEST_STARVED ? REQUEST_SENDING
+                                               : REQUEST_ANSWERED);
+}
+
+bool pace_bytes(struct request *r, enum rate_kind kind, uint64_t upto)
+{
+    uint64_t ms;
+
+    if (upto <= r->pace.queued) {
+        return true;
+    }
+    r->pace.kind = kind;
+    ms = wait_ms(r, upto);
+    if (ms == 0) {
+        return true;
+    }
+    r->pace.waits = true;
+    request_move(r, r->at == REQUEST_RECEIVING ? REQUEST_STALLED
+                    : r->at == REQUEST_SENDING ? REQUEST_STARVED
+                                               : REQUEST_HELD_BACK);
+    loop_timer_init(&r->penalty, on_waited);
+    loop_timer_set(r->http->loop, &r->penalty, ms);
+    return false;
+}
