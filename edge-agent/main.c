@@ -320,11 +320,13 @@ static int cmd_verify(const struct agent_config *c, char **args, int count,
                       struct err *err)
 {
     struct spool_options options = {.max_bytes = SPOOL_BYTES_MAX,
-                                    .max_objects = UINT64_MAX};
+                                    .max_objects = UINT64_MAX,
+                                    .look_only = true};
     char *lock_path = agent_path(c->data, "lock");
     char *path = agent_path(c->data, "spool");
     struct spool_disk disk = {0};
     struct spool *s = NULL;
+    struct spool_status st;
     uint64_t objects = 0, damaged = 0;
     int lock = -1;
     int code = fs_lock(lock_path, &lock, err);
@@ -346,6 +348,11 @@ static int cmd_verify(const struct agent_config *c, char **args, int count,
     if (code == 0) {
         printf("%llu objects, %llu damaged\n", (unsigned long long)objects,
                (unsigned long long)damaged);
+        spool_status(s, &st);
+        if (st.counters.damaged_objects > damaged) {
+            printf("%llu lost to damage since the spool was made\n",
+                   (unsigned long long)st.counters.damaged_objects);
+        }
         if (damaged > 0) {
             code = err_set(err, ERR_CORRUPT, "the spool is damaged");
         }

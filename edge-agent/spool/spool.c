@@ -12,6 +12,7 @@
 #include "edge-agent/spool/spool_state.h"
 
 #define ENTRIES_MAX (SPOOL_SEGMENT / SPOOL_RECORD)
+#define OPEN_SIZE UINT64_MAX /* an open upload counts as too large to move */
 #define ZEROING (64U * 1024) /* bytes of one write */
 
 _Static_assert(SPOOL_PAYLOAD_MAX + SPOOL_KEY_MAX + SPOOL_META_MAX +
@@ -32,71 +33,146 @@ static uint64_t done_now(struct spool *s)
     return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
 }
 
+static uint64_t class_done_now(struct spool *s, uint8_t class_id)
+{
+    const struct index_entry *oldest = spool_index_oldest(s->index, class_id);
+
+    if (oldest != NULL) {
+        return oldest->id - 1;
+    }
+    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
+}
+
 bool spool_moved(const struct spool *s)
 {
     return s->cursor_moved;
 }
 
+/* Opens the cursor for writing; makes both slots if they are not there. */
+static int open_cursor(struct spool *s, struct err *err)
+{
+    uint64_t size;
+    int file;
+    int code = s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, true, &file, err);
+
+    if (code != 0) {
+        return code;
+    }
+    code = s->disk.size(s->disk.data, file, &size, err);
+    if (code == 0 && size < 2 * SPOOL_BLOCK) {
+        code = spool_zero(s, file, size, 2 * SPOOL_BLOCK, err);
+    } else if (code ==
+               0) { /* an earlier process may have left names unsynced */
+        code = s->disk.sync_dir(s->disk.data, err);
+    }
+    if (code != 0) {
+        s->disk.close(s->disk.data, file);
+        return code;
+    }
+    s->cursor_file = file;
+    return 0;
+}
+
 int spool_save(struct spool *s, struct err *err)
 {
     uint8_t block[SPOOL_BLOCK] = {0};
-    struct spool_cursor c = s->cursor;
-    uint64_t at;
+    struct spool_cursor c;
     int code;
 
-    if (!s->cursor_moved) {
+    if (!s->cursor_moved && !s->counted) {
         return 0;
     }
+    code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
+    c = s->cursor;
     c.generation++;
     c.done = done_now(s);
     c.next_id = s->next_id;
     c.flash_bytes += SPOOL_BLOCK;
-    at = (c.generation & 1) * SPOOL_BLOCK;
+    c.held = spool_index_count(s->index);
+    for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
+        c.class_done[i] = class_done_now(s, i);
+    }
     spool_cursor_write(&c, block);
-    code = s->disk.write(s->disk.data, s->cursor_file, at, block, sizeof block,
-                         err);
+    if (code == 0) {
+        code = s->disk.write(s->disk.data, s->cursor_file,
+                             (c.generation & 1) * SPOOL_BLOCK, block,
+                             sizeof block, err);
+    }
     if (code == 0) {
         code = s->disk.sync(s->disk.data, s->cursor_file, err);
     }
+    s->unwritable = code != 0;
     if (code != 0) {
+        s->cursor_moved = true;
         return err_wrap(err, code, "cursor");
     }
     s->cursor = c;
-    s->cursor_moved = false;
-    s->gave_up = false;
+    s->cursor_moved = s->counted = s->gave_up = false;
     return 0;
 }
 
 int spool_save_shed(struct spool *s, struct err *err)
 {
-    return s->gave_up ? spool_save(s, err) : 0;
+    int code = s->gave_up ? spool_save(s, err) : 0;
+
+    return code == ERR_READ_ONLY ? 0 : code;
 }
 
-/* ---- letting go ---- */
-
-static void release_slot(struct spool *s, uint32_t slot)
+void spool_count_rejected(struct spool *s)
 {
-    CHECK(slot < s->slot_count && s->slots[slot].live > 0);
-    s->slots[slot].live--;
+    s->cursor.rejected_objects++;
+    s->counted = true;
+}
+
+void spool_count_unredacted(struct spool *s)
+{
+    s->cursor.unredacted_objects++;
+    s->counted = true;
+}
+
+/* ---- holding and letting go ---- */
+
+void spool_hold(struct spool *s, uint32_t slot, uint64_t weight)
+{
+    s->slots[slot].live++;
+    s->slots[slot].weight += weight;
+    s->hopeless = 0;
+}
+
+static void release(struct spool_slot *slot, uint64_t weight)
+{
+    CHECK(slot->live > 0);
+    slot->live--;
+    /* The length of a part is read from the disk, which may have damaged it. */
+    slot->weight -=
+        slot->live > 0 && weight < slot->weight ? weight : slot->weight;
+}
+
+void spool_release_object(struct spool *s, const struct index_entry *e,
+                          struct spool_slot *slots)
+{
+    struct spool_part *parts = NULL;
+    size_t count = 0;
+
+    /* A chain that cannot be read keeps its segments until the next start. */
+    if (e->parts && spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0) {
+        for (size_t i = 0; i < count; i++) {
+            release(&slots[parts[i].slot],
+                    spool_part_weight(&parts[i], e->stored_size));
+        }
+        free(parts);
+    }
+    release(&slots[e->slot], spool_weight(e));
 }
 
 void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
 {
     const struct index_entry *e = spool_index_get(s->index, id);
-    struct spool_part *parts = NULL;
-    size_t count = 0;
 
     if (e == NULL) {
         return;
     }
-    /* A chain that cannot be read keeps its segments until the next start. */
-    if (e->parts && spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0) {
-        for (size_t i = 0; i < count; i++) {
-            release_slot(s, parts[i].slot);
-        }
-        free(parts);
-    }
-    release_slot(s, e->slot);
+    spool_release_object(s, e, s->slots);
     if (fate == SPOOL_SHED) {
         s->cursor.shed_objects++;
         s->cursor.shed_bytes += e->stored_size;
@@ -108,20 +184,19 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);
     s->cursor_moved = true;
+    s->hopeless = 0;
 }
 
 /* ---- segments ---- */
 
-/* A file of zeros, its name and size durable. */
-static int zero_segment(struct spool *s, int file, uint64_t from,
-                        struct err *err)
+int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
+               struct err *err)
 {
     uint8_t *zeros = mem_calloc(1, ZEROING);
     int code = 0;
 
-    for (uint64_t at = from; at < SPOOL_SEGMENT && code == 0;) {
-        size_t len = SPOOL_SEGMENT - at < ZEROING ? (size_t)(SPOOL_SEGMENT - at)
-                                                  : ZEROING;
+    for (uint64_t at = from; at < to && code == 0;) {
+        size_t len = to - at < ZEROING ? (size_t)(to - at) : ZEROING;
         code = s->disk.write(s->disk.data, file, at, zeros, len, err);
         at += len;
         s->cursor.flash_bytes += len;
@@ -159,7 +234,7 @@ static int prepare_slot(struct spool *s, uint32_t slot, int *out,
     }
     code = s->disk.size(s->disk.data, file, &size, err);
     if (code == 0 && size < SPOOL_SEGMENT) {
-        code = zero_segment(s, file, size, err);
+        code = spool_zero(s, file, size, SPOOL_SEGMENT, err);
     }
     if (code != 0) {
         s->disk.close(s->disk.data, file);
@@ -169,45 +244,87 @@ static int prepare_slot(struct spool *s, uint32_t slot, int *out,
     return 0;
 }
 
-/* A slot to write to: one that holds nothing, a new one, or by shedding. */
-static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slot,
-                     int *file, struct err *err)
+/* Makes one more segment file, which is free. */
+static int grow(struct spool *s, struct err *err)
 {
-    bool grow = s->slot_count < s->slot_max;
-    int code;
+    int file;
+    int code = prepare_slot(s, s->slot_count, &file, err);
 
-    for (;;) {
+    if (code == 0) {
+        s->disk.close(s->disk.data, file);
+        s->slots =
+            mem_realloc(s->slots, (s->slot_count + 1) * sizeof s->slots[0]);
+        s->slots[s->slot_count++] = (struct spool_slot){0};
+    }
+    return code;
+}
+
+/* Finds a slot to write to: one that holds nothing, a new one, or by shedding.
+ * Lowers *@slots_max if the disk is fuller than the bound. */
+static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
+                     uint32_t *slot, struct err *err)
+{
+    /* Nothing is shed for a record that cannot be written anyway. */
+    int code = s->unwritable ? spool_save(s, err) : 0;
+
+    while (code == 0) {
         /* More may be there than there is to be: the bound was lowered. */
         bool over =
             s->slot_count > s->slot_max && spool_slots_used(s) >= s->slot_max;
-        uint32_t i = over ? SPOOL_NONE : free_slot(s);
-        if (i == SPOOL_NONE && grow) {
-            i = s->slot_count;
-            code = prepare_slot(s, i, file, err);
-            if (code == 0) {
-                s->slots = mem_realloc(s->slots, (i + 1) * sizeof s->slots[0]);
-                s->slots[i] = (struct spool_slot){0};
-                s->slot_count++;
-                *slot = i;
-                return 0;
+        *slot = over ? SPOOL_NONE : free_slot(s);
+        if (*slot != SPOOL_NONE) {
+            return 0;
+        }
+        if (s->slot_count < *slots_max) {
+            code = grow(s, err);
+            if (code == ERR_FULL) {
+                *slots_max = s->slot_count;
+                code = 0;
             }
-            if (code != ERR_FULL) {
-                return code;
-            }
-            grow = false; /* the disk is fuller than the bound */
-        } else if (i != SPOOL_NONE) {
-            /* Invariant 3: what stood there must be known to be done. */
-            code = spool_save(s, err);
-            if (code == 0) {
-                CHECK(s->slots[i].live == 0 && !s->cursor_moved);
-                code = prepare_slot(s, i, file, err);
-            }
-            *slot = i;
-            return code;
-        } else if (!spool_shed_one(s, class_id)) {
-            return err_set(err, ERR_FULL, "the spool is full");
+        } else if (!spool_shed_segment(s, class_id)) {
+            code = err_set(err, ERR_FULL, "the spool is full");
         }
     }
+    return code;
+}
+
+/* Objects can be saved from shedding only while a segment is free, so a disk
+ * that fills up must be noticed one segment early. */
+static bool must_look_ahead(const struct spool *s)
+{
+    unsigned classes = 0;
+
+    for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+        classes += spool_index_class_count(s->index, c) > 0;
+    }
+    return classes > 1 && s->rules.when_full != SPOOL_REFUSE &&
+           spool_slots_used(s) + 1 == s->slot_count;
+}
+
+static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
+                     uint32_t *slot, int *file, struct err *err)
+{
+    int code = find_slot(s, class_id, slots_max, slot, err);
+
+    if (code != 0) {
+        return code;
+    }
+    if (s->slot_count < *slots_max && must_look_ahead(s) &&
+        grow(s, NULL) == ERR_FULL) {
+        *slots_max = s->slot_count;
+    }
+    if (s->cursor.sequence != 0 &&
+        s->cursor.sequence == s->slots[*slot].sequence) {
+        s->cursor.sequence = 0; /* a start must not miss it */
+        s->cursor_moved = true;
+    }
+    /* Invariant 3: what stood there must be known to be done. */
+    code = spool_save(s, err);
+    if (code == 0) {
+        CHECK(s->slots[*slot].live == 0 && !s->cursor_moved);
+        code = prepare_slot(s, *slot, file, err);
+    }
+    return code;
 }
 
 static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
@@ -215,9 +332,10 @@ static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
     uint8_t header[SPOOL_HEADER_MAX];
     size_t header_len = 0;
     struct spool_head head;
-    uint32_t slot = SPOOL_NONE;
+    struct spool_move move;
+    uint32_t slot = SPOOL_NONE, slots_max = s->slot_max;
     int file;
-    int code = take_slot(s, class_id, &slot, &file, err);
+    int code = take_slot(s, class_id, &slots_max, &slot, &file, err);
 
     if (code != 0) {
         return code;
@@ -231,7 +349,9 @@ static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
         }
     }
     CHECK(header_len <= sizeof header);
+    spool_plan_move(s, slots_max, &move);
     spool_read_forget(s, slot);
+    head.moved = move.count > 0;
     head.sequence = ++s->sequence;
     rng_bytes(&head.salt, sizeof head.salt);
     head.header = header;
@@ -244,7 +364,9 @@ static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
     s->file = file;
     s->at = 0;
     s->entry_count = 0;
-    return 0;
+    code = head.moved ? spool_move(s, &move, err) : 0;
+    free(move.ids);
+    return code;
 }
 
 /* ---- the round ---- */
@@ -260,21 +382,28 @@ static void settle(struct spool *s, int code, const char *why)
             s->cursor.accepted_bytes += e->stored_size;
         } else {
             /* Parts of a lost object: its upload's owner aborts. */
-            release_slot(s, s->pending[i].slot);
+            release(&s->slots[s->pending[i].slot],
+                    spool_weight(&s->pending[i]));
         }
     }
     s->pending_count = 0;
     s->round_len = 0;
+    s->hopeless = 0;
     if (s->options.committed != NULL) {
         s->options.committed(s->options.arg, code, why);
     }
 }
 
-static void leave_segment(struct spool *s)
+void spool_leave_segment(struct spool *s)
 {
-    s->disk.close(s->disk.data, s->file);
+    if (s->active != SPOOL_NONE) {
+        s->disk.close(s->disk.data, s->file);
+        spool_read_forget(s, s->active);
+    }
     s->active = SPOOL_NONE;
     s->file = -1;
+    s->round_len = 0;
+    s->hopeless = 0;
 }
 
 /* So that a start need not read the records. It comes after the sync of all
@@ -312,11 +441,17 @@ static int write_round(struct spool *s, struct err *err)
         code = s->disk.sync(s->disk.data, s->file, &why);
         s->syncs++;
     }
+    if (code == 0 && s->at == 0) { /* from now on a start would miss it */
+        s->cursor.sequence = s->sequence;
+        s->cursor_moved = true;
+    }
     s->at += len;
     if (code != 0) {
         /* What the disk holds of it is unknown: never write there again. */
         s->failures++;
-        leave_segment(s);
+        s->unwritable = true;
+        s->cursor_moved = true; /* a start is not to miss the round's ids */
+        spool_leave_segment(s);
     }
     settle(s, code, why.text);
     return code == 0 ? 0 : err_set(err, code, "%s", why.text);
@@ -340,23 +475,27 @@ int spool_end_segment(struct spool *s, struct err *err)
         if (s->entry_count > 0) {
             write_footer(s);
         }
-        leave_segment(s);
+        spool_leave_segment(s);
     }
     return code;
+}
+
+int spool_round_room(struct spool *s, size_t need, struct err *err)
+{
+    return s->active != SPOOL_NONE &&
+                   s->round_len + need > SPOOL_ROUND - SPOOL_BLOCK
+               ? write_round(s, err)
+               : 0;
 }
 
 /* Room for a record of @need bytes at the round's end. */
 static int make_room(struct spool *s, size_t need, uint8_t class_id,
                      struct err *err)
 {
-    int code = 0;
-
     /* The round first: written, it ends at a block, and that may move the
      * record's end by one. */
-    if (s->active != SPOOL_NONE &&
-        s->round_len + need > SPOOL_ROUND - SPOOL_BLOCK) {
-        code = write_round(s, err);
-    }
+    int code = spool_round_room(s, need, err);
+
     if (code == 0 && s->active != SPOOL_NONE &&
         s->at + mem_round_up(s->round_len + need, SPOOL_BLOCK) +
                 spool_footer_room(s->entry_count + 1) >
@@ -390,7 +529,7 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
     }
     need = spool_record_size(key_len, meta_len, payload_len);
     while (!spool_may_take(s, class_id, need)) {
-        if (!spool_shed_one(s, class_id)) {
+        if (!spool_shed_segment(s, class_id)) {
             return err_set(err, ERR_FULL,
                            "the rest of the spool is reserved for other "
                            "classes than %u",
@@ -407,16 +546,25 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
     return 0;
 }
 
+uint32_t spool_round_add(struct spool *s, struct spool_record *r)
+{
+    uint32_t at = s->at + s->round_len;
+
+    r->sequence = s->slots[s->active].sequence;
+    spool_record_write(r, s->slots[s->active].salt, s->round + s->round_len);
+    s->round_len +=
+        (uint32_t)spool_record_size(r->key_len, r->meta_len, r->payload_len);
+    return at;
+}
+
 /* Write the record that spool_begin made room for; gives its place. */
 static uint32_t put_record(struct spool *s, struct spool_record *r,
                            const void *key, const void *meta)
 {
     uint8_t *p = s->round + s->round_len;
-    uint32_t at = s->at + s->round_len;
 
     CHECK(s->begun_len > 0);
     r->payload_len = s->begun_len - 1;
-    r->sequence = s->slots[s->active].sequence;
     s->begun_len = 0;
     if (r->key_len > 0) {
         memcpy(p + SPOOL_RECORD, key, r->key_len);
@@ -424,37 +572,38 @@ static uint32_t put_record(struct spool *s, struct spool_record *r,
     if (r->meta_len > 0) {
         memcpy(p + SPOOL_RECORD + r->key_len, meta, r->meta_len);
     }
-    spool_record_write(r, s->slots[s->active].salt, p);
-    s->round_len +=
-        (uint32_t)spool_record_size(r->key_len, r->meta_len, r->payload_len);
-    s->slots[s->active].live++;
-    return at;
+    return spool_round_add(s, r);
+}
+
+void spool_footer_add(struct spool *s, const struct index_entry *e)
+{
+    const struct spool_entry entry = {.at = e->at,
+                                      .kind = e->kind,
+                                      .class_id = e->class_id,
+                                      .parts = e->parts,
+                                      .hash = e->hash,
+                                      .stored_size = e->stored_size,
+                                      .id = e->id};
+
+    if (s->entry_count == 0) {
+        s->entry_first = e->id;
+    }
+    CHECK(s->entry_count < ENTRIES_MAX);
+    spool_entry_write(&entry, s->entry_first,
+                      s->entries + (size_t)s->entry_count++ * SPOOL_ENTRY);
 }
 
 /* The object's entry waits for the round, and in the footer to come. */
-static void put_entry(struct spool *s, const struct spool_entry *e)
+static void put_entry(struct spool *s, const struct index_entry *e)
 {
     if (s->pending_count == s->pending_cap) {
         s->pending_cap = s->pending_cap * 2 + 16;
         s->pending =
             mem_realloc(s->pending, s->pending_cap * sizeof s->pending[0]);
     }
-    s->pending[s->pending_count++] = (struct index_entry){
-        .id = e->id,
-        .hash = e->hash,
-        .at = e->at,
-        .stored_size = e->stored_size,
-        .slot = (uint16_t)s->active,
-        .kind = e->kind,
-        .class_id = e->class_id,
-        .parts = e->parts,
-    };
-    if (s->entry_count == 0) {
-        s->entry_first = e->id;
-    }
-    CHECK(s->entry_count < ENTRIES_MAX);
-    spool_entry_write(e, s->entry_first,
-                      s->entries + (size_t)s->entry_count++ * SPOOL_ENTRY);
+    s->pending[s->pending_count++] = *e;
+    spool_hold(s, s->active, spool_weight(e));
+    spool_footer_add(s, e);
 }
 
 static uint64_t end_object(struct spool *s, const struct spool_object *o,
@@ -474,7 +623,8 @@ static uint64_t end_object(struct spool *s, const struct spool_object *o,
         .prev_slot = SPOOL_NONE,
         .stored_size = s->begun_len - 1,
     };
-    struct spool_entry e = {
+    struct index_entry e = {
+        .slot = (uint16_t)s->active,
         .kind = r.kind,
         .class_id = r.class_id,
         .parts = u != NULL,
@@ -569,13 +719,9 @@ void spool_part_end(struct spool *s, struct spool_upload *u)
     }
     u->stored_size += r.stored_size;
     at = put_record(s, &r, NULL, NULL);
-    u->parts[u->count++] = (struct spool_part){s->active, at};
-}
-
-static void upload_free(struct spool_upload *u)
-{
-    free(u->parts);
-    *u = (struct spool_upload){0};
+    u->parts[u->count] = (struct spool_part){s->active, at, r.payload_len};
+    spool_hold(s, s->active,
+               spool_part_weight(&u->parts[u->count++], OPEN_SIZE));
 }
 
 int spool_finish(struct spool *s, struct spool_upload *u,
@@ -596,16 +742,23 @@ int spool_finish(struct spool *s, struct spool_upload *u,
         return err_set(err, ERR_IO, "an earlier part was not written");
     }
     *id = end_object(s, object, u);
-    upload_free(u);
+    for (uint32_t i = 0; i < u->count; i++) {
+        spool_hold(s, u->parts[i].slot,
+                   spool_part_weight(&u->parts[i], u->stored_size));
+    }
+    spool_abort(s, u); /* the object holds the parts now */
     return 0;
 }
 
 void spool_abort(struct spool *s, struct spool_upload *u)
 {
     for (uint32_t i = 0; i < u->count; i++) {
-        release_slot(s, u->parts[i].slot);
+        release(&s->slots[u->parts[i].slot],
+                spool_part_weight(&u->parts[i], OPEN_SIZE));
     }
-    upload_free(u);
+    s->hopeless = u->count > 0 ? 0 : s->hopeless;
+    free(u->parts);
+    *u = (struct spool_upload){0};
 }
 
 /* ---- life ---- */
@@ -655,9 +808,7 @@ void spool_close(struct spool *s)
     if (s == NULL) {
         return;
     }
-    if (s->active != SPOOL_NONE) {
-        leave_segment(s);
-    }
+    spool_leave_segment(s);
     spool_read_forget(s, s->read_slot);
     if (s->cursor_file >= 0) {
         s->disk.close(s->disk.data, s->cursor_file);

@@ -12,6 +12,10 @@
  *      on the disk says so;
  *   4. ids ascend in the order of acknowledgement and are never used twice.
  *
+ * When the last free segment begins, the objects that are to outlive their
+ * neighbours in another one are copied into it, packed tightly. That other one
+ * is then free at once, or when its less important objects have been shed.
+ *
  * So a power cut loses at most what was not acknowledged, and a start needs no
  * more than to read footers. The payload is opaque: who seals it, seals it
  * before spool_end.
@@ -76,6 +80,7 @@ struct spool_options {
     uint64_t max_bytes; /* on the disk, in whole segments */
     uint64_t max_objects;
     enum spool_full when_full;
+    bool look_only; /* the start writes nothing */
     /* A new segment begins: write its seal header, at most SPOOL_HEADER_MAX
      * bytes. May be NULL. */
     int (*new_segment)(void *arg, uint64_t sequence, uint8_t *header,
@@ -91,7 +96,9 @@ struct spool_options {
 };
 
 /* Read what is there: ERR_IO, ERR_VERSION; what a power cut or a flipped bit
- * left is no error. Keeps a copy of @disk, which stays its owner's. */
+ * left is no error, nor is a read-only disk. Objects that should be there and
+ * are not are logged and counted as damaged. Keeps a copy of @disk, which stays
+ * its owner's. */
 int spool_open(const struct spool_disk *disk,
                const struct spool_options *options, struct spool **out,
                struct err *err);
@@ -168,6 +175,9 @@ struct spool_index *spool_held(struct spool *s);
 /* All ids below this one are delivered or given up, and after any power cut
  * still will be. */
 uint64_t spool_floor(const struct spool *s);
+/* The highest floor that this spool can have told: more than spool_floor only
+ * after its cursor was damaged. */
+uint64_t spool_floor_max(const struct spool *s);
 /* All but the payload. @text (cleared) holds key and metadata. ERR_NOT_FOUND:
  * not held any more. ERR_CORRUPT. */
 int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
@@ -184,10 +194,12 @@ int spool_stream_open(struct spool *s, uint64_t id, struct spool_stream **out,
 int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
                       struct err *err);
 void spool_stream_close(struct spool_stream *r);
-/* Sequence and seal header (appended) of the segment that holds @id. */
+/* Sequence and seal header (appended) of the segment in which @id was sealed.
+ */
 int spool_segment_of(struct spool *s, uint64_t id, uint64_t *sequence,
                      struct buf *header, struct err *err);
-/* Read every byte held; gives the number of objects damaged. */
+/* Read every byte held; gives the number of objects damaged, with those that
+ * the start missed. */
 int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
                  struct err *err);
 
@@ -199,9 +211,13 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate);
 /* Write the cursor, if it moved. */
 bool spool_moved(const struct spool *s);
 int spool_save(struct spool *s, struct err *err);
+/* Count what the intake turned away, or sealed without redaction. The counters
+ * go to the disk with the next spool_save, but do not make spool_moved true. */
+void spool_count_rejected(struct spool *s);
+void spool_count_unredacted(struct spool *s);
 /* As spool_save, if something was given up since: before anything newer is
- * told to the cluster, for a start would hold the older one again. Out of
- * order (SPOOL_LOWEST) it may do so still. */
+ * told to the cluster, for a start would hold the older one again. A read-only
+ * disk is no error here: delivering the rest matters more. */
 int spool_save_shed(struct spool *s, struct err *err);
 
 struct spool_status {

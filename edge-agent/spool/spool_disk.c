@@ -37,7 +37,7 @@ static int disk_open(void *data, uint32_t number, bool create, int *file,
     const struct folder *f = data;
     char name[NAME_SIZE];
     int fd = openat(f->fd, name_of(number, name),
-                    O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0), 0600);
+                    O_CLOEXEC | (create ? O_RDWR | O_CREAT : O_RDONLY), 0600);
 
     if (fd < 0) {
         return err_errno(err, "spool: open %s", name);

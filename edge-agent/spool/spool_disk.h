@@ -4,8 +4,8 @@
  * all its I/O here, so that a test can play every power cut: what write gave is
  * safe only after sync of that file, and a new file's name only after sync_dir.
  *
- * spool_disk_open gives the real one. All functions fail with ERR_IO, ERR_FULL
- * or ERR_NOT_FOUND and a sentence.
+ * spool_disk_open gives the real one. All functions fail with ERR_IO, ERR_FULL,
+ * ERR_READ_ONLY or ERR_NOT_FOUND and a sentence.
  *
  * Threads: the agent's loop.
  */
@@ -23,8 +23,8 @@ struct err;
 
 struct spool_disk {
     void *data;
-    /* Open file @number for reading and writing; made when @create and
-     * missing. */
+    /* Open file @number for reading. With @create it is opened for writing,
+     * too, and made if it is missing. */
     int (*open)(void *data, uint32_t number, bool create, int *file,
                 struct err *err);
     void (*close)(void *data, int file);

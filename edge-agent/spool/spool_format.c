@@ -12,6 +12,7 @@
 #define MAGIC_RECORD 0x52535747u /* "GWSR" */
 #define MAGIC_FOOTER 0x46535747u /* "GWSF" */
 #define MAGIC_CURSOR 0x43535747u /* "GWSC" */
+#define MAGIC_MORE 0x58535747u   /* "GWSX" */
 
 /* Of an entry's first word. */
 #define ENTRY_AT_MASK 0xfffffu
@@ -45,7 +46,7 @@ void spool_head_write(const struct spool_head *h, uint8_t *out)
     CHECK(h->header_len <= SPOOL_HEADER_MAX);
     memset(out, 0, size);
     store_u32(out, MAGIC_HEAD);
-    out[8] = SPOOL_VERSION;
+    out[8] = h->moved ? SPOOL_VERSION_MOVED : SPOOL_VERSION;
     store_u16(out + 10, h->header_len);
     store_u32(out + 12, h->salt);
     store_u64(out + 16, h->sequence);
@@ -71,13 +72,14 @@ int spool_head_read(const uint8_t *p, struct spool_head *out, struct err *err)
         load_u32(p + 4) != crc32c(0, p + 8, SPOOL_HEAD - 8 + header_len)) {
         return err_set(err, ERR_CORRUPT, "the segment has no valid head");
     }
-    if (p[8] != SPOOL_VERSION) {
+    if (p[8] != SPOOL_VERSION && p[8] != SPOOL_VERSION_MOVED) {
         return err_set(err, ERR_VERSION,
                        "the segment is of version %u, this agent reads %u",
-                       p[8], SPOOL_VERSION);
+                       p[8], SPOOL_VERSION_MOVED);
     }
     out->sequence = load_u64(p + 16);
     out->salt = load_u32(p + 12);
+    out->moved = p[8] == SPOOL_VERSION_MOVED;
     out->header_len = header_len;
     out->header = p + SPOOL_HEAD;
     return 0;
@@ -139,7 +141,7 @@ int spool_record_peek(const uint8_t *p, size_t room, uint64_t sequence,
     if (load_u32(p) != MAGIC_RECORD || r.sequence != sequence ||
         r.key_len > SPOOL_KEY_MAX || r.meta_len > SPOOL_META_MAX ||
         r.payload_len > SPOOL_SEGMENT || r.kind < SPOOL_OBJECT ||
-        r.kind > SPOOL_DELETE || r.class_id >= SPOOL_CLASSES ||
+        r.kind > SPOOL_ORIGIN || r.class_id >= SPOOL_CLASSES ||
         spool_record_size(r.key_len, r.meta_len, r.payload_len) > room) {
         return err_set(err, ERR_CORRUPT, "no valid record of the spool");
     }
@@ -231,6 +233,48 @@ bool spool_entry_read(const uint8_t *ends, uint32_t count, uint32_t i,
     return true;
 }
 
+/* The checksum begins with that of the first part, which ties them together. */
+static uint32_t more_crc(const uint8_t *cursor)
+{
+    return crc32c(load_u32(cursor + 4), cursor + SPOOL_CURSOR + 8,
+                  SPOOL_CURSOR_MORE - 8);
+}
+
+static void write_more(const struct spool_cursor *c, uint8_t *cursor)
+{
+    uint8_t *out = cursor + SPOOL_CURSOR;
+
+    memset(out, 0, SPOOL_CURSOR_MORE);
+    store_u32(out, MAGIC_MORE);
+    store_u64(out + 16, c->held);
+    store_u64(out + 24, c->sequence);
+    store_u64(out + 32, c->floor_max);
+    store_u64(out + 40, c->rejected_objects);
+    store_u64(out + 48, c->unredacted_objects);
+    for (size_t i = 0; i < SPOOL_CLASSES; i++) {
+        store_u64(out + 56 + 8 * i, c->class_done[i]);
+    }
+    store_u32(out + 4, more_crc(cursor));
+}
+
+static void read_more(const uint8_t *cursor, struct spool_cursor *c)
+{
+    const uint8_t *p = cursor + SPOOL_CURSOR;
+
+    c->more = load_u32(p) == MAGIC_MORE && load_u32(p + 4) == more_crc(cursor);
+    if (!c->more) {
+        return;
+    }
+    c->held = load_u64(p + 16);
+    c->sequence = load_u64(p + 24);
+    c->floor_max = load_u64(p + 32);
+    c->rejected_objects = load_u64(p + 40);
+    c->unredacted_objects = load_u64(p + 48);
+    for (size_t i = 0; i < SPOOL_CLASSES; i++) {
+        c->class_done[i] = load_u64(p + 56 + 8 * i);
+    }
+}
+
 void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
 {
     const uint64_t words[] = {
@@ -248,6 +292,7 @@ void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
         store_u64(out + 16 + 8 * i, words[i]);
     }
     store_u32(out + 4, crc32c(0, out + 8, SPOOL_CURSOR - 8));
+    write_more(c, out);
 }
 
 bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
@@ -268,6 +313,7 @@ bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
         .damaged_objects = load_u64(p + 80),
         .flash_bytes = load_u64(p + 88),
     };
+    read_more(p, out);
     return true;
 }
 

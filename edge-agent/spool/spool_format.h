@@ -6,7 +6,7 @@
  *     head     at 0, of the first round's write
  *              0  4  "GWSS"
  *              4  4  CRC32C of all that follows, seal header included
- *              8  1  version, 1
+ *              8  1  version: 2 if it begins with moved objects, else 1
  *              9  1  0
  *             10  2  bytes of the seal header, at most SPOOL_HEADER_MAX
  *             12  4  salt: random, the start value of the records' CRCs
@@ -23,7 +23,8 @@
  *             24  8  id: the device's sequence; of a part: the upload's tag
  *             32  8  time, ms since 1970, by the device
  *             40  8  bytes of the text; of a part: its number, from 0
- *             48  1  kind: SPOOL_OBJECT, SPOOL_PART, SPOOL_DELETE
+ *             48  1  kind: SPOOL_OBJECT, SPOOL_PART, SPOOL_DELETE,
+ *                    SPOOL_ORIGIN
  *             49  1  class, 0 to SPOOL_CLASSES - 1, the highest matters most
  *             50  1  flags: SPOOL_FLAG_*
  *             51  1  flags of the seal
@@ -48,6 +49,11 @@
  *     cursor   a file of two slots at 0 and SPOOL_BLOCK, written in turn; the
  *              valid one of the higher generation counts: spool_cursor_*
  *
+ * A moved object is a copy, with SPOOL_FLAG_MOVED, of one in an earlier
+ * segment. Unless it has parts, the place at 60 is that of a SPOOL_ORIGIN
+ * record, whose id and payload are the sequence and seal header of its first
+ * segment.
+ *
  * A record is valid when magic, bounds, sequence of its segment and CRC agree.
  *
  * Threads: any.
@@ -64,6 +70,9 @@ struct err;
 #define SPOOL_SEGMENT (1024U * 1024)
 #define SPOOL_BLOCK 4096U
 #define SPOOL_VERSION 1
+#define SPOOL_VERSION_MOVED                                                  \
+    2                         /* of a segment: older agents must not skip it \
+                               */
 #define SPOOL_HEADER_MAX 1024 /* crypto/seal_key.h: 712 */
 #define SPOOL_KEY_MAX 1088    /* S3: bucket 63, '/', key 1,024 */
 #define SPOOL_META_MAX 8192   /* content type and 2 KiB of metadata, encoded */
@@ -75,15 +84,23 @@ struct err;
 #define SPOOL_ENTRY 16U
 #define SPOOL_TRAILER 32U
 #define SPOOL_CURSOR 96U
+#define SPOOL_CURSOR_MORE 136U /* follows it; release 0.1.0 has zeros there */
 
-enum spool_kind { SPOOL_OBJECT = 1, SPOOL_PART = 2, SPOOL_DELETE = 3 };
+enum spool_kind {
+    SPOOL_OBJECT = 1,
+    SPOOL_PART = 2,
+    SPOOL_DELETE = 3,
+    SPOOL_ORIGIN = 4
+};
 
 #define SPOOL_FLAG_PARTS 1u    /* the bytes stand in parts */
 #define SPOOL_FLAG_ENVELOPE 2u /* the bytes are an envelope, not a body */
+#define SPOOL_FLAG_MOVED 4u    /* a copy from an earlier segment */
 
 struct spool_head {
     uint64_t sequence;
     uint32_t salt;
+    bool moved; /* the segment begins with moved objects */
     uint16_t header_len;
     const uint8_t *header; /* in the input */
 };
@@ -129,6 +146,14 @@ struct spool_cursor {
     uint64_t shed_bytes;
     uint64_t damaged_objects;
     uint64_t flash_bytes; /* written to the disk, zeroing included */
+
+    bool more;          /* the fields below were written, too */
+    uint64_t held;      /* objects, all with ids below next_id */
+    uint64_t sequence;  /* of a segment that must exist; 0: none */
+    uint64_t floor_max; /* the floor may have been this high in a lost cursor */
+    uint64_t rejected_objects;
+    uint64_t unredacted_objects;
+    uint64_t class_done[SPOOL_CLASSES]; /* as done, for each class */
 };
 
 /* Bytes of the head with a seal header of @header_len bytes; of a record. */
@@ -166,6 +191,7 @@ bool spool_footer_check(const uint8_t *ends, uint32_t count);
 bool spool_entry_read(const uint8_t *ends, uint32_t count, uint32_t i,
                       struct spool_entry *out);
 
+/* Both take SPOOL_CURSOR + SPOOL_CURSOR_MORE bytes. */
 void spool_cursor_write(const struct spool_cursor *c, uint8_t *out);
 bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out);
 

@@ -143,12 +143,11 @@ static void close_gaps(struct spool_index *x)
     set_buckets(x, x->bucket_mask + 1);
 }
 
-void spool_index_add(struct spool_index *x, const struct index_entry *e)
+void spool_index_append(struct spool_index *x, const struct index_entry *e)
 {
     struct index_entry *to;
     uint32_t *bucket;
 
-    CHECK(x->first == x->next || e->id > entry_at(x, x->next - 1)->id);
     CHECK(e->class_id < SPOOL_CLASSES);
     if (x->next - x->first > 2 * x->count + GAPS_MIN) {
         close_gaps(x);
@@ -173,6 +172,85 @@ void spool_index_add(struct spool_index *x, const struct index_entry *e)
     x->count++;
     x->bytes += e->stored_size;
     x->class_bytes[e->class_id] += e->stored_size;
+}
+
+void spool_index_add(struct spool_index *x, const struct index_entry *e)
+{
+    CHECK(x->first == x->next || e->id > entry_at(x, x->next - 1)->id);
+    spool_index_append(x, e);
+}
+
+static void forget(struct spool_index *x, struct index_entry *e)
+{
+    e->live = false;
+    x->count--;
+    x->classes[e->class_id]--;
+    x->bytes -= e->stored_size;
+    x->class_bytes[e->class_id] -= e->stored_size;
+}
+
+static struct index_entry *nth(struct spool_index *x, uint32_t n)
+{
+    return entry_at(x, x->first + n);
+}
+
+static void swap(struct index_entry *a, struct index_entry *b)
+{
+    struct index_entry kept = *a;
+
+    *a = *b;
+    *b = kept;
+}
+
+static void sift_down(struct spool_index *x, uint32_t root, uint32_t count)
+{
+    for (uint32_t child; (child = 2 * root + 1) < count; root = child) {
+        child += child + 1 < count && nth(x, child + 1)->id > nth(x, child)->id;
+        if (nth(x, root)->id >= nth(x, child)->id) {
+            return;
+        }
+        swap(nth(x, root), nth(x, child));
+    }
+}
+
+/* A heapsort, because the entries lie in chunks and memory is scarce. */
+void spool_index_sort(struct spool_index *x,
+                      bool (*prefer)(void *arg, const struct index_entry *first,
+                                     const struct index_entry *second),
+                      void *arg)
+{
+    uint32_t count = x->next - x->first;
+
+    CHECK(count == x->count);
+    for (uint32_t i = count / 2; i-- > 0;) {
+        sift_down(x, i, count);
+    }
+    for (uint32_t end = count; end-- > 1;) {
+        swap(nth(x, 0), nth(x, end));
+        sift_down(x, 0, end);
+    }
+    for (uint32_t i = 1; i < count; i++) {
+        struct index_entry *a = nth(x, i - 1), *b = nth(x, i);
+        if (a->id == b->id) {
+            if (prefer(arg, a, b)) {
+                swap(a, b);
+            }
+            forget(x, a);
+        }
+    }
+    memset(x->lowest_from, 0, sizeof x->lowest_from);
+    close_gaps(x);
+}
+
+struct index_entry *spool_index_walk(struct spool_index *x, uint32_t *step)
+{
+    while (*step < x->next - x->first) {
+        struct index_entry *e = nth(x, (*step)++);
+        if (e->live) {
+            return e;
+        }
+    }
+    return NULL;
 }
 
 /* The first place whose id is at least @id; next when there is none. */
@@ -262,11 +340,7 @@ void spool_index_remove(struct spool_index *x, uint64_t id)
     struct index_entry *e = spool_index_get(x, id);
 
     CHECK(e != NULL);
-    e->live = false;
-    x->count--;
-    x->classes[e->class_id]--;
-    x->bytes -= e->stored_size;
-    x->class_bytes[e->class_id] -= e->stored_size;
+    forget(x, e);
     trim(x);
 }
 

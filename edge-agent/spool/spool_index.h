@@ -36,6 +36,17 @@ void spool_index_free(struct spool_index *x);
 
 /* Append; its id is above all others. */
 void spool_index_add(struct spool_index *x, const struct index_entry *e);
+/* For a start, which finds moved objects out of order and some twice: append in
+ * any order, then sort before any other call. Of two entries with one id, sort
+ * keeps the first if @prefer returns true. */
+void spool_index_append(struct spool_index *x, const struct index_entry *e);
+void spool_index_sort(struct spool_index *x,
+                      bool (*prefer)(void *arg, const struct index_entry *first,
+                                     const struct index_entry *second),
+                      void *arg);
+/* Returns the entries one by one, then NULL. Set *@step to 0 first, and change
+ * nothing during the walk. */
+struct index_entry *spool_index_walk(struct spool_index *x, uint32_t *step);
 /* Borrowed until the next add or remove; NULL when there is none. */
 struct index_entry *spool_index_get(struct spool_index *x, uint64_t id);
 struct index_entry *spool_index_after(struct spool_index *x, uint64_t id);

@@ -24,8 +24,8 @@ int spool_slot_file(struct spool *s, uint32_t slot, int *file, struct err *err)
     if (slot != s->read_slot) {
         spool_read_forget(s, s->read_slot);
         code = s->disk.open(s->disk.data, slot, false, &s->read_file, err);
-        if (code != 0) {
-            return code;
+        if (code != 0) { /* a file that is gone is damage, like one emptied */
+            return code == ERR_NOT_FOUND ? ERR_CORRUPT : code;
         }
         s->read_slot = slot;
     }
@@ -98,9 +98,8 @@ int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
                      : code;
 }
 
-/* Append the whole record to @out, checked. */
-static int read_record(struct spool *s, uint32_t slot, uint32_t at,
-                       struct buf *out, struct spool_record *r, struct err *err)
+int spool_read_record(struct spool *s, uint32_t slot, uint32_t at,
+                      struct buf *out, struct spool_record *r, struct err *err)
 {
     int code = spool_peek(s, slot, at, r, err);
     size_t len;
@@ -156,13 +155,34 @@ int spool_parts(struct spool *s, uint32_t slot, uint32_t at,
             free(list);
             return code;
         }
-        list[i] = (struct spool_part){slot, at};
+        list[i] = (struct spool_part){slot, at, r.payload_len};
         slot = r.prev_slot;
         at = r.prev_at;
     }
     *parts = list;
     *count = (size_t)n;
     return 0;
+}
+
+bool spool_is_sound(struct spool *s, const struct index_entry *e)
+{
+    struct spool_part *parts = NULL;
+    struct buf record = {0};
+    struct spool_record r;
+    size_t count = 0;
+    bool sound = spool_read_record(s, e->slot, e->at, &record, &r, NULL) == 0 &&
+                 r.id == e->id &&
+                 (!e->parts ||
+                  spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0);
+
+    for (size_t i = 0; sound && i < count; i++) {
+        buf_clear(&record);
+        sound = spool_read_record(s, parts[i].slot, parts[i].at, &record, &r,
+                                  NULL) == 0;
+    }
+    free(parts);
+    buf_free(&record);
+    return sound;
 }
 
 /* ---- objects ---- */
@@ -188,7 +208,7 @@ static int read_text(struct spool *s, const struct index_entry *e,
     buf_clear(text);
     buf_reserve(text, SPOOL_RECORD + len + 1);
     if (r->payload_len == 0) {
-        code = read_record(s, e->slot, e->at, text, r, err);
+        code = spool_read_record(s, e->slot, e->at, text, r, err);
         len = text->len > 0 ? text->len - SPOOL_RECORD : 0;
         memmove(text->data, text->data + SPOOL_RECORD, len);
     } else {
@@ -225,7 +245,7 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
         .stored_size = r.stored_size,
         .kind = (enum spool_kind)r.kind,
         .class_id = r.class_id,
-        .flags = r.flags,
+        .flags = (uint8_t)(r.flags & ~SPOOL_FLAG_MOVED),
         .seal_flags = r.seal_flags,
         .link = r.link,
         .key = (const char *)text->data,
@@ -307,19 +327,19 @@ uint64_t spool_floor(const struct spool *s)
     return s->cursor.done + 1;
 }
 
-int spool_segment_of(struct spool *s, uint64_t id, uint64_t *sequence,
+uint64_t spool_floor_max(const struct spool *s)
+{
+    return s->cursor.floor_max > spool_floor(s) ? s->cursor.floor_max
+                                                : spool_floor(s);
+}
+
+static int read_head(struct spool *s, uint32_t slot, uint64_t *sequence,
                      struct buf *header, struct err *err)
 {
-    const struct index_entry *e;
+    uint8_t *block = mem_alloc(SPOOL_BLOCK);
     struct spool_head head;
-    uint8_t *block;
-    int code = held(s, id, &e, err);
+    int code = read_at(s, slot, 0, block, SPOOL_BLOCK, err);
 
-    if (code != 0) {
-        return code;
-    }
-    block = mem_alloc(SPOOL_BLOCK);
-    code = read_at(s, e->slot, 0, block, SPOOL_BLOCK, err);
     if (code == 0) {
         code = spool_head_read(block, &head, err);
     }
@@ -328,45 +348,110 @@ int spool_segment_of(struct spool *s, uint64_t id, uint64_t *sequence,
         buf_append(header, head.header, head.header_len);
     }
     free(block);
+    return code == ERR_NOT_FOUND ? ERR_CORRUPT : code;
+}
+
+static int read_origin(struct spool *s, uint32_t slot, uint32_t at,
+                       uint64_t *sequence, struct buf *header, struct err *err)
+{
+    struct buf record = {0};
+    struct spool_record r;
+    int code = spool_read_record(s, slot, at, &record, &r, err);
+
+    if (code == 0 && (r.kind != SPOOL_ORIGIN || r.key_len + r.meta_len > 0 ||
+                      r.payload_len > SPOOL_HEADER_MAX)) {
+        code = err_set(err, ERR_CORRUPT, "another record stands there");
+    }
+    if (code == 0) {
+        *sequence = r.id;
+        buf_append(header, record.data + SPOOL_RECORD, r.payload_len);
+    }
+    buf_free(&record);
     return code;
+}
+
+int spool_segment_of(struct spool *s, uint64_t id, uint64_t *sequence,
+                     struct buf *header, struct err *err)
+{
+    const struct index_entry *e;
+    struct spool_record r;
+    int code = held(s, id, &e, err);
+
+    if (code == 0) {
+        code = spool_peek(s, e->slot, e->at, &r, err);
+    }
+    if (code != 0) {
+        return code;
+    }
+    return (r.flags & SPOOL_FLAG_MOVED) != 0 && !e->parts
+               ? read_origin(s, e->slot, r.prev_at, sequence, header, err)
+               : read_head(s, e->slot, sequence, header, err);
 }
 
 /* ---- payloads ---- */
 
 struct spool_stream {
     struct spool *spool;
+    uint64_t id;
+    uint64_t sequence; /* of the object's segment when @parts were found */
     struct spool_part *parts; /* or the one record */
     size_t count, next;
     bool whole; /* the record of the object itself */
     struct buf record;
 };
 
+static int locate(struct spool_stream *r, const struct index_entry *e,
+                  struct err *err)
+{
+    struct spool_part *parts = NULL;
+    size_t count = 1;
+    int code = 0;
+
+    if (e->parts) {
+        code = spool_parts(r->spool, e->slot, e->at, &parts, &count, err);
+    } else {
+        parts = mem_alloc(sizeof parts[0]);
+        *parts = (struct spool_part){e->slot, e->at, e->stored_size};
+    }
+    if (code == 0) {
+        free(r->parts);
+        r->parts = parts;
+        r->count = count;
+        r->whole = !e->parts;
+        r->sequence = r->spool->slots[e->slot].sequence;
+    }
+    return code;
+}
+
 int spool_stream_open(struct spool *s, uint64_t id, struct spool_stream **out,
                       struct err *err)
 {
+    struct spool_stream r = {.spool = s, .id = id};
     const struct index_entry *e;
-    struct spool_stream *r;
-    struct spool_part *parts = NULL;
-    size_t count = 1;
     int code = held(s, id, &e, err);
 
-    if (code == 0 && e->parts) {
-        code = spool_parts(s, e->slot, e->at, &parts, &count, err);
+    if (code == 0) {
+        code = locate(&r, e, err);
     }
-    if (code != 0) {
-        return code;
+    if (code == 0) {
+        *out = mem_dup(&r, sizeof r);
     }
-    if (parts == NULL) {
-        parts = mem_alloc(sizeof parts[0]);
-        *parts = (struct spool_part){e->slot, e->at};
+    return code;
+}
+
+/* The object may have been moved, or dropped and overwritten, since the stream
+ * last read from it. */
+static int follow(struct spool_stream *r, struct err *err)
+{
+    const struct spool *s = r->spool;
+    const struct index_entry *e = spool_index_get(s->index, r->id);
+
+    if (e != NULL && s->slots[e->slot].sequence != r->sequence) {
+        return locate(r, e, err);
     }
-    r = mem_alloc(sizeof *r);
-    r->spool = s;
-    r->parts = parts;
-    r->count = count;
-    r->whole = !e->parts;
-    *out = r;
-    return 0;
+    return s->slots[r->parts[r->next].slot].sequence > r->sequence
+               ? err_set(err, ERR_NOT_FOUND, "the object is not held any more")
+               : 0;
 }
 
 int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
@@ -380,9 +465,13 @@ int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
         *more = false;
         return 0;
     }
+    code = follow(r, err);
+    if (code != 0) {
+        return code;
+    }
     buf_clear(&r->record);
-    code = read_record(r->spool, r->parts[r->next].slot, r->parts[r->next].at,
-                       &r->record, &rec, err);
+    code = spool_read_record(r->spool, r->parts[r->next].slot,
+                             r->parts[r->next].at, &r->record, &rec, err);
     if (code == 0 && (rec.kind == SPOOL_PART) == r->whole) {
         code = err_set(err, ERR_CORRUPT, "another record stands there");
     }
@@ -446,7 +535,7 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
 
     s->window_len = 0; /* what the disk has is asked */
     *objects = 0;
-    *damaged = 0;
+    *damaged = s->found_damaged;
     for (uint64_t id = 0; code == 0 && (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         struct spool_stream *r = NULL;

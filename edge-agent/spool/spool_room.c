@@ -3,29 +3,56 @@
  * First what is past its deadline, whatever the policy; then as the policy has
  * it. What a class has reserved is for it alone: others neither take the room
  * nor, while it holds no more than that, shed its objects.
+ *
+ * Room comes in whole segments, and one important object keeps its segment in
+ * use. So the shedding is rehearsed first: to see whether it frees a segment at
+ * all, and which objects must move out of that segment beforehand.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "edge-agent/spool/spool_state.h"
 
 /* A clock below this is not set, and tells no age: 2020-01-01. */
 #define CLOCK_SET_MS 1577836800000ull
 
+/* Moving more than half a segment would write more than it frees. */
+#define MOVE_WEIGHT_MAX (SPOOL_SEGMENT / 2)
+#define MOVE_OBJECT_MAX (SPOOL_SEGMENT / 2)
+#define MOVE_SPREAD_MAX                                                  \
+    8                /* segments from a movable object's part to its end \
+                      */
+#define KEY_GUESS 48 /* the index does not know the length of keys */
+#define ANY_CLASS SPOOL_CLASSES
+
+bool spool_can_move(uint64_t stored_size)
+{
+    return stored_size <= MOVE_OBJECT_MAX;
+}
+
+uint64_t spool_weight(const struct index_entry *e)
+{
+    if (!spool_can_move(e->stored_size)) {
+        return SPOOL_SEGMENT;
+    }
+    return SPOOL_RECORD + SPOOL_ENTRY + KEY_GUESS +
+           (e->parts ? 0 : e->stored_size);
+}
+
+uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size)
+{
+    return spool_can_move(stored_size) ? SPOOL_RECORD + p->len : SPOOL_SEGMENT;
+}
+
 static uint64_t reserved_bytes(const struct spool *s, uint8_t class_id)
 {
     return (uint64_t)s->slot_max * SPOOL_SEGMENT / 100 *
            s->rules.reserved[class_id];
-}
-
-/* May objects of it be shed for one of @class_id? */
-static bool gives_way(const struct spool *s, uint8_t c, uint8_t class_id)
-{
-    return c == class_id || s->rules.reserved[c] == 0 ||
-           spool_index_class_bytes(s->index, c) > reserved_bytes(s, c);
 }
 
 /* ---- whose time is over ---- */
@@ -62,51 +89,82 @@ static const struct index_entry *find_expired(struct spool *s)
 
 /* ---- who gives way ---- */
 
-static const struct index_entry *find_oldest(struct spool *s, uint8_t class_id)
-{
-    const struct index_entry *oldest = NULL;
+/* The order in which objects are shed for one of @class_id, or of ANY_CLASS. */
+struct order {
+    uint8_t class_id;
+    const struct index_entry *oldest[SPOOL_CLASSES]; /* not yet shed; or NULL */
+    uint64_t bytes[SPOOL_CLASSES];                   /* not yet shed */
+    uint32_t step[SPOOL_CLASSES]; /* of a rehearsal's walks through the index */
+};
 
+static void order_init(struct spool *s, uint8_t class_id, struct order *o)
+{
+    *o = (struct order){.class_id = class_id};
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        const struct index_entry *e =
-            gives_way(s, c, class_id) ? spool_index_oldest(s->index, c) : NULL;
-        if (e != NULL && (oldest == NULL || e->id < oldest->id)) {
-            oldest = e;
-        }
+        o->oldest[c] = spool_index_oldest(s->index, c);
+        o->bytes[c] = spool_index_class_bytes(s->index, c);
     }
-    return oldest;
 }
 
-static const struct index_entry *find_lowest(struct spool *s, uint8_t class_id)
+static bool gives_way(const struct spool *s, const struct order *o, uint8_t c)
+{
+    const struct spool_rules *r = &s->rules;
+
+    if (r->when_full == SPOOL_REFUSE ||
+        (r->when_full == SPOOL_LOWEST && o->class_id != ANY_CLASS &&
+         r->priority[c] > r->priority[o->class_id])) {
+        return false;
+    }
+    return c == o->class_id || r->reserved[c] == 0 ||
+           o->bytes[c] > reserved_bytes(s, c);
+}
+
+/* Returns the next object to shed, or NULL if none gives way. */
+static const struct index_entry *order_first(const struct spool *s,
+                                             const struct order *o)
 {
     const uint8_t *priority = s->rules.priority;
-    const struct index_entry *lowest = NULL;
+    const struct index_entry *first = NULL;
 
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        const struct index_entry *e =
-            priority[c] <= priority[class_id] && gives_way(s, c, class_id)
-                ? spool_index_oldest(s->index, c)
-                : NULL;
-        if (e != NULL &&
-            (lowest == NULL || priority[c] < priority[lowest->class_id])) {
-            lowest = e;
+        const struct index_entry *e = gives_way(s, o, c) ? o->oldest[c] : NULL;
+        if (e != NULL && (first == NULL ||
+                          (s->rules.when_full == SPOOL_OLDEST
+                               ? e->id < first->id
+                               : priority[c] < priority[first->class_id]))) {
+            first = e;
         }
     }
-    return lowest;
+    return first;
+}
+
+/* Rehearses shedding @e, the first of the order, on a copy of the slots. */
+static void rehearse(struct spool *s, struct order *o,
+                     const struct index_entry *e, struct spool_slot *slots)
+{
+    uint8_t c = e->class_id;
+    const struct index_entry *next;
+
+    spool_release_object(s, e, slots);
+    o->bytes[c] -= e->stored_size;
+    do {
+        next = spool_index_walk(s->index, &o->step[c]);
+    } while (next != NULL && (next->class_id != c || next->id <= e->id));
+    o->oldest[c] = next;
 }
 
 bool spool_shed_one(struct spool *s, uint8_t class_id)
 {
-    enum spool_full full = s->unsized ? SPOOL_REFUSE : s->rules.when_full;
     const struct index_entry *e = find_expired(s);
     struct spool_object object;
     struct buf text = {0};
     bool expired = e != NULL;
+    struct order order;
     uint64_t id;
 
-    if (e == NULL && full == SPOOL_OLDEST) {
-        e = find_oldest(s, class_id);
-    } else if (e == NULL && full == SPOOL_LOWEST) {
-        e = find_lowest(s, class_id);
+    if (e == NULL && !s->unsized) {
+        order_init(s, class_id, &order);
+        e = order_first(s, &order);
     }
     if (e == NULL) {
         return false;
@@ -123,6 +181,65 @@ bool spool_shed_one(struct spool *s, uint8_t class_id)
     s->expired += expired ? 1 : 0;
     spool_drop(s, id, SPOOL_SHED);
     return true;
+}
+
+/* Returns the slot with the least weight that is in use and not active, among
+ * those that shedding @e changes (all if @e is NULL); SPOOL_NONE if none is. */
+static uint32_t lightest(const struct spool *s, const struct spool_slot *slots,
+                         const struct index_entry *e)
+{
+    bool all = e == NULL || e->parts;
+    uint32_t end = all ? s->slot_count : e->slot + 1u;
+    uint32_t best = SPOOL_NONE;
+
+    for (uint32_t i = all ? 0 : e->slot; i < end; i++) {
+        if (s->slots[i].live > 0 && i != s->active && slots[i].sequence != 0 &&
+            (best == SPOOL_NONE || slots[i].weight < slots[best].weight)) {
+            best = i;
+        }
+    }
+    return best;
+}
+
+/* Returns how many objects must be shed to free a segment; 0 if none would be
+ * freed. */
+static size_t cost_of_segment(struct spool *s, uint8_t class_id)
+{
+    struct spool_slot *slots =
+        mem_dup(s->slots, s->slot_count * sizeof slots[0]);
+    const struct index_entry *e;
+    struct order order;
+    size_t count = 0;
+    bool freed = false;
+
+    order_init(s, class_id, &order);
+    while (!freed && (e = order_first(s, &order)) != NULL) {
+        uint32_t slot;
+        rehearse(s, &order, e, slots);
+        slot = lightest(s, slots, e);
+        freed = slot != SPOOL_NONE && slots[slot].live == 0;
+        count++;
+    }
+    free(slots);
+    return freed ? count : 0;
+}
+
+bool spool_shed_segment(struct spool *s, uint8_t class_id)
+{
+    size_t count = 1;
+
+    if (find_expired(s) == NULL) {
+        if (s->unsized || s->slot_count == 0 ||
+            (s->hopeless >> class_id & 1) != 0) {
+            return false;
+        }
+        count = cost_of_segment(s, class_id);
+        s->hopeless |= count == 0 ? 1u << class_id : 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)spool_shed_one(s, class_id);
+    }
+    return count > 0;
 }
 
 /* ---- what is reserved ---- */
@@ -169,6 +286,112 @@ bool spool_may_take(const struct spool *s, uint8_t class_id, size_t need)
     return left >= kept + need;
 }
 
+/* ---- who moves ---- */
+
+/* Returns how many records of @e are in @slot. */
+static uint32_t records_in(struct spool *s, const struct index_entry *e,
+                           uint32_t slot)
+{
+    uint64_t distance = s->slots[e->slot].sequence - s->slots[slot].sequence;
+    uint32_t records = e->slot == slot;
+    struct spool_part *parts = NULL;
+    size_t count = 0;
+
+    if (e->parts && distance <= MOVE_SPREAD_MAX &&
+        spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0) {
+        for (size_t i = 0; i < count; i++) {
+            records += parts[i].slot == slot;
+        }
+        free(parts);
+    }
+    return records;
+}
+
+/* Adds to @m the objects in @slot that outlive the rehearsal, which has left
+ * @live records there. Returns false, with none added, if they cannot all move.
+ */
+static bool add_survivors(struct spool *s, const struct order *o, uint32_t slot,
+                          uint32_t live, struct spool_move *m)
+{
+    struct spool_move all = {mem_calloc(m->count + live + 1, sizeof all.ids[0]),
+                             0};
+    const struct index_entry *e;
+    uint32_t step = 0, found = 0;
+    size_t kept = 0;
+
+    while ((found < live || kept < m->count) &&
+           (e = spool_index_walk(s->index, &step)) != NULL) {
+        const struct index_entry *oldest = o->oldest[e->class_id];
+        bool listed = kept < m->count && m->ids[kept] == e->id;
+        uint32_t records = found < live && oldest != NULL && e->id >= oldest->id
+                               ? records_in(s, e, slot)
+                               : 0;
+        if (listed || records > 0) {
+            all.ids[all.count++] = e->id;
+        }
+        kept += listed;
+        found += records;
+    }
+    if (found != live || !spool_move_fits(s, &all)) {
+        free(all.ids);
+        return false;
+    }
+    free(m->ids);
+    *m = all;
+    return true;
+}
+
+/* Returns how many segments must become free before the one after next can
+ * begin. With reserved room that may be several. */
+static uint64_t segments_short(const struct spool *s, uint32_t slots_max)
+{
+    uint64_t wanted =
+        (uint64_t)spool_slots_used(s) + 2 +
+        (kept_from(s, ANY_CLASS) + SPOOL_SEGMENT - 1) / SPOOL_SEGMENT;
+
+    return wanted > slots_max ? wanted - slots_max : 0;
+}
+
+void spool_plan_move(struct spool *s, uint32_t slots_max,
+                     struct spool_move *out)
+{
+    uint64_t wanted = segments_short(s, slots_max);
+    uint64_t limit = MOVE_WEIGHT_MAX;
+    const struct index_entry *e = NULL;
+    struct spool_slot *slots;
+    struct order order;
+
+    *out = (struct spool_move){0};
+    if (wanted == 0) {
+        return;
+    }
+    slots = mem_dup(s->slots, s->slot_count * sizeof slots[0]);
+    order_init(s, ANY_CLASS, &order);
+    while (wanted > 0) {
+        uint32_t slot = lightest(s, slots, e);
+        const struct index_entry *next = order_first(s, &order);
+        /* Once objects must be shed, do not move those that would go next. */
+        bool ready =
+            slot != SPOOL_NONE && slots[slot].weight <= limit &&
+            (e == NULL || next == NULL || records_in(s, next, slot) == 0);
+        if (ready && add_survivors(s, &order, slot, slots[slot].live, out)) {
+            slots[slot].sequence = 0; /* lightest passes over it */
+            wanted--;
+            e = NULL;
+            continue;
+        }
+        if (ready) {
+            limit = slots[slot].weight / 2; /* bounds the number of attempts */
+        }
+        if (next == NULL) {
+            break;
+        }
+        e = next;
+        rehearse(s, &order, e, slots);
+    }
+    free(slots);
+}
+
 void spool_set_rules(struct spool *s, const struct spool_rules *rules)
 {
     CHECK(rules->max_bytes >= SPOOL_BYTES_MIN &&
@@ -177,4 +400,5 @@ void spool_set_rules(struct spool *s, const struct spool_rules *rules)
         s->slot_max = (uint32_t)(rules->max_bytes / SPOOL_SEGMENT);
     }
     s->rules = *rules;
+    s->hopeless = 0;
 }

@@ -12,6 +12,17 @@ struct found {
     uint64_t sequence;
     uint32_t slot;
     uint32_t first_at; /* of its first record */
+    bool moved;        /* it begins with moved objects */
+    bool newest;
+};
+
+/* What the segments read so far have shown. */
+struct scan {
+    uint64_t last; /* the highest id taken */
+    bool disorder; /* moved objects were taken out of order */
+    /* Ids below this were acknowledged. Later ones may be of a torn round. */
+    uint64_t whole;
+    bool cursor_lost; /* a slot of the cursor that was written is not valid */
 };
 
 static void damaged(struct spool *s, uint32_t slot, const char *what)
@@ -19,6 +30,7 @@ static void damaged(struct spool *s, uint32_t slot, const char *what)
     char number[16];
 
     s->cursor.damaged_objects++;
+    s->found_damaged++;
     snprintf(number, sizeof number, "%u", slot);
     log_line(LOG_ERROR, "a flaw in the spool", "segment", number, "what", what,
              NULL);
@@ -26,39 +38,39 @@ static void damaged(struct spool *s, uint32_t slot, const char *what)
 
 /* ---- cursor ---- */
 
-static int load_cursor(struct spool *s, struct err *err)
+static int read_cursor(struct spool *s, uint8_t *blocks, size_t len,
+                       struct err *err)
 {
-    uint8_t blocks[2 * SPOOL_BLOCK] = {0};
-    struct spool_cursor c;
     uint64_t size;
-    int code = s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, true,
-                            &s->cursor_file, err);
+    int file;
+    int code = s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, false, &file, err);
 
     if (code != 0) {
-        s->cursor_file = -1;
-        return code;
+        return code == ERR_NOT_FOUND ? 0 : code;
     }
-    code = s->disk.size(s->disk.data, s->cursor_file, &size, err);
-    if (code == 0 && size < sizeof blocks) {
-        code = s->disk.write(s->disk.data, s->cursor_file, size, blocks,
-                             sizeof blocks - (size_t)size, err);
-        if (code == 0) {
-            code = s->disk.sync(s->disk.data, s->cursor_file, err);
-        }
-        if (code == 0) {
-            code = s->disk.sync_dir(s->disk.data, err);
-        }
-    }
+    code = s->disk.size(s->disk.data, file, &size, err);
     if (code == 0) {
-        code = s->disk.read(s->disk.data, s->cursor_file, 0, blocks,
-                            sizeof blocks, err);
+        code = s->disk.read(s->disk.data, file, 0, blocks,
+                            size < len ? (size_t)size : len, err);
     }
+    s->disk.close(s->disk.data, file);
+    return code;
+}
+
+static int load_cursor(struct spool *s, struct scan *scan, struct err *err)
+{
+    uint8_t blocks[2 * SPOOL_BLOCK] = {0};
+    unsigned valid = 0;
+    int code = read_cursor(s, blocks, sizeof blocks, err);
+
     for (int i = 0; i < 2 && code == 0; i++) {
-        if (spool_cursor_read(blocks + i * SPOOL_BLOCK, &c) &&
-            c.generation > s->cursor.generation) {
-            s->cursor = c;
+        struct spool_cursor c;
+        if (spool_cursor_read(blocks + i * SPOOL_BLOCK, &c)) {
+            valid++;
+            s->cursor = c.generation > s->cursor.generation ? c : s->cursor;
         }
     }
+    scan->cursor_lost = valid < 2 && s->cursor.generation != 1;
     if (s->cursor.next_id > s->next_id) {
         s->next_id = s->cursor.next_id;
     }
@@ -77,6 +89,26 @@ static int by_sequence(const void *a, const void *b)
     return (x->sequence > y->sequence) - (x->sequence < y->sequence);
 }
 
+/* A segment with a head was whole once: what is left of it can be read when it
+ * has its length again. Returns false if it stays short. */
+static bool lengthen(struct spool *s, uint32_t slot, int file, uint64_t size,
+                     uint8_t *block)
+{
+    struct spool_head head;
+    int writable;
+    bool done;
+
+    if (s->options.look_only || size < SPOOL_BLOCK ||
+        s->disk.read(s->disk.data, file, 0, block, SPOOL_BLOCK, NULL) != 0 ||
+        spool_head_read(block, &head, NULL) != 0 ||
+        s->disk.open(s->disk.data, slot, true, &writable, NULL) != 0) {
+        return false;
+    }
+    done = spool_zero(s, writable, size, SPOOL_SEGMENT, NULL) == 0;
+    s->disk.close(s->disk.data, writable);
+    return done;
+}
+
 /* Read the head of @slot; @f->sequence stays 0 when there is none. */
 static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
                 struct err *err)
@@ -93,6 +125,10 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
         return code;
     }
     code = s->disk.size(s->disk.data, file, &size, err);
+    if (code == 0 && size < SPOOL_SEGMENT &&
+        lengthen(s, slot, file, size, block)) {
+        size = SPOOL_SEGMENT;
+    }
     if (code == 0 && size < SPOOL_SEGMENT && slot + 1 == s->slot_count) {
         s->slot_count--; /* the disk was full as it was made: it is none yet */
     }
@@ -105,6 +141,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
             s->slots[slot].sequence = f->sequence = head.sequence;
             s->slots[slot].salt = head.salt;
             f->slot = slot;
+            f->moved = head.moved;
             f->first_at = (uint32_t)spool_head_size(head.header_len);
         }
         /* Never used, or the power went while its first round was written:
@@ -125,7 +162,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
 
 /* One more object, unless the cursor says that it is done. */
 static void take(struct spool *s, const struct found *f,
-                 const struct spool_entry *e, uint64_t *last)
+                 const struct spool_entry *e, struct scan *scan)
 {
     struct index_entry x = {
         .id = e->id,
@@ -141,21 +178,37 @@ static void take(struct spool *s, const struct found *f,
     if (e->id >= s->next_id) {
         s->next_id = e->id + 1;
     }
-    if (e->id <= s->cursor.done) {
+    if (e->id <= s->cursor.done || e->id <= s->cursor.class_done[e->class_id]) {
         return;
     }
-    if (e->id <= *last) {
+    if (e->id > scan->last) {
+        scan->last = e->id;
+    } else if (f->moved) {
+        scan->disorder = true;
+    } else {
         damaged(s, f->slot, "ids do not ascend");
         return;
     }
-    *last = e->id;
-    spool_index_add(s->index, &x);
-    s->slots[f->slot].live++;
+    spool_index_append(s->index, &x);
+}
+
+/* Chooses between two copies of a moved object. The newer one counts once a
+ * later round shows that it was synced; a damaged one never does. */
+static bool prefer(void *arg, const struct index_entry *first,
+                   const struct index_entry *second)
+{
+    struct spool *s = arg;
+    const struct spool_slot *a = &s->slots[first->slot];
+    const struct spool_slot *b = &s->slots[second->slot];
+
+    return (a->sequence > b->sequence ? a->confirmed : !b->confirmed)
+               ? spool_is_sound(s, first)
+               : !spool_is_sound(s, second);
 }
 
 /* By the footer; false when it has none of its own. */
 static int load_footer(struct spool *s, const struct found *f, int file,
-                       uint64_t *last, bool *loaded, struct err *err)
+                       struct scan *scan, bool *loaded, struct err *err)
 {
     uint8_t trailer[SPOOL_TRAILER];
     uint32_t count;
@@ -173,10 +226,11 @@ static int load_footer(struct spool *s, const struct found *f, int file,
     code = s->disk.read(s->disk.data, file, SPOOL_SEGMENT - room, p, room, err);
     if (code == 0 && spool_footer_check(p + room, count)) {
         *loaded = true;
+        s->slots[f->slot].confirmed = true;
         for (uint32_t i = 0; i < count; i++) {
             struct spool_entry e;
             if (spool_entry_read(p + room, count, i, &e)) {
-                take(s, f, &e, last);
+                take(s, f, &e, scan);
             }
         }
     }
@@ -188,8 +242,9 @@ static int load_footer(struct spool *s, const struct found *f, int file,
  * that was torn is followed by none, but a flipped bit may be: so go on at the
  * next block. */
 static int load_records(struct spool *s, const struct found *f, int file,
-                        uint64_t *last, struct err *err)
+                        struct scan *scan, struct err *err)
 {
+    bool unbroken = true; /* no record was skipped, nor any padding */
     uint32_t salt = s->slots[f->slot].salt;
     uint8_t *p = mem_pages(SPOOL_SEGMENT);
     int code;
@@ -204,10 +259,11 @@ static int load_records(struct spool *s, const struct found *f, int file,
         if (spool_record_peek(p + at, SPOOL_SEGMENT - at, f->sequence, &r,
                               NULL) != 0 ||
             spool_record_check(p + at, &r, salt, NULL) != 0) {
+            unbroken = false;
             at = (uint32_t)mem_round_up(at + 1, SPOOL_BLOCK);
             continue;
         }
-        if (r.kind != SPOOL_PART) {
+        if (r.kind == SPOOL_OBJECT || r.kind == SPOOL_DELETE) {
             struct spool_entry e = {
                 .at = at,
                 .kind = r.kind,
@@ -219,7 +275,9 @@ static int load_records(struct spool *s, const struct found *f, int file,
                                    : UINT32_MAX,
                 .id = r.id,
             };
-            take(s, f, &e, last);
+            take(s, f, &e, scan);
+            s->slots[f->slot].confirmed |= (r.flags & SPOOL_FLAG_MOVED) == 0;
+            scan->whole = unbroken && r.id > scan->whole ? r.id : scan->whole;
         }
         at += (uint32_t)spool_record_size(r.key_len, r.meta_len, r.payload_len);
     }
@@ -227,18 +285,25 @@ static int load_records(struct spool *s, const struct found *f, int file,
     return code;
 }
 
-static int load(struct spool *s, const struct found *f, uint64_t *last,
+static int load(struct spool *s, const struct found *f, struct scan *scan,
                 struct err *err)
 {
-    bool loaded;
+    bool loaded = false;
     int file;
     int code = spool_slot_file(s, f->slot, &file, err);
 
     if (code == 0) {
-        code = load_footer(s, f, file, last, &loaded, err);
+        code = load_footer(s, f, file, scan, &loaded, err);
     }
     if (code == 0 && !loaded) {
-        code = load_records(s, f, file, last, err);
+        code = load_records(s, f, file, scan, err);
+    }
+    if (loaded || !f->newest) {
+        scan->whole = s->next_id;
+    } else if (code == 0 && !s->options.look_only) {
+        /* The cursor is about to count its last round, which may be unsynced.
+         */
+        (void)s->disk.sync(s->disk.data, file, NULL);
     }
     return code == 0 ? 0 : err_wrap(err, code, "segment %u", f->slot);
 }
@@ -261,8 +326,42 @@ static bool was_let_go(struct spool *s, const struct index_entry *e)
     return false;
 }
 
-/* Hold the parts of objects that have them. */
-static int hold_parts(struct spool *s, struct err *err)
+/* Counts the objects that the cursor or a gap in the ids tells of, and that no
+ * segment has. */
+static void count_missing(struct spool *s, const struct scan *scan)
+{
+    struct spool_cursor *c = &s->cursor;
+    uint64_t known = 0, later = 0, missing;
+    const struct index_entry *e;
+    uint32_t step = 0;
+    char count[24];
+
+    while ((e = spool_index_walk(s->index, &step)) != NULL) {
+        known += e->id < c->next_id;
+        later += e->id >= c->next_id && e->id < scan->whole;
+    }
+    missing = c->held > known ? c->held - known : 0;
+    missing += scan->whole > c->next_id ? scan->whole - c->next_id - later : 0;
+    if (c->sequence > s->sequence) {
+        /* The newest segment is gone, with an unknown number of objects. The
+         * cluster may know their ids, and those of one more segment. */
+        missing += missing == 0;
+        s->next_id += 2 * (SPOOL_SEGMENT / SPOOL_RECORD);
+        s->sequence = c->sequence;
+        c->sequence = 0;
+    }
+    if (missing > 0) {
+        c->damaged_objects += missing;
+        s->found_damaged += missing;
+        snprintf(count, sizeof count, "%llu", (unsigned long long)missing);
+        log_line(LOG_ERROR,
+                 "objects are missing: a segment was lost or damaged", "count",
+                 count, NULL);
+    }
+}
+
+/* Holds the records of all objects, and their parts. */
+static int hold_all(struct spool *s, struct err *err)
 {
     uint64_t id = 0;
 
@@ -273,6 +372,7 @@ static int hold_parts(struct spool *s, struct err *err)
         int code = 0;
         id = e->id;
         if (!e->parts) {
+            spool_hold(s, e->slot, spool_weight(e));
             continue;
         }
         code = spool_parts(s, e->slot, e->at, &parts, &count, err);
@@ -283,13 +383,14 @@ static int hold_parts(struct spool *s, struct err *err)
             if (!was_let_go(s, e)) {
                 damaged(s, e->slot, "a part of an object is missing");
             }
-            s->slots[e->slot].live--;
             spool_index_remove(s->index, id);
             continue;
         }
         for (size_t i = 0; i < count; i++) {
-            s->slots[parts[i].slot].live++;
+            spool_hold(s, parts[i].slot,
+                       spool_part_weight(&parts[i], e->stored_size));
         }
+        spool_hold(s, e->slot, spool_weight(e));
         free(parts);
     }
     return 0;
@@ -299,19 +400,14 @@ static int hold_parts(struct spool *s, struct err *err)
  * names, the cursor, and the last round, whose ids may be told to the cluster
  * before the power goes. The cursor is written again, with those ids: if its
  * sync had failed, another would not write it. */
-static int make_safe(struct spool *s, struct err *err)
+static void make_safe(struct spool *s)
 {
     struct err why = {{0}};
-    int code = s->disk.sync_dir(s->disk.data, err);
 
-    if (code == 0 && s->next_id > 1) {
-        s->cursor_moved = true;
-        if (spool_save(s, &why) != 0) { /* to be tried again */
-            log_line(LOG_ERROR, "the spool's disk failed", "err", why.text,
-                     NULL);
-        }
+    s->cursor_moved = true;
+    if (spool_save(s, &why) != 0) { /* tried again before a segment begins */
+        log_line(LOG_ERROR, "the spool's disk failed", "err", why.text, NULL);
     }
-    return code;
 }
 
 int spool_start(struct spool *s, struct err *err)
@@ -319,9 +415,9 @@ int spool_start(struct spool *s, struct err *err)
     uint8_t *block = mem_alloc(SPOOL_BLOCK);
     struct found *found = NULL;
     size_t count = 0;
-    uint64_t last = 0;
+    struct scan scan = {0};
     uint32_t files = 0;
-    int code = load_cursor(s, err);
+    int code = load_cursor(s, &scan, err);
 
     if (code == 0) {
         code = s->disk.segments(s->disk.data, &files, err);
@@ -340,15 +436,25 @@ int spool_start(struct spool *s, struct err *err)
     if (count > 0) {
         qsort(found, count, sizeof found[0], by_sequence);
         s->sequence = found[count - 1].sequence;
+        found[count - 1].newest = true;
     }
     for (size_t i = 0; i < count && code == 0; i++) {
-        code = load(s, &found[i], &last, err);
+        code = load(s, &found[i], &scan, err);
+    }
+    if (code == 0 && scan.disorder) {
+        spool_index_sort(s->index, prefer, s);
+    }
+    if (code == 0 && s->cursor.more) {
+        count_missing(s, &scan);
     }
     if (code == 0) {
-        code = hold_parts(s, err);
+        code = hold_all(s, err);
     }
-    if (code == 0) {
-        code = make_safe(s, err);
+    if (scan.cursor_lost) {
+        s->cursor.floor_max = s->next_id;
+    }
+    if (code == 0 && !s->options.look_only) {
+        make_safe(s);
     }
     free(found);
     free(block);

@@ -11,7 +11,9 @@
 struct spool_slot {
     uint64_t sequence; /* 0: holds nothing */
     uint32_t salt;
-    uint32_t live; /* records held, parts and those of open uploads, too */
+    uint32_t live;   /* records held, parts and those of open uploads, too */
+    uint64_t weight; /* of those: about the bytes that moving them takes */
+    bool confirmed;  /* at the start: a later round follows its moved objects */
 };
 
 /* The time of a class's oldest object, as it was read last. */
@@ -24,6 +26,13 @@ struct spool_age {
 struct spool_part {
     uint32_t slot;
     uint32_t at;
+    uint32_t len; /* of its payload */
+};
+
+/* The objects to move out of a segment, in the order of their ids. */
+struct spool_move {
+    uint64_t *ids;
+    size_t count;
 };
 
 struct spool {
@@ -33,6 +42,7 @@ struct spool {
     struct spool_age ages[SPOOL_CLASSES];
     uint64_t expired;
     bool unsized; /* the record that room is made for is of such an upload */
+    unsigned hopeless; /* a bit for each class that can free no segment now */
     struct spool_index *index;
     struct spool_slot *slots;
     uint32_t slot_count, slot_max;
@@ -50,8 +60,7 @@ struct spool {
     uint64_t entry_first;
     struct index_entry *pending; /* ended, not durable */
     size_t pending_count, pending_cap;
-    struct spool_part *round_parts; /* parts in the round */
-    size_t failures;                /* rounds that failed */
+    size_t failures; /* rounds that failed */
 
     /* The segment last read. */
     uint32_t read_slot;
@@ -64,12 +73,53 @@ struct spool {
     uint64_t next_id;
     struct spool_cursor cursor;
     bool cursor_moved;
-    bool gave_up; /* something, since the cursor was written */
-    int cursor_file;
+    bool gave_up;    /* something, since the cursor was written */
+    bool counted;    /* counters changed that are worth no write of their own */
+    bool unwritable; /* the last write failed */
+    int cursor_file; /* -1: not open for writing */
+    uint64_t found_damaged; /* by the start */
     uint64_t syncs;
 };
 
+/* spool.c */
+void spool_hold(struct spool *s, uint32_t slot, uint64_t weight);
+/* Takes the records of an object, parts included, off @slots: those of the
+ * spool, or a copy of them. */
+void spool_release_object(struct spool *s, const struct index_entry *e,
+                          struct spool_slot *slots);
+/* Writes the round if @need more bytes do not fit into it. */
+int spool_round_room(struct spool *s, size_t need, struct err *err);
+/* Completes the record whose body is at the round's end; returns its place. */
+uint32_t spool_round_add(struct spool *s, struct spool_record *r);
+void spool_footer_add(struct spool *s, const struct index_entry *e);
+/* Closes the active segment, if there is one, and forgets its unwritten round.
+ */
+void spool_leave_segment(struct spool *s);
+/* Fills a file with zeros from @from on, and makes its name and size durable.
+ */
+int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
+               struct err *err);
+
+/* spool_move.c */
+/* Returns true if the objects are undamaged and fit into a new segment. */
+bool spool_move_fits(struct spool *s, const struct spool_move *m);
+/* Copies them into the active segment, which is empty. On failure nothing has
+ * moved, and no segment is active. */
+int spool_move(struct spool *s, const struct spool_move *m, struct err *err);
+
 /* spool_room.c */
+bool spool_can_move(uint64_t stored_size);
+/* Of an object's own record; of a part of an object of @stored_size bytes. */
+uint64_t spool_weight(const struct index_entry *e);
+uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size);
+/* Sheds an expired object, or as many as it takes to free a segment. Returns
+ * false, with nothing shed, if those that give way to this class would not. */
+bool spool_shed_segment(struct spool *s, uint8_t class_id);
+/* Call when a segment is about to begin; @slots_max is how many there can be.
+ * If it is the last free one, *@out receives the objects to move into it so
+ * that another can be freed later. The caller frees out->ids. */
+void spool_plan_move(struct spool *s, uint32_t slots_max,
+                     struct spool_move *out);
 /* Shed one object for one of this class; false when none gives way. */
 bool spool_shed_one(struct spool *s, uint8_t class_id);
 /* Is there room for @need bytes beside what is reserved for other classes? */
@@ -85,6 +135,11 @@ void spool_read_forget(struct spool *s, uint32_t slot);
 /* The fixed part of a record. */
 int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
                struct spool_record *out, struct err *err);
+/* Appends the whole record to @out, checked. */
+int spool_read_record(struct spool *s, uint32_t slot, uint32_t at,
+                      struct buf *out, struct spool_record *r, struct err *err);
+/* Returns true if all records of the object can be read and are valid. */
+bool spool_is_sound(struct spool *s, const struct index_entry *e);
 /* Give (free()) the places of an object's parts in order, by its last record.
  * ERR_CORRUPT: the chain is broken. */
 int spool_parts(struct spool *s, uint32_t slot, uint32_t at,

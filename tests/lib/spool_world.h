@@ -47,6 +47,7 @@ struct sim {
     long calls, cut_at, fail_at;
     long footers; /* to be written until the power is cut, unsynced; or -1 */
     bool cut;
+    bool read_only;
     uint64_t size_max; /* of all files: then ERR_FULL */
 };
 
@@ -77,6 +78,9 @@ static inline int sim_open(void *data, uint32_t number, bool create, int *file,
     assert_true(i < FILES);
     if (code != 0) {
         return code;
+    }
+    if (create && m->read_only) {
+        return err_set(err, ERR_READ_ONLY, "read-only");
     }
     if (!m->files[i].exists) {
         if (!create) {
@@ -127,6 +131,9 @@ static inline int sim_write(void *data, int file, uint64_t at, const void *p,
 
     if (code != 0 && (before || !m->cut)) {
         return code;
+    }
+    if (m->read_only) {
+        return err_set(err, ERR_READ_ONLY, "read-only");
     }
     for (int i = 0; i < FILES; i++) {
         all += m->files[i].size;

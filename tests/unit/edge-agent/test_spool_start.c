@@ -42,12 +42,15 @@ static void power_may_go_again_and_again(void **state)
         world_init(w, seed);
         world_open(w);
         for (int cycle = 0; cycle < 12; cycle++) {
+            struct spool_status st;
             w->sim->cut_at = w->sim->calls + (long)(draw(w->sim) % 90);
             while (!w->sim->cut && w->next < NUMBERS) {
                 step(w);
             }
             w->sim->cut = true;
             restart(w);
+            spool_status(w->spool, &st);
+            assert_int_equal(st.counters.damaged_objects, 0);
             /* Room again, as a gateway would make it. */
             deliver(w, 300, true);
         }
