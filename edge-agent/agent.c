@@ -411,7 +411,15 @@ static int listen_all(struct agent *a, const struct agent_config *c,
                      ? mem_strdup(c->socket)
                      : agent_path(c->data, "socket");
     int code = http_listen_path(a->http, path, err);
+    uint64_t free_bytes, size;
 
+    /* What the spool holds is delivered even if no socket can be made. */
+    if (code != 0 && code != ERR_BAD_INPUT && text_starts(path, c->data) &&
+        fs_space(c->data, &free_bytes, &size, NULL) == ERR_READ_ONLY) {
+        log_line(LOG_ERROR, "the disk is read-only: no socket file", "path",
+                 path, NULL);
+        code = 0;
+    }
     for (size_t i = 0; code == 0 && i < c->listen.count; i++) {
         bool loopback;
         unsigned port = 0;

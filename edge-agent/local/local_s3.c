@@ -69,6 +69,7 @@ static void answer_err(struct request *r, int code, const char *why)
         const char *s3;
     } rows[] = {
         {ERR_FULL, 507, "InsufficientStorage"},
+        {ERR_READ_ONLY, 507, "InsufficientStorage"},
         {ERR_BUSY, 503, "SlowDown"},
         {ERR_LIMIT, 400, "EntityTooLarge"},
         {ERR_NO_KEY, 404, "NoSuchKey"},

@@ -409,10 +409,10 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
         return; /* on_kept has it */
     }
     forget_kept(k);
-    if (code == ERR_FULL || code == ERR_BUSY || code == ERR_IO) {
-        fail(m, err.text); /* it comes again */
-    } else {
+    if (code == ERR_BAD_INPUT || code == ERR_LIMIT) {
         refuse(m, p, err.text);
+    } else {
+        fail(m, err.text); /* the fault is ours: it comes again */
     }
 }
 

@@ -22,6 +22,7 @@
  * so that an agent that never lives for long gets on, too. */
 #define SAVE_MS 10000
 #define SAVE_SOON_MS 200
+#define SAVE_BYTES (1024U * 1024)  /* after so many it comes soon, too */
 #define MEMORY_MS (60 * 60 * 1000) /* sync.json, when little changed */
 #define SKEW_NEWS_MS 2000
 #define SEQUENCE_NEWS 10000
@@ -239,11 +240,13 @@ static bool denied_before(struct sync *s, uint64_t id, bool forget)
 
 void sync_delivered(struct sync *s, uint64_t id)
 {
+    const struct index_entry *e = spool_index_get(spool_held(s->spool), id);
     bool under_way = sync_plan_end(&s->plan, id, false);
 
     /* What the cluster was not asked to store is never dropped as stored. */
     CHECK(under_way);
     (void)denied_before(s, id, true);
+    s->unsaved_bytes += e != NULL ? e->stored_size : 0;
     spool_drop(s->spool, id, SPOOL_DELIVERED);
 }
 
@@ -477,6 +480,7 @@ static void start_flight(struct flight *f, uint8_t priority_min)
 static void save_cursor(struct sync *s, uint64_t now)
 {
     struct err err = {{0}};
+    int code;
 
     if (!spool_moved(s->spool)) {
         s->save_ms = 0;
@@ -486,14 +490,20 @@ static void save_cursor(struct sync *s, uint64_t now)
         s->save_ms = now - s->saved_ms < SAVE_MS ? s->saved_ms + SAVE_MS
                                                  : now + SAVE_SOON_MS;
     }
+    if (s->unsaved_bytes >= SAVE_BYTES && s->save_ms > now + SAVE_SOON_MS) {
+        s->save_ms = now + SAVE_SOON_MS;
+    }
     if (now < s->save_ms && list_empty(&s->waiters)) {
         return;
     }
     s->saved_ms = now;
     s->save_ms = 0;
-    if (spool_save(s->spool, &err) != 0) {
+    s->unsaved_bytes = 0;
+    code = spool_save(s->spool, &err);
+    if (code != 0 && !s->save_failed) {
         log_line(LOG_ERROR, "the spool's disk failed", "err", err.text, NULL);
     }
+    s->save_failed = code != 0;
 }
 
 static void set_wake(struct sync *s, uint64_t now)

@@ -89,8 +89,9 @@ struct sync {
                        * in parts, for what is large depends on the link */
     bool large_went;  /* the last step was one of the large object */
     bool copied;      /* see sync_copied */
-    uint64_t saved_floor;
-    uint64_t saved_ms; /* the cursor; due at save_ms; 0: it did not move */
+    uint64_t unsaved_bytes; /* delivered since the cursor was saved */
+    bool save_failed;       /* and was logged */
+    uint64_t saved_ms;      /* the cursor; due at save_ms; 0: it did not move */
     uint64_t save_ms;
 
     uint64_t exchanges; /* begun */

@@ -8,6 +8,10 @@
  * CreateMultipartUpload, UploadPart, ListParts, CompleteMultipartUpload,
  * AbortMultipartUpload.
  *
+ * An object from before the start may have been delivered just before a power
+ * cut. So the cluster is asked first, with a Complete of no upload, which it
+ * answers as a repeat if it has the object's sequence.
+ *
  * An upload whose object is given up, or whose place in upload.json another one
  * needs, is aborted: its parts would stay at the store for ever. */
 #include <stdio.h>
@@ -32,7 +36,9 @@
 #define PARTS_MAX 10000 /* of S3 */
 #define STRIKES_MAX 3   /* "bad request" so often, and it is given up */
 
-enum step { CREATE, LIST, PART, COMPLETE, ABORT };
+#define NO_UPLOAD "00000000000000000000000000000000"
+
+enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
 
 struct part {
     uint8_t etag[PRIM_MD5];
@@ -601,6 +607,14 @@ static bool go_on(struct flight *f, struct err *err, int *code)
 
 /* ---- complete ---- */
 
+static bool is_repeat(const struct uplink_answer *a)
+{
+    const char *repeated = http_field(a->head, "x-godwit-repeated");
+
+    return a->status == 200 && repeated != NULL &&
+           strcmp(repeated, "true") == 0;
+}
+
 static void on_completed(void *arg, int code, const struct uplink_answer *a,
                          const char *why)
 {
@@ -608,8 +622,7 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
     struct sync *s = f->sync;
 
     if (landed(f, code, a, why)) {
-        const char *repeated = http_field(a->head, "x-godwit-repeated");
-        bool again = repeated != NULL && strcmp(repeated, "true") == 0;
+        bool again = is_repeat(a);
         /* One that was shed meanwhile may be called repeated, as in a batch. */
         bool held = spool_index_get(spool_held(s->spool), s->large->id) != NULL;
         if (!again && !says(a, "</CompleteMultipartUploadResult>")) {
@@ -627,11 +640,28 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
     sync_pump(s);
 }
 
+static void on_asked(void *arg, int code, const struct uplink_answer *a,
+                     const char *why)
+{
+    struct flight *f = arg;
+    struct large *l = f->sync->large;
+
+    if (code != 0 || a->status >= 500 || is_repeat(a)) {
+        on_completed(arg, code, a, why);
+        return;
+    }
+    l->flying = false;
+    l->step = l->upload != NULL ? LIST : CREATE;
+    (void)sync_landed(f, code, a, why);
+    sync_pump(f->sync);
+}
+
 static void send_complete(struct flight *f)
 {
     struct sync *s = f->sync;
     struct large *l = s->large;
-    char *path = upload_path(l, "");
+    char *path = l->step == ASK ? mem_printf("%s?uploadId=" NO_UPLOAD, l->path)
+                                : upload_path(l, "");
     char *number = s->store != NULL
                        ? mem_strdup("")
                        : mem_printf(
@@ -657,7 +687,7 @@ static void send_complete(struct flight *f)
     buf_str(&f->body, "</CompleteMultipartUpload>");
     r.body = f->body.data;
     r.body_len = f->body.len;
-    sync_send(f, FLIGHT_LARGE, &r, on_completed);
+    sync_send(f, FLIGHT_LARGE, &r, l->step == ASK ? on_asked : on_completed);
     free(number);
     free(fields);
     free(path);
@@ -799,6 +829,10 @@ void sync_large_start(struct flight *f, uint64_t id)
         }
         free(of);
         l->step = l->upload != NULL ? LIST : CREATE;
+        if (s->store == NULL && id < s->first_id &&
+            l->size > SYNC_BATCH_BYTES) {
+            l->step = ASK;
+        }
         sync_used(s, id);
     }
     buf_free(&name);
