@@ -211,13 +211,15 @@ static void print_row(const char *d, uint64_t now_ms)
     char *version = json_text(d, "report.version");
     char seen[24], oldest[24], bytes[24];
 
-    printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %s\n", name, state,
-           ago(now_ms, json_u64(d, "seen_ms"), seen),
+    printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %-8s %8llu %8llu\n", name,
+           state, ago(now_ms, json_u64(d, "seen_ms"), seen),
            (unsigned long long)json_u64(d, "report.backlog_objects"),
            cli_size(json_u64(d, "report.backlog_bytes"), true, bytes),
            ago(now_ms, json_u64(d, "report.oldest_ms"), oldest),
            (unsigned long long)json_u64(d, "report.shed"),
-           version[0] != '\0' ? version : "-");
+           version[0] != '\0' ? version : "-",
+           (unsigned long long)json_u64(d, "report.rejected"),
+           (unsigned long long)json_u64(d, "report.damaged"));
     free(name);
     free(state);
     free(version);
@@ -256,6 +258,10 @@ static void print_report(const char *d)
         {"delivered", "report.delivered"},
         {"refused", "report.refused"},
         {"shed", "report.shed"},
+        {"rejected", "report.rejected"},
+        {"damaged", "report.damaged"},
+        {"unredacted", "report.unredacted"},
+        {"files waiting", "report.watch_waiting"},
         {"flash bytes", "report.flash_bytes"},
     };
     size_t len;
@@ -341,8 +347,9 @@ static int list(const struct options *o, struct err *err)
     int rc = 0;
 
     if (!o->json) {
-        printf("%-24s %-8s %6s %10s %10s %6s %8s  %s\n", "DEVICE", "STATE",
-               "SEEN", "OBJECTS", "BYTES", "OLDEST", "SHED", "VERSION");
+        printf("%-24s %-8s %6s %10s %10s %6s %8s  %-8s %8s %8s\n", "DEVICE",
+               "STATE", "SEEN", "OBJECTS", "BYTES", "OLDEST", "SHED", "VERSION",
+               "REJECTED", "DAMAGED");
     }
     while (rc == 0 && count == PAGE) {
         rc = print_page(o, NULL, &after, &count, err);
@@ -554,7 +561,8 @@ const struct cli_command cli_edge = {
     "serve --tls auto.\n\n"
     "ls shows all devices: when each was last heard of, what it has yet to "
     "deliver, how old the oldest of that is, and how many objects it had to "
-    "shed. revoke takes effect at once; what a device has not delivered stays "
+    "shed, rejected when they were offered, or lost to damage. revoke takes "
+    "effect at once; what a device has not delivered stays "
     "on it, and enroll lets it in again. remove forgets a device; its objects "
     "stay.\n\n"
     "policy DEVICE --set FILE (or --all --set FILE) says what devices are to "

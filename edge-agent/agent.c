@@ -626,9 +626,13 @@ static void on_report(void *arg, struct buf *out)
 {
     struct agent *a = arg;
     struct spool_status st;
+    struct watch_status watched;
 
     spool_status(intake_spool(a->intake), &st);
     buf_printf(out, ",\"expired\":%llu", (unsigned long long)st.expired);
+    watch_status(a->watch, &watched);
+    buf_printf(out, ",\"watch_waiting\":%llu",
+               (unsigned long long)watched.waiting);
     intake_status(a->intake, out);
     orders_report(a->orders, out);
 }

@@ -25,6 +25,16 @@
 #define ROOT_MS 60000
 #define ROOT_LINKS 2048
 
+/* A power cut loses the counts of so long; more writes would wear the flash. */
+#define COUNTERS_MS (10 * 60 * 1000)
+
+static const char *const event_messages[INTAKE_EVENTS] = {
+    [INTAKE_UNREDACTED] = "sealed an object that redact cannot read",
+    [INTAKE_REJECTED] = "rejected an object",
+    [INTAKE_SHED] = "shed an object for room",
+    [INTAKE_EXPIRED] = "shed an object for its deadline",
+};
+
 /* A finished put, until its round is on the disk. */
 struct waiter {
     struct list_node node;
@@ -96,17 +106,15 @@ static void on_committed(void *arg, int code, const char *why)
 
 static void on_shed(void *arg, const struct spool_object *o, const char *why)
 {
-    char id[24], class_id[4], size[24], what[48];
-    char *key = mem_strndup(o->key != NULL ? o->key : "", o->key_len);
+    struct intake *in = arg;
+    char detail[80];
 
-    (void)arg;
-    snprintf(id, sizeof id, "%llu", (unsigned long long)o->id);
-    snprintf(class_id, sizeof class_id, "%u", o->class_id);
-    snprintf(size, sizeof size, "%llu", (unsigned long long)o->plain_size);
-    snprintf(what, sizeof what, "shed an object for %s", why);
-    log_line(LOG_WARN, what, "id", id, "key", key, "class", class_id, "bytes",
-             size, NULL);
-    free(key);
+    snprintf(detail, sizeof detail, "id %llu, class %u, %llu bytes",
+             (unsigned long long)o->id, o->class_id,
+             (unsigned long long)o->plain_size);
+    tally_add(
+        &in->tallies[strcmp(why, "room") == 0 ? INTAKE_SHED : INTAKE_EXPIRED],
+        o->key, o->key_len, detail);
 }
 
 /* ---- life ---- */
@@ -155,9 +163,11 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
     in = mem_alloc(sizeof *in);
     list_init(&in->waiting);
     list_init(&in->settled);
-    in->tallies[INTAKE_UNREDACTED] =
-        (struct tally){.level = LOG_WARN,
-                       .message = "sealed an object that redact cannot read"};
+    for (size_t i = 0; i < INTAKE_EVENTS; i++) {
+        in->tallies[i] =
+            (struct tally){.level = LOG_WARN, .message = event_messages[i]};
+    }
+    in->counted_ms = clock_mono_ms();
     in->age = o->age;
     in->no_zstd = o->no_zstd || o->age;
     in->names = o->names;
@@ -228,8 +238,17 @@ void intake_status(struct intake *in, struct buf *out)
                (unsigned long long)today,
                (unsigned long long)in->budget.per_day,
                (unsigned long long)in->budget.refused);
-    buf_printf(out, ",\"unredacted_objects\":%llu",
-               (unsigned long long)in->unredacted);
+}
+
+void intake_rejected(struct intake *in, const char *key, size_t key_len,
+                     const char *why)
+{
+    spool_count_rejected(in->spool);
+    tally_add(&in->tallies[INTAKE_REJECTED], key, key_len, why);
+    if (clock_mono_ms() - in->counted_ms >= COUNTERS_MS) {
+        in->counted_ms = clock_mono_ms();
+        (void)spool_save(in->spool, NULL); /* the next save tries again */
+    }
 }
 
 void intake_tick(struct intake *in, int *timeout_ms)

@@ -123,6 +123,11 @@ size_t intake_waiting(const struct intake *in); /* for the next commit */
 /* Make durable what waits and call back; true when there was something. */
 bool intake_commit(struct intake *in);
 
+/* Counts and logs an object that a source turned away, and that will not be
+ * offered again unless its sender repeats it. */
+void intake_rejected(struct intake *in, const char *key, size_t key_len,
+                     const char *why);
+
 /* Call before the loop waits: writes the summaries that are due to the log, and
  * shortens *@timeout_ms (-1: none) to the time of the next. */
 void intake_tick(struct intake *in, int *timeout_ms);

@@ -11,7 +11,13 @@
 #define INTAKE_SECRET 32
 
 /* Events that are logged as summaries. */
-enum intake_event { INTAKE_UNREDACTED, INTAKE_EVENTS };
+enum intake_event {
+    INTAKE_UNREDACTED,
+    INTAKE_REJECTED,
+    INTAKE_SHED,
+    INTAKE_EXPIRED,
+    INTAKE_EVENTS
+};
 
 struct intake {
     struct spool *spool;
@@ -35,7 +41,7 @@ struct intake {
     void *changed_arg;
     struct budget budget;
     struct tally tallies[INTAKE_EVENTS];
-    uint64_t unredacted;
+    uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */
     unsigned streams;      /* large texts that are shrunk now */
 };

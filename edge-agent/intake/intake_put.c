@@ -584,7 +584,7 @@ static void note_unredacted(const struct intake_put *p)
         p->redact != NULL ? redact_stream_unchecked(p->redact) : NULL;
 
     if (why != NULL) {
-        p->in->unredacted++;
+        spool_count_unredacted(p->in->spool);
         tally_add(&p->in->tallies[INTAKE_UNREDACTED], p->key, p->key_len, why);
     }
 }

@@ -41,8 +41,8 @@ void tally_add(struct tally *t, const char *key, size_t key_len,
     snprintf(t->key, sizeof t->key, "%.*s", (int)key_len,
              key != NULL ? key : "");
     snprintf(t->detail, sizeof t->detail, "%s", detail);
-    if (t->told < TALLY_BURST) {
-        t->told++;
+    if (t->told < TALLY_BURST || log_enabled(LOG_DEBUG)) {
+        t->told += t->told < TALLY_BURST;
         tally_flush(t);
     } else {
         (void)tally_tick(t);

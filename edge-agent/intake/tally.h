@@ -2,7 +2,8 @@
  *
  * The first TALLY_BURST events get a line each. After that there is one line
  * every TALLY_MS, which describes the latest event and counts the others. A
- * quiet TALLY_MS starts this afresh.
+ * quiet TALLY_MS starts this afresh. At the level debug every event gets a
+ * line.
  *
  * Threads: the agent's loop.
  */

@@ -38,6 +38,7 @@ struct request {
     uint8_t md5[PRIM_MD5];
     bool waiting; /* the intake will call back */
     bool flushing;
+    bool offers; /* an object: an error answer counts as a rejection */
     bool has_want;
     uint8_t want[PRIM_MD5]; /* Content-MD5 */
 };
@@ -49,6 +50,10 @@ static void answer_error(struct request *r, int status, const char *code,
 {
     struct buf b = {0};
 
+    if (r->offers) {
+        intake_rejected(r->s3->intake, (const char *)r->name.data, r->name.len,
+                        message);
+    }
     buf_printf(&b,
                "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
                "<Error><Code>%s</Code><Message>",
@@ -434,7 +439,7 @@ struct figure {
     uint64_t value;
 };
 
-#define FIGURES 19
+#define FIGURES 21
 
 static size_t figures(struct local_s3 *s, struct figure *out)
 {
@@ -461,6 +466,8 @@ static size_t figures(struct local_s3 *s, struct figure *out)
         {"shed_objects", c->shed_objects},
         {"shed_bytes", c->shed_bytes},
         {"expired_objects", st.expired},
+        {"rejected_objects", c->rejected_objects},
+        {"unredacted_objects", c->unredacted_objects},
         {"damaged_objects", c->damaged_objects},
         {"flash_bytes", c->flash_bytes},
         {"delivered_through", c->done},
@@ -650,6 +657,7 @@ static void route_object(struct request *r)
         answer_error(r, 501, "NotImplemented",
                      "an agent knows no parameters of objects");
     } else if (strcmp(h->method, "PUT") == 0) {
+        r->offers = true;
         if (may_change(r)) {
             begin_put(r);
         }

@@ -374,11 +374,7 @@ static int keep(struct mqtt *m, const struct buf *name, const uint8_t *bytes,
 /* It will never be an object: the broker is to keep it no longer. */
 static void refuse(struct mqtt *m, const struct mqtt_packet *p, const char *why)
 {
-    char *topic = mem_strndup(p->topic, p->topic_len);
-
-    log_line(LOG_ERROR, "a message cannot be an object", "topic", topic, "err",
-             why, NULL);
-    free(topic);
+    intake_rejected(m->intake, p->topic, p->topic_len, why);
     m->refused++;
     acknowledge(m, p->id);
 }

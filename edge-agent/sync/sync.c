@@ -254,20 +254,14 @@ void sync_refused(struct sync *s, uint64_t id, const char *why)
 {
     struct spool_object o;
     struct buf text = {0};
-    char number[24];
-    char *key = NULL;
 
     (void)denied_before(s, id, true);
     if (spool_get(s->spool, id, &o, &text, NULL) == 0) {
-        key = mem_strndup(o.key, o.key_len);
         s->memory.refused++;
+        tally_add(&s->refusals, o.key, o.key_len, why);
     }
-    snprintf(number, sizeof number, "%llu", (unsigned long long)id);
-    log_line(LOG_ERROR, "the cluster refused an object", "id", number, "key",
-             key != NULL ? key : "", "err", why, NULL);
     spool_drop(s->spool, id, SPOOL_SHED);
     sync_plan_end(&s->plan, id, false);
-    free(key);
     buf_free(&text);
 }
 
@@ -297,11 +291,11 @@ void sync_copied(struct sync *s, uint64_t id)
 
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why)
 {
-    char number[24];
+    char detail[ERR_TEXT_SIZE];
 
-    snprintf(number, sizeof number, "%llu", (unsigned long long)id);
-    log_line(LOG_ERROR, "an object cannot be read any more", "id", number,
-             "err", why->text, NULL);
+    snprintf(detail, sizeof detail, "id %llu: %.280s", (unsigned long long)id,
+             why->text);
+    tally_add(&s->damages, "", 0, detail);
     spool_drop(s->spool, id, SPOOL_DAMAGED);
     sync_plan_end(&s->plan, id, false);
 }
@@ -562,6 +556,8 @@ void sync_pump(struct sync *s)
         }
     }
     save_cursor(s, now);
+    (void)tally_tick(&s->refusals); /* the sync wakes at least once a minute */
+    (void)tally_tick(&s->damages);
     tell_waiters(s);
     set_wake(s, now);
 }
@@ -659,6 +655,10 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     }
     s->data = mem_strdup(o->data);
     sync_plan_init(&s->plan, o->newest_first);
+    s->refusals = (struct tally){.level = LOG_ERROR,
+                                 .message = "the cluster refused an object"};
+    s->damages = (struct tally){.level = LOG_ERROR,
+                                .message = "an object cannot be read any more"};
     list_init(&s->waiters);
     loop_timer_init(&s->wake, on_wake);
     make_flights(s, o);
@@ -694,6 +694,8 @@ void sync_free(struct sync *s)
         free(s->flights[i].ids);
     }
     uplink_free(s->reader);
+    tally_flush(&s->refusals);
+    tally_flush(&s->damages);
     sync_large_free(s);
     for (struct list_node *n; (n = list_pop(&s->waiters)) != NULL;) {
         free(LIST_OF(n, struct flush_waiter, node));

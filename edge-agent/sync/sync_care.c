@@ -44,6 +44,9 @@ static void put_report(struct sync *s, struct buf *b)
                (unsigned long long)c->shed_objects,
                (unsigned long long)c->damaged_objects,
                (unsigned long long)c->flash_bytes);
+    buf_printf(b, "\"rejected\":%llu,\"unredacted\":%llu,",
+               (unsigned long long)c->rejected_objects,
+               (unsigned long long)c->unredacted_objects);
     buf_printf(b, "\"skew_ms\":%lld,\"time_ms\":%llu",
                (long long)s->memory.skew_ms,
                (unsigned long long)clock_real_ms());

@@ -7,6 +7,7 @@
 #include "base/loop.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/tally.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/metered.h"
 #include "edge-agent/link/rate.h"
@@ -82,6 +83,7 @@ struct sync {
 
     uint64_t denied[SYNC_DENIED_MAX]; /* ids */
     size_t denied_count;
+    struct tally refusals, damages;
     uint64_t first_id;        /* that this process took */
     uint64_t sent, completed; /* highest id of a batch; of a large one */
     size_t request_max;       /* bytes: sync_request_size */

@@ -761,7 +761,8 @@ def test_an_upload_that_was_completed_unheard_counts_once(make_device,
 
 
 def test_what_is_shed_under_way_harms_nothing(make_device, gateway):
-    d = make_device("--max-bytes", "4MiB", "--when-full", "oldest")
+    d = make_device("--max-bytes", "4MiB", "--when-full", "oldest",
+                    "--log-level", "debug")
     rng = random.Random(29)
 
     def slow(handler, path):

@@ -39,7 +39,7 @@ def shown(device, name):
 def test_a_lost_segment_is_noticed_and_the_rest_delivered(make_device, running):
     d = make_device()
     offline(d)
-    for i in range(40):  # 16 fill a segment
+    for i in range(40):  # 15 fill a segment
         d.give(f"{i:02}", util.blob(64000, seed=i))
     if not running:
         d.kill()
@@ -48,12 +48,12 @@ def test_a_lost_segment_is_noticed_and_the_rest_delivered(make_device, running):
         for _ in range(2):
             out = d.command("verify")
             assert (out.returncode, out.stdout) == (
-                1, "24 objects, 16 damaged\n")
+                1, "25 objects, 15 damaged\n")
         d.start()
     d.flush()
-    assert d.status()["damaged_objects"] == 16
+    assert d.status()["damaged_objects"] == 15
     d.proper({f"{i:02}": util.blob(64000, seed=i)
-              for i in (*range(16), *range(32, 40))})
+              for i in (*range(15), *range(30, 40))})
 
 
 def test_a_large_delivery_is_not_repeated_after_a_power_cut(make_device):
@@ -73,3 +73,24 @@ def test_a_large_delivery_is_not_repeated_after_a_power_cut(make_device):
     status = d.status()
     assert status["repeated_objects"] == 1 and status["sent_bytes"] < 10000
     d.proper({"clip": body})
+
+
+def test_what_a_full_device_turns_away_is_counted_and_told(make_device):
+    d = make_device()
+    offline(d, "--max-objects", "2", "--when-full", "class")
+    for i in range(32):
+        d.give(f"kept{i}", b"x")
+    for i in range(50):
+        assert d.ask("PUT", "/sensors/" + d.key(f"low{i}"), b"x",
+                     {"x-godwit-class": "1"})[0] == 507
+    d.stop()
+    for message, count in ("rejected an object", 50), ("for room", 30):
+        counts = re.findall(message + r'" count=(\d+)', d.text())
+        assert sum(map(int, counts)) == count and len(counts) < 15
+    d.start()
+    assert b"godwit_edge_rejected_objects 50\n" in d.ask("GET", "/-/metrics")[1]
+    util.eventually(lambda: shown(d, "rejected") == 50)
+    head, *rows = map(str.split, edge_device.edge(d.store, "ls").splitlines())
+    row = next(row for row in rows if row[0] == d.name)
+    assert (head[-4:], row[-4], row[-2:]) == (
+        ["SHED", "VERSION", "REJECTED", "DAMAGED"], "30", ["50", "0"])
