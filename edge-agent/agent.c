@@ -121,6 +121,9 @@ const struct config_row agent_table[] = {
      "x-amz-meta-snowball-auto-extract, so send many small objects in one."},
     {"code", CONFIG_STRING, AT(code), NULL, 0, 0, "gwe1...",
      "enroll: the code that the cluster's operator gave for this device."},
+    {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
+     "enroll: what happens to held objects that are outside the new bucket and "
+     "prefix. Without it, enroll stops if there are any."},
     {"insecure", CONFIG_BOOL, AT(insecure), NULL, 0, 0, NULL,
      "Allow a gateway without TLS on another machine. For tests only."},
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
@@ -520,31 +523,6 @@ static void on_forget(void *arg, void *done_arg)
     sync_forget(a->sync, done_arg);
 }
 
-/* The cluster has the prefix sealed; here it is plain. */
-static int open_prefix(struct agent *a, struct err *err)
-{
-    struct device_id_settings *s = &a->settings;
-    const char *sealed = s->prefix != NULL ? s->prefix : "";
-    struct buf plain = {0};
-    size_t len;
-    int code;
-
-    if (a->id.names.len != SEAL_NAMES_KEY) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "the cluster wants names sealed, and this device has "
-                       "no names key: enrol it anew");
-    }
-    seal_names_init(a->id.names.data, &a->names);
-    code = seal_name_open(&a->names, sealed, strlen(sealed), &plain, err);
-    buf_char(&plain, '\0');
-    if (code == 0) {
-        free(s->prefix);
-        s->prefix = (char *)buf_take(&plain, &len);
-    }
-    buf_free(&plain);
-    return code == 0 ? 0 : err_wrap(err, code, "prefix");
-}
-
 /* What the cluster says counts where nothing was given. A device may put only
  * below its bucket and prefix, so those count in any case. */
 static int use_settings(struct agent *a, struct err *err)
@@ -559,14 +537,11 @@ static int use_settings(struct agent *a, struct err *err)
     if (code == 0) {
         code = device_id_settings_read(&a->id.settings, &a->settings, err);
     }
+    if (code == 0) {
+        code = device_id_open_prefix(&a->id, &a->settings, &a->names, err);
+    }
     if (code != 0) {
         return code;
-    }
-    if (s->names) {
-        code = open_prefix(a, err);
-        if (code != 0) {
-            return code;
-        }
     }
     c->bucket = s->bucket;
     a->below =

@@ -44,6 +44,7 @@ struct agent_config {
     char *s3_ca;
     bool snowball;
     char *code;
+    char *backlog;
     bool insecure;
     bool newest_first;
     uint64_t rate;

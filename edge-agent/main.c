@@ -130,6 +130,7 @@ static int cmd_run(const struct agent_config *c, char **args, int count,
 static int cmd_enroll(const struct agent_config *c, char **args, int count,
                       struct err *err)
 {
+    enum backlog_fate backlog = BACKLOG_ASK;
     struct buf name = {0};
     int code;
 
@@ -139,7 +140,16 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
         return err_set(err, ERR_BAD_INPUT,
                        "usage: godwit-edge enroll --gateway URL --code CODE");
     }
-    code = enroll(c->data, c->gateway, c->code, c->insecure, &name, err);
+    if (c->backlog != NULL && strcmp(c->backlog, "move") == 0) {
+        backlog = BACKLOG_MOVE;
+    } else if (c->backlog != NULL && strcmp(c->backlog, "drop") == 0) {
+        backlog = BACKLOG_DROP;
+    } else if (c->backlog != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--backlog \"%s\": move or drop",
+                       c->backlog);
+    }
+    code =
+        enroll(c->data, c->gateway, c->code, c->insecure, backlog, &name, err);
     if (code == 0) {
         printf("enrolled as %s\n", (char *)name.data);
     }

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/seal_name.h"
 #include "edge-agent/link/edge_tls.h"
 
 #define CODE_PREFIX "gwe1."
@@ -59,12 +60,17 @@ static int read_json(const char *data, const char *name, struct buf *out,
 static int load_device(const char *data, struct device_id *id, struct err *err)
 {
     struct buf json = {0};
+    size_t len;
     int code = read_json(data, "device.json", &json, err);
 
     if (code == 0) {
         id->gateway = json_text((char *)json.data, "gateway");
         id->device = json_text((char *)json.data, "device");
         id->number = json_u64((char *)json.data, "number");
+        if (json_find((char *)json.data, "moved_to", &len) != NULL) {
+            id->moved_from = json_text((char *)json.data, "moved_from");
+            id->moved_to = json_text((char *)json.data, "moved_to");
+        }
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json says no gateway");
         }
@@ -119,6 +125,8 @@ void device_id_free(struct device_id *id)
     buf_free(&id->settings);
     free(id->gateway);
     free(id->device);
+    free(id->moved_from);
+    free(id->moved_to);
     *id = (struct device_id){0};
 }
 
@@ -195,6 +203,11 @@ int device_id_save(const char *data, const struct device_id *id,
     put_json_text(&device, id->gateway);
     buf_str(&device, ",\"device\":");
     put_json_text(&device, id->device);
+    if (id->moved_to != NULL) {
+        buf_char(&device, ',');
+        put_json_member(&device, "moved_from", id->moved_from, false);
+        put_json_member(&device, "moved_to", id->moved_to, true);
+    }
     buf_printf(&device, ",\"number\":%llu}\n", (unsigned long long)id->number);
     if (code == 0) {
         code =
@@ -292,6 +305,34 @@ void device_id_settings_free(struct device_id_settings *s)
     }
     free(s->recipients.items);
     *s = (struct device_id_settings){0};
+}
+
+int device_id_open_prefix(const struct device_id *id,
+                          struct device_id_settings *s,
+                          struct seal_names *names, struct err *err)
+{
+    const char *sealed = s->prefix != NULL ? s->prefix : "";
+    struct buf plain = {0};
+    size_t len;
+    int code;
+
+    if (!s->names) {
+        return 0;
+    }
+    if (id->names.len != SEAL_NAMES_KEY) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the cluster wants names sealed, and this device has "
+                       "no names key: enrol it anew");
+    }
+    seal_names_init(id->names.data, names);
+    code = seal_name_open(names, sealed, strlen(sealed), &plain, err);
+    buf_char(&plain, '\0');
+    if (code == 0) {
+        free(s->prefix);
+        s->prefix = (char *)buf_take(&plain, &len);
+    }
+    buf_free(&plain);
+    return code == 0 ? 0 : err_wrap(err, code, "prefix");
 }
 
 /* ---- codes ---- */

@@ -4,7 +4,8 @@
  *     cert.pem       its certificate, renewed at 2/3 of its life
  *     ca.pem         the cluster's CA: the only authority it believes
  *     settings.json  what the cluster said it is for
- *     device.json    {"gateway":URL,"device":NAME,"number":N}
+ *     device.json    {"gateway":URL,"device":NAME,"number":N}, and "moved_from"
+ *                    and "moved_to" after enroll --backlog move
  *
  * The folder comes whole or not at all: it is made as identity.new and renamed.
  * identity.new/key.pem stays when an enrolment fails half-way, so that the next
@@ -26,6 +27,7 @@
 #include "base/config.h"
 
 struct err;
+struct seal_names;
 
 #define DEVICE_ID_JSON_MAX (64U * 1024)
 #define DEVICE_ID_CA_PIN 32
@@ -38,6 +40,7 @@ struct device_id {
     char *gateway;
     char *device; /* its name */
     uint64_t number;
+    char *moved_from, *moved_to; /* edge-agent/sync/backlog.h; or both NULL */
 };
 
 /* ERR_NOT_FOUND: the device is not enrolled. ERR_CORRUPT: a file is none of
@@ -65,6 +68,11 @@ struct device_id_settings {
 int device_id_settings_read(const struct buf *json,
                             struct device_id_settings *out, struct err *err);
 void device_id_settings_free(struct device_id_settings *s);
+/* If the settings have sealed names, this replaces their prefix by the plain
+ * one and fills *@names. ERR_BAD_INPUT: the device has no key for them. */
+int device_id_open_prefix(const struct device_id *id,
+                          struct device_id_settings *s,
+                          struct seal_names *names, struct err *err);
 
 /* "gwe1.<CA's SHA-256>.<secret>[.<names key>]": gives the secret as it travels,
  * and appends the key to @names. ERR_BAD_INPUT says what is wrong; never

@@ -26,6 +26,7 @@ struct enrolment {
     char secret[DEVICE_ID_SECRET_TEXT + 1];
     struct device_id id;
     struct sync_memory memory;
+    enum backlog_fate backlog;
 
     /* The exchange under way. */
     struct loop *loop;
@@ -237,6 +238,9 @@ static int enroll_locked(struct enrolment *e, const char *data,
         code = read_answer(e, err);
     }
     if (code == 0) {
+        code = backlog_judge(data, e->backlog, &e->id, err);
+    }
+    if (code == 0) {
         e->memory.number = e->id.number;
         code = device_id_save(data, &e->id, err);
     }
@@ -248,9 +252,10 @@ static int enroll_locked(struct enrolment *e, const char *data,
 }
 
 int enroll(const char *data, const char *gateway, const char *code_text,
-           bool insecure, struct buf *name, struct err *err)
+           bool insecure, enum backlog_fate backlog, struct buf *name,
+           struct err *err)
 {
-    struct enrolment e = {0};
+    struct enrolment e = {.backlog = backlog};
     char *lock_path = agent_path(data, "lock");
     int lock = -1;
     int code = uplink_url_parse(gateway, insecure, &e.url, err);

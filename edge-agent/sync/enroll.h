@@ -16,15 +16,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "edge-agent/sync/backlog.h"
+
 struct buf;
 struct err;
 
 /* ERR_BAD_INPUT: URL or code; ERR_DENIED: an impostor, or the cluster refused
  * the code; ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_CLOSED: nobody there; ERR_LOCKED:
- * an agent runs over @data. On success the device's name is appended to @name.
+ * an agent runs over @data; ERR_PRECONDITION: see backlog_judge. On success the
+ * device's name is appended to @name.
  */
 int enroll(const char *data, const char *gateway, const char *code,
-           bool insecure, struct buf *name, struct err *err);
+           bool insecure, enum backlog_fate backlog, struct buf *name,
+           struct err *err);
 
 /* What an error answer says: {"error":"..."}, else "the gateway answered
  * STATUS". Appended as one line. */

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
 
@@ -320,6 +321,7 @@ void sync_send(struct flight *f, enum flight_kind kind,
     f->number = ++s->exchanges;
     f->begun_ms = clock_mono_ms();
     f->bytes = r->body_len;
+    f->sent_before = uplink_sent_bytes(f->uplink);
     uplink_send(f->uplink, &signed_one, done, f);
 }
 
@@ -359,6 +361,19 @@ static void set_rate(struct sync *s, uint64_t per_second)
                         SYNC_BATCH_BYTES * 1000ull / per_second, true));
 }
 
+/* A floor is on this disk before it is told, so a higher one came from a copy.
+ */
+static void judge_floor(struct sync *s, const struct http_head *head)
+{
+    const char *text = http_field(head, "x-godwit-floor");
+    uint64_t floor;
+
+    if (s->store == NULL && text != NULL && text_u64(text, &floor) &&
+        floor > spool_floor_max(s->spool)) {
+        s->overtaken = true;
+    }
+}
+
 bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
                  const char *why)
 {
@@ -375,6 +390,7 @@ bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
     if (f->sync->trust != NULL || f->sync->store != NULL) {
         sync_learn(f->sync, a->head);
     }
+    judge_floor(f->sync, a->head);
     return true;
 }
 
@@ -393,6 +409,21 @@ int sync_cloud_name(const struct sync *s, const char *name, size_t len,
     return seal_name(&s->names, name + bucket, len - bucket, out, err) == 0
                ? 0
                : ERR_CORRUPT;
+}
+
+int sync_object_name(const struct sync *s, const struct spool_object *o,
+                     struct buf *out, struct err *err)
+{
+    struct buf moved = {0};
+    int code;
+
+    if (!backlog_rename(s->id.moved_from, s->id.moved_to, o->key, o->key_len,
+                        &moved)) {
+        return sync_cloud_name(s, o->key, o->key_len, out, err);
+    }
+    code = sync_cloud_name(s, (char *)moved.data, moved.len, out, err);
+    buf_free(&moved);
+    return code;
 }
 
 void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,

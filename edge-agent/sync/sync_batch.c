@@ -76,7 +76,7 @@ static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
         }
     }
     if (code == 0) {
-        code = sync_cloud_name(s, o.key, o.key_len, &name, err);
+        code = sync_object_name(s, &o, &name, err);
     }
     if (code == 0) {
         key = mem_strndup((char *)name.data, name.len);
@@ -157,11 +157,12 @@ static uint64_t find_strange(const struct flight *f,
                              const struct uplink_answer *a,
                              const struct batch_answer *answer)
 {
-    for (size_t i = 0; i < f->count && !a->again; i++) {
+    for (size_t i = 0; i < f->count; i++) {
         enum batch_status status;
         uint64_t sequence;
         batch_answer_row(answer, i, &sequence, &status);
-        if (status == BATCH_REPEATED && sequence >= f->fresh &&
+        if (status == BATCH_REPEATED &&
+            (f->sync->overtaken || (sequence >= f->fresh && !a->again)) &&
             spool_index_get(spool_held(f->sync->spool), sequence) != NULL) {
             return sequence;
         }
@@ -201,6 +202,31 @@ static void all_again(struct flight *f)
     f->count = 0;
 }
 
+/* DATA is a copy: only what the cluster stored just now is ours for certain. */
+static void keep_repeats(struct flight *f, const struct batch_answer *answer)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        enum batch_status status;
+        uint64_t sequence;
+        batch_answer_row(answer, i, &sequence, &status);
+        (void)settle(f->sync, sequence,
+                     status == BATCH_STORED ? status : BATCH_RETRY);
+    }
+    f->count = 0;
+}
+
+/* An attempt without a connection does not explain a later repeat. */
+static void note_went(struct flight *f)
+{
+    struct sync *s = f->sync;
+
+    if (uplink_sent_bytes(f->uplink) > f->sent_before) {
+        for (size_t i = 0; i < f->count; i++) {
+            s->went = f->ids[i] > s->went ? f->ids[i] : s->went;
+        }
+    }
+}
+
 static void on_batch(void *arg, int code, const struct uplink_answer *a,
                      const char *why)
 {
@@ -211,6 +237,7 @@ static void on_batch(void *arg, int code, const struct uplink_answer *a,
     uint64_t strange;
 
     buf_free(&f->body); /* the next one may be far away */
+    note_went(f);
     if (!sync_landed(f, code, a, why)) {
         all_again(f);
     } else if (a->status != 200) {
@@ -222,7 +249,7 @@ static void on_batch(void *arg, int code, const struct uplink_answer *a,
         all_again(f);
     } else if ((strange = find_strange(f, a, &answer)) != 0) {
         sync_copied(s, strange);
-        all_again(f);
+        keep_repeats(f, &answer);
     } else {
         settle_batch(f, &answer);
     }
@@ -310,7 +337,7 @@ bool sync_batch_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         sync_failed(s, "the spool: %s", err.text);
     }
     if (f->count > 0) {
-        f->fresh = s->sent > s->resized ? s->sent + 1 : s->resized + 1;
+        f->fresh = s->went > s->resized ? s->went + 1 : s->resized + 1;
         f->fresh = f->fresh > s->first_id ? f->fresh : s->first_id;
         for (size_t i = 0; i < f->count; i++) {
             sync_used(s, f->ids[i]);

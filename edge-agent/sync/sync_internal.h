@@ -34,7 +34,8 @@ struct flight {
     uint64_t fresh; /* of those, ids from here on went out for the first time */
     uint64_t number; /* of the exchange, from 1 */
     uint64_t begun_ms;
-    size_t bytes; /* of its body */
+    uint64_t sent_before; /* bytes of its uplink */
+    size_t bytes;         /* of its body */
 };
 
 /* What is asked now and then. */
@@ -86,7 +87,9 @@ struct sync {
     struct tally refusals, damages;
     uint64_t first_id;        /* that this process took */
     uint64_t sent, completed; /* highest id of a batch; of a large one */
-    size_t request_max;       /* bytes: sync_request_size */
+    uint64_t went;  /* highest id of a batch of which a byte left the device */
+    bool overtaken; /* the cluster has a floor that this spool never told */
+    size_t request_max; /* bytes: sync_request_size */
     uint64_t resized; /* ids up to this may have gone both ways, in a batch and
                        * in parts, for what is large depends on the link */
     bool large_went;  /* the last step was one of the large object */
@@ -116,6 +119,9 @@ uint64_t sync_now(const struct sync *s, bool *known);
 /* From an answer's Date. */
 void sync_learn(struct sync *s, const struct http_head *head);
 void sync_remember(struct sync *s, bool now);
+/* Appends the name under which a held object is delivered. */
+int sync_object_name(const struct sync *s, const struct spool_object *o,
+                     struct buf *out, struct err *err);
 /* @id goes out. */
 void sync_used(struct sync *s, uint64_t id);
 
@@ -145,7 +151,7 @@ void sync_delivered(struct sync *s, uint64_t id);
 void sync_refused(struct sync *s, uint64_t id, const char *why);
 /* It is denied: give it up if that was so before. */
 void sync_denied(struct sync *s, uint64_t id);
-/* The cluster has had @id before, and this process took it and never sent it:
+/* The cluster has had @id before, though this spool never sent it:
  * DATA is a copy of one that did. Nothing goes out any more, now and after a
  * start, until the device is enrolled anew. */
 void sync_copied(struct sync *s, uint64_t id);

@@ -627,7 +627,8 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
         bool held = spool_index_get(spool_held(s->spool), s->large->id) != NULL;
         if (!again && !says(a, "</CompleteMultipartUploadResult>")) {
             sync_failed(s, "the gateway did not complete an upload");
-        } else if (again && held && s->large->fresh && !a->again) {
+        } else if (again && held &&
+                   (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->id);
         } else {
             uint64_t id = s->large->id;
@@ -815,7 +816,7 @@ void sync_large_start(struct flight *f, uint64_t id)
     }
     if (code == 0) {
         intake_envelope_close(e);
-        code = sync_cloud_name(s, o.key, o.key_len, &name, &err);
+        code = sync_object_name(s, &o, &name, &err);
     }
     if (code == 0) {
         buf_char(&path, '/');

@@ -48,6 +48,7 @@ struct batch {
     struct batch_reader reader;
     char *bucket;               /* that of the device */
     uint64_t floor;             /* all below came, or never will */
+    uint64_t known_floor;       /* the highest that the device told before */
     struct edge_opener *opener; /* NULL: it does not seal to the cluster */
     struct item *items;
     size_t count;
@@ -323,14 +324,16 @@ static void end_item(struct item *item)
 
 /* ---- the request ---- */
 
-/* The bucket of what names none. */
-static int find_bucket(struct batch *b, struct err *err)
+/* Finds the bucket of objects that name none, and the floor. */
+static int find_device(struct batch *b, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
     int rc = meta_device_local(b->r->store->meta, b->r->user->device, &d, err);
 
     if (rc == 0) {
         b->bucket = json_text(d.settings, "bucket");
+        b->known_floor =
+            meta_device_floor(b->r->store->meta, d.number, d.floor);
     }
     meta_device_free(&d);
     return rc;
@@ -359,6 +362,8 @@ static void answer(struct batch *b)
 
     reply(r, 200);
     reply_header(r, "Content-Type", "application/octet-stream");
+    reply_header(r, "x-godwit-floor", "%llu",
+                 (unsigned long long)b->known_floor);
     batch_answer_begin(&r->reply_body, b->count);
     for (size_t i = 0; i < b->count; i++) {
         struct item *item = &b->items[i];
@@ -384,7 +389,7 @@ void edge_batch(struct request *r)
     }
     if (rc != 0) {
         edge_error(r, 400, "%s", err.text);
-    } else if (find_bucket(&b, &err) != 0) {
+    } else if (find_device(&b, &err) != 0) {
         edge_error(r, 503, "%s", err.text);
     } else {
         latch_init(&b.latch);

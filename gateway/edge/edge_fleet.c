@@ -33,8 +33,9 @@ static bool judge_report(struct request *r)
     return is_object;
 }
 
-/* So that a new policy does not wait for the device's next look. */
-static void tell_version(struct request *r)
+/* The version makes the device fetch a new policy. The floor shows it whether a
+ * copy of it has delivered. */
+static void tell_state(struct request *r)
 {
     struct meta_device d = {.policy = NULL};
 
@@ -42,6 +43,9 @@ static void tell_version(struct request *r)
         reply_header(
             r, "x-godwit-policy", "%llu",
             (unsigned long long)json_u64(d.settings, "policy.version"));
+        reply_header(r, "x-godwit-floor", "%llu",
+                     (unsigned long long)meta_device_floor(r->store->meta,
+                                                           d.number, d.floor));
         meta_device_free(&d);
     }
 }
@@ -60,7 +64,7 @@ void edge_report(struct request *r)
     buf_clear(&r->command);
     if (rc == 0) {
         reply(r, 204);
-        tell_version(r);
+        tell_state(r);
     } else if (rc == ERR_DENIED) {
         edge_error(r, 403, "the device is not enrolled, or was revoked");
     } else {

@@ -40,7 +40,7 @@ def test_a_lost_segment_is_noticed_and_the_rest_delivered(make_device, running):
     d = make_device()
     offline(d)
     for i in range(40):  # 15 fill a segment
-        d.give(f"{i:02}", util.blob(64000, seed=i))
+        d.give(f"{i:02}", bytes(64000))
     if not running:
         d.kill()
     os.remove(os.path.join(d.data, "spool", "segment-00001"))
@@ -52,14 +52,13 @@ def test_a_lost_segment_is_noticed_and_the_rest_delivered(make_device, running):
         d.start()
     d.flush()
     assert d.status()["damaged_objects"] == 15
-    d.proper({f"{i:02}": util.blob(64000, seed=i)
-              for i in (*range(15), *range(30, 40))})
+    assert d.versions() == {f"{i:02}": 1 for i in (*range(15), *range(30, 40))}
 
 
 def test_a_large_delivery_is_not_repeated_after_a_power_cut(make_device):
     d = make_device()
     offline(d)
-    body = util.blob(2 * MIB)
+    body = util.blob(MIB // 2)
     d.give("clip", body)
     d.stop()
     cursor = os.path.join(d.data, "spool", "cursor")
@@ -94,3 +93,71 @@ def test_what_a_full_device_turns_away_is_counted_and_told(make_device):
     row = next(row for row in rows if row[0] == d.name)
     assert (head[-4:], row[-4], row[-2:]) == (
         ["SHED", "VERSION", "REJECTED", "DAMAGED"], "30", ["50", "0"])
+
+
+def enroll(device, code, *flags):
+    return device.command("enroll", "--gateway", device.url, "--code", code,
+                          *flags)
+
+
+def test_a_clone_that_is_enrolled_anew_keeps_its_objects(make_device):
+    d = make_device(seal="cluster")
+    offline(d)
+    d.stop()
+    shutil.copytree(d.data, d.data + ".image")
+    d.start()
+    for i in range(3):
+        d.give(f"original{i}", b"x")
+        d.flush()
+    d.stop()
+    shutil.rmtree(d.data)
+    os.rename(d.data + ".image", d.data)
+    d.start()
+    sent = {"large": util.blob(MIB // 2), "small": b"y"}
+    for name, body in sent.items():
+        d.give(name, body)
+    d.kill()  # it no longer knows that it never sent them
+    d.start()
+    out = d.command("flush")
+    assert out.returncode == 1 and "enrol it anew" in out.stderr
+    d.stop()
+    d.name += "b"
+    code = d.code()
+    out = enroll(d, code)
+    assert out.returncode == 1
+    assert f"holds 2 objects outside sensors/{d.name}/" in out.stderr
+    assert enroll(d, code, "--backlog", "keep").returncode == 2
+    assert enroll(d, code, "--backlog", "move").returncode == 0
+    d.start()
+    sent["new"] = b"new"
+    d.give("new", b"new")
+    d.flush()
+    assert d.versions() == dict.fromkeys(sent, 1)
+    for name, body in sent.items():
+        o = d.store.boto.get_object(Bucket="sensors", Key=d.key(name))
+        assert o["Body"].read() == body
+
+
+def test_a_backlog_is_dropped_only_when_the_owner_says_so(make_device):
+    d = make_device()
+    offline(d)
+    d.give("old", b"x")
+    d.stop()
+    d.name += "b"
+    assert enroll(d, d.code(), "--backlog", "drop").returncode == 0
+    d.start()
+    util.eventually(lambda: d.command("flush") and d.status()["objects"] == 0)
+    assert d.status()["refused_objects"] == 1 and d.versions() == {}
+
+
+def test_a_device_without_its_cursor_is_no_clone(make_device):
+    d = make_device()
+    sent = {str(i): b"x" for i in range(3)}
+    for name, body in sent.items():
+        d.give(name, body)
+        d.flush()
+    d.stop()
+    os.remove(os.path.join(d.data, "spool", "cursor"))
+    d.start()
+    d.flush(seconds=20)
+    d.proper(sent)

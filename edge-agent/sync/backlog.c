@@ -1,0 +1,157 @@
+#include "edge-agent/sync/backlog.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "crypto/seal_name.h"
+#include "edge-agent/link/device_id.h"
+#include "edge-agent/spool/spool.h"
+
+#define KEY_MAX 1024 /* S3: without the bucket */
+
+struct strays {
+    const char *from, *to;
+    bool sealed_names;
+    unsigned long long count, too_long;
+};
+
+static bool is_below(const char *place, const char *key, size_t len)
+{
+    size_t n = strlen(place);
+
+    return n > 0 && len > n && memcmp(key, place, n) == 0;
+}
+
+bool backlog_rename(const char *from, const char *to, const char *key,
+                    size_t len, struct buf *out)
+{
+    const char *slash = memchr(key, '/', len);
+    size_t skip;
+
+    if (to == NULL || slash == NULL || is_below(to, key, len)) {
+        return false;
+    }
+    skip = is_below(from, key, len) ? strlen(from) : (size_t)(slash - key) + 1;
+    buf_str(out, to);
+    buf_append(out, key + skip, len - skip);
+    return true;
+}
+
+/* Returns the place of an identity, or "" if it cannot be told. free() it. */
+static char *place_of(const struct device_id *id, bool *sealed_names)
+{
+    struct device_id_settings settings = {0};
+    struct seal_names names;
+    char *place;
+
+    if (device_id_settings_read(&id->settings, &settings, NULL) == 0 &&
+        device_id_open_prefix(id, &settings, &names, NULL) == 0) {
+        place = mem_printf("%s/%s", settings.bucket,
+                           settings.prefix != NULL ? settings.prefix : "");
+    } else {
+        place = mem_strdup("");
+    }
+    *sealed_names = settings.names;
+    mem_wipe(&names, sizeof names);
+    device_id_settings_free(&settings);
+    return place;
+}
+
+static void count_in(struct spool *s, struct strays *out)
+{
+    size_t bucket = strcspn(out->to, "/") + 1;
+    struct buf text = {0}, name = {0};
+
+    for (uint64_t id = 0; (id = spool_next(s, id)) != 0;) {
+        struct spool_object o;
+        buf_clear(&name);
+        if (spool_get(s, id, &o, &text, NULL) == 0 &&
+            backlog_rename(out->from, out->to, o.key, o.key_len, &name)) {
+            size_t len = name.len - bucket;
+            out->count++;
+            out->too_long +=
+                len > KEY_MAX ||
+                (out->sealed_names && seal_name_size((char *)name.data + bucket,
+                                                     len) > SEAL_NAME_MAX);
+        }
+    }
+    buf_free(&text);
+    buf_free(&name);
+}
+
+static int count_strays(const char *data, struct strays *out, struct err *err)
+{
+    const struct spool_options options = {.max_bytes = SPOOL_BYTES_MAX,
+                                          .max_objects = UINT64_MAX,
+                                          .look_only = true};
+    char *path = mem_printf("%s/spool", data);
+    struct spool_disk disk = {0};
+    struct spool *s = NULL;
+    int code = 0;
+
+    if (access(path, F_OK) == 0) {
+        code = spool_disk_open(path, &disk, err);
+        code = code == 0 ? spool_open(&disk, &options, &s, err) : code;
+    }
+    if (s != NULL) {
+        count_in(s, out);
+    }
+    spool_close(s);
+    spool_disk_close(&disk);
+    free(path);
+    return code;
+}
+
+static int decide(const struct strays *s, enum backlog_fate fate,
+                  struct err *err)
+{
+    if (s->count > 0 && fate == BACKLOG_ASK) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this device holds %llu objects outside %.80s, which "
+                       "the cluster would deny. "
+                       "Repeat the command, with the same code, and add "
+                       "--backlog move to deliver "
+                       "them there or --backlog drop to give them up",
+                       s->count, s->to);
+    }
+    return s->too_long == 0 ? 0
+                            : err_set(err, ERR_PRECONDITION,
+                                      "--backlog move: the keys of %llu "
+                                      "objects would be too long below %.80s",
+                                      s->too_long, s->to);
+}
+
+int backlog_judge(const char *data, enum backlog_fate fate,
+                  struct device_id *next, struct err *err)
+{
+    struct device_id present = {0};
+    struct strays strays = {0};
+    char *from, *to;
+    bool sealed;
+    int code = 0;
+
+    from = device_id_load(data, &present, NULL) == 0
+               ? place_of(&present, &sealed)
+               : mem_strdup("");
+    strays.from = from;
+    strays.to = to = place_of(next, &strays.sealed_names);
+    if (fate != BACKLOG_DROP && *to != '\0') {
+        code = count_strays(data, &strays, err);
+        code = code == 0 ? decide(&strays, fate, err) : code;
+    }
+    if (code == 0 && strays.count > 0) {
+        /* An earlier move to the same place may not be finished. */
+        bool again =
+            present.moved_to != NULL && strcmp(present.moved_to, to) == 0;
+        next->moved_from = mem_strdup(again ? present.moved_from : from);
+        next->moved_to = mem_strdup(to);
+    }
+    device_id_free(&present);
+    free(from);
+    free(to);
+    return code;
+}

@@ -1,0 +1,34 @@
+/* backlog.h: the objects that a device holds when it is enrolled for another
+ * bucket or prefix.
+ *
+ * The cluster would deny them under their old names. So an enrolment stops
+ * until the owner says whether they move to the new place or are given up. A
+ * place is "BUCKET/PREFIX".
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_EDGE_BACKLOG_H
+#define GODWIT_EDGE_BACKLOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct buf;
+struct device_id;
+struct err;
+
+enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
+
+/* Appends the name of @key in the place @to: without @from, or without its
+ * bucket if it is not below @from. Returns false, with nothing appended, if it
+ * is below @to already, or if @to is NULL. */
+bool backlog_rename(const char *from, const char *to, const char *key,
+                    size_t len, struct buf *out);
+
+/* Looks at the spool in @data before the identity @next replaces the present
+ * one, and notes a move in @next. Returns ERR_PRECONDITION if objects need a
+ * decision that @fate does not make, or if a moved key would be too long. */
+int backlog_judge(const char *data, enum backlog_fate fate,
+                  struct device_id *next, struct err *err);
+
+#endif
