@@ -38,3 +38,12 @@ uint64_t cert_time_now(uint64_t clock_ms, int64_t skew_ms, uint64_t floor_ms,
     *known = high >= floor;
     return low >= floor ? low : *known ? high : floor;
 }
+
+uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms)
+{
+    uint64_t heard =
+        heard_ms > CERT_TIME_FLOOR_MS ? heard_ms : CERT_TIME_FLOOR_MS;
+
+    return clock_ms >= CERT_TIME_FLOOR_MS && clock_ms < heard ? clock_ms
+                                                              : heard;
+}

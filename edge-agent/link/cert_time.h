@@ -24,4 +24,10 @@ uint64_t cert_time_ms(int year, int month, int day, int hour, int minute,
 uint64_t cert_time_now(uint64_t clock_ms, int64_t skew_ms, uint64_t floor_ms,
                        bool *known);
 
+/* The time by which the cluster's own certificates expire: the earlier of the
+ * system's clock, if it is set, and the cluster's time as last heard (0:
+ * never). Either may be years ahead, and that alone must not stop the delivery.
+ */
+uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms);
+
 #endif

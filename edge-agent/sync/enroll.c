@@ -135,8 +135,6 @@ static int ask(struct enrolment *e, struct err *err)
     struct uplink_request r = {.method = "POST",
                                .path = "/-/edge/v1/enroll",
                                .fields = "Content-Type: application/json\r\n"};
-    bool known;
-    uint64_t now = cert_time_now(clock_real_ms(), 0, 0, &known);
     int code = edge_tls_request_new(&e->id.key, &request, err);
 
     if (code == 0 && e->url.tls) {
@@ -144,7 +142,7 @@ static int ask(struct enrolment *e, struct err *err)
     }
     if (code == 0) {
         if (trust != NULL) {
-            edge_tls_trust_time(trust, now);
+            edge_tls_trust_time(trust, cert_time_sure(clock_real_ms(), 0));
         }
         buf_str(&body, "{\"code\":");
         put_json_text(&body, e->secret);

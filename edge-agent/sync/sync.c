@@ -43,6 +43,21 @@ uint64_t sync_now(const struct sync *s, bool *known)
                          known);
 }
 
+/* Another store's authority is not pinned, so the best guess counts for it. */
+static void set_trust_time(struct sync *s)
+{
+    bool known;
+    uint64_t now = sync_now(s, &known);
+
+    if (s->store == NULL) {
+        now =
+            cert_time_sure(clock_real_ms(), s->heard ? now : s->memory.seen_ms);
+    }
+    if (s->trust != NULL) {
+        edge_tls_trust_time(s->trust, now);
+    }
+}
+
 void sync_learn(struct sync *s, const struct http_head *head)
 {
     const char *date = http_field(head, "Date");
@@ -308,15 +323,11 @@ void sync_send(struct flight *f, enum flight_kind kind,
 {
     struct sync *s = f->sync;
     struct uplink_request signed_one = *r;
-    bool known;
-    uint64_t now = sync_now(s, &known);
 
     if (s->store != NULL) {
         sync_s3_sign(f, &signed_one);
     }
-    if (s->trust != NULL) {
-        edge_tls_trust_time(s->trust, now);
-    }
+    set_trust_time(s);
     f->kind = kind;
     f->number = ++s->exchanges;
     f->begun_ms = clock_mono_ms();
@@ -429,13 +440,8 @@ int sync_object_name(const struct sync *s, const struct spool_object *o,
 void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,
               void *arg)
 {
-    bool known;
-    uint64_t now = sync_now(s, &known);
-
     CHECK(s->store == NULL);
-    if (s->trust != NULL) {
-        edge_tls_trust_time(s->trust, now);
-    }
+    set_trust_time(s);
     uplink_send(s->reader, r, done, arg);
 }
 

@@ -850,6 +850,23 @@ def test_the_clock_is_learnt_from_the_cluster(make_device, gateway):
         assert abs(json.load(f)["skew_ms"] - 3600_000) < 5000
 
 
+def test_a_clock_that_is_ahead_stops_nothing(tmp_path):
+    """By this machine's clock the gateway's certificate has expired."""
+    then = datetime.datetime(2026, 11, 2)
+    ca = edge_gateway.Ca(tmp_path)
+    g = edge_gateway.Gateway(tmp_path, ca,
+                             server_pem=ca.server(start=then, days=2))
+    g.ahead = (then - datetime.datetime.utcnow()).total_seconds()
+    d = Device(tmp_path, g)
+    try:
+        sent = fill(d, 2)
+        d.flush()
+        d.proper(sent)
+    finally:
+        d.kill()
+        g.stop()
+
+
 def test_out_of_hours_only_what_is_urgent_goes(make_device, gateway):
     hour = datetime.datetime.utcnow().hour
     d = make_device("--hours", f"{(hour + 3) % 24}-{(hour + 4) % 24}")

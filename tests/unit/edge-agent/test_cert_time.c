@@ -69,9 +69,21 @@ static void the_earliest_time_not_before_the_floor_counts(void **state)
     }
 }
 
+static void one_clock_that_is_ahead_ends_no_certificate(void **state)
+{
+    (void)state;
+    assert_int_equal(cert_time_sure(FLOOR + 3650 * DAY, 0), FLOOR);
+    assert_int_equal(cert_time_sure(FLOOR + 3650 * DAY, FLOOR + DAY),
+                     FLOOR + DAY);
+    assert_int_equal(cert_time_sure(FLOOR + DAY, FLOOR + 3650 * DAY),
+                     FLOOR + DAY);
+    assert_int_equal(cert_time_sure(12345, FLOOR + DAY), FLOOR + DAY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_clock_that_is_ahead_ends_no_certificate),
         cmocka_unit_test(dates_are_those_of_the_c_library),
         cmocka_unit_test(the_earliest_time_not_before_the_floor_counts),
     };
