@@ -135,6 +135,13 @@ const struct config_row agent_table[] = {
      "always."},
     {"answer-timeout", CONFIG_DURATION, AT(answer_timeout), "60s", 100, 3600000,
      "TIME", "For a whole answer of the gateway."},
+    {"report", CONFIG_DURATION, AT(report), "1m", EDGE_REPORT_MIN_MS,
+     EDGE_REPORT_MAX_MS, "TIME",
+     "Time between reports to the cluster while objects come or go."},
+    {"idle-report", CONFIG_DURATION, AT(idle_report), "6h", EDGE_REPORT_MIN_MS,
+     EDGE_REPORT_MAX_MS, "TIME",
+     "Time between reports otherwise. An idle device learns of a new policy "
+     "with its next report."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
      "Read settings from a file of \"key = value\" lines; flags win."},
     {"log-level", CONFIG_STRING, AT(log_level), "info", 0, 0, "LEVEL",
@@ -326,6 +333,8 @@ static int read_flags(struct agent *a, struct err *err)
     r->intake.zstd = c->zstd;
     r->intake.local_read = c->local_read;
     r->sync.rate = c->rate;
+    r->sync.report_ms = c->report;
+    r->sync.idle_report_ms = c->idle_report;
     for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
         r->intake.spool.priority[i] = i;
         r->sync.order.priority[i] = i;

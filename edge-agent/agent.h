@@ -50,6 +50,7 @@ struct agent_config {
     uint64_t rate;
     char *hours;
     uint64_t answer_timeout;
+    uint64_t report, idle_report;
     char *config;
     char *log_level;
 };

@@ -296,6 +296,27 @@ static int read_hours(struct edge_policy *p, const struct json_node *n,
     return 0;
 }
 
+static int read_interval(const struct json_node *n, uint64_t *out,
+                         struct err *err)
+{
+    return n->kind == JSON_STRING && text_duration_ms(n->text, out) &&
+                   *out >= EDGE_REPORT_MIN_MS && *out <= EDGE_REPORT_MAX_MS
+               ? 0
+               : bad(err, n->name, "a time from 1s to 30d");
+}
+
+static int read_report(struct edge_policy *p, const struct json_node *n,
+                       struct err *err)
+{
+    return read_interval(n, &p->report_ms, err);
+}
+
+static int read_idle_report(struct edge_policy *p, const struct json_node *n,
+                            struct err *err)
+{
+    return read_interval(n, &p->idle_report_ms, err);
+}
+
 static int read_metered_file(struct edge_policy *p, const struct json_node *n,
                              struct err *err)
 {
@@ -446,6 +467,8 @@ static int read_policy(const struct json_node *root, struct edge_policy *out,
                                             {"rate", read_rate},
                                             {"hours", read_hours},
                                             {"metered", read_metered},
+                                            {"report", read_report},
+                                            {"idle_report", read_idle_report},
                                             {"redact", read_redact},
                                             {"zstd", read_zstd},
                                             {"local_read", read_local_read},

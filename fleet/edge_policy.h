@@ -38,6 +38,8 @@ struct json_node;
 #define EDGE_REDACT_MAX 32   /* names of each kind */
 #define EDGE_REDACT_NAME_MAX 128
 #define EDGE_PATH_MAX 255
+#define EDGE_REPORT_MIN_MS 1000
+#define EDGE_REPORT_MAX_MS ((uint64_t)30 * 86400 * 1000)
 
 enum edge_full {
     EDGE_FULL_UNSAID,
@@ -67,8 +69,9 @@ struct edge_policy {
     enum edge_full when_full;
     uint64_t max_bytes, max_objects;
     bool rate_said;
-    uint64_t rate; /* bytes a second; 0: no bound */
-    char *hours;   /* "22-6"; "": at any */
+    uint64_t rate;                      /* bytes a second; 0: no bound */
+    char *hours;                        /* "22-6"; "": at any */
+    uint64_t report_ms, idle_report_ms; /* with news; without */
     bool zstd_said, zstd;
     bool local_read_said, local_read;
     uint64_t flash_budget; /* bytes a day */

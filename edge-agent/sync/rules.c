@@ -59,6 +59,12 @@ void rules_make(const struct rules *flags, const struct edge_policy *p,
     if (p->hours != NULL) {
         (void)sync_hours_parse(p->hours, &out->sync.hours, NULL); /* judged */
     }
+    if (p->report_ms != 0) {
+        out->sync.report_ms = p->report_ms;
+    }
+    if (p->idle_report_ms != 0) {
+        out->sync.idle_report_ms = p->idle_report_ms;
+    }
     out->sync.metered_file = p->metered_file;
     out->sync.metered_priority = p->metered_class;
 }

@@ -27,7 +27,6 @@
 #define MEMORY_MS (60 * 60 * 1000) /* sync.json, when little changed */
 #define SKEW_NEWS_MS 2000
 #define SEQUENCE_NEWS 10000
-#define HOURS_TICK_MS (60 * 1000)
 #define DUE_AGAIN_MS 1000
 #define URGENT_CLASS (SPOOL_CLASSES - 1)
 
@@ -154,7 +153,7 @@ static void tell_waiters(struct sync *s)
     }
     for (struct list_node *n; (n = list_pop(&told)) != NULL;) {
         struct flush_waiter *w = LIST_OF(n, struct flush_waiter, node);
-        s->due_ms[CARE_REPORT] = clock_mono_ms(); /* the cluster is to know */
+        s->reports.sent = false; /* the cluster is to know */
         w->done(w->arg, w->code, w->why);
         free(w);
     }
@@ -229,6 +228,7 @@ void sync_failed_answer(struct sync *s, const struct uplink_answer *a)
 
 void sync_succeeded(struct sync *s)
 {
+    s->reports.failures = 0;
     if (s->landed_kind == FLIGHT_CARE && s->failed_kind != FLIGHT_CARE) {
         return; /* what failed was a delivery */
     }
@@ -493,7 +493,7 @@ static void start_flight(struct flight *f, uint8_t priority_min)
     bool turn = sync_is_slow(s) && s->large_went; /* one flight for both */
     uint64_t large = 0;
 
-    if (sync_care_start(f)) {
+    if (sync_care_start(f, true)) {
         return;
     }
     s->large_went = false;
@@ -505,6 +505,8 @@ static void start_flight(struct flight *f, uint8_t priority_min)
         sync_large_step(f);
     } else if (large != 0) {
         sync_large_start(f, large);
+    } else if (all_idle(s)) {
+        (void)sync_care_start(f, false);
     }
 }
 
@@ -539,12 +541,10 @@ static void save_cursor(struct sync *s, uint64_t now)
 
 static void set_wake(struct sync *s, uint64_t now)
 {
-    uint64_t due = sync_care_due(s);
+    uint64_t due = now + sync_care_wait(s, !all_idle(s));
 
     if (s->pause_until_ms > now) {
         due = s->pause_until_ms;
-    } else if (s->hours.set && now + HOURS_TICK_MS < due) {
-        due = now + HOURS_TICK_MS;
     }
     if (s->metered.path != NULL && now + METERED_MS < due) {
         due = now + METERED_MS;
@@ -657,6 +657,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     s->spool = intake_spool(in);
     s->first_id = spool_coming_id(s->spool);
     s->hours = o->hours;
+    s->settings_due = true;
     set_rate(s, o->rate);
     s->on_settings = o->settings;
     s->on_report = o->report;
@@ -713,6 +714,8 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r)
         set_rate(s, r->rate);
     }
     s->hours = r->hours;
+    s->reports.every_ms = r->report_ms;
+    s->reports.idle_ms = r->idle_report_ms;
     metered_set(&s->metered, r->metered_file);
     s->metered_priority = r->metered_priority;
     loop_timer_set(s->loop, &s->wake, 0);

@@ -41,8 +41,6 @@ struct sync;
     (256U * 1024) /* more gains nothing, and costs memory */
 #define SYNC_PART (1024U * 1024)
 #define SYNC_STORE_PART (5U * 1024 * 1024) /* S3: the least that a part has */
-#define SYNC_REPORT_MS (60 * 1000)
-#define SYNC_SETTINGS_MS (60 * 60 * 1000)
 
 /* Deliver to any S3 store, instead of to a cluster that the device is enrolled
  * with: sync_s3.c. */
@@ -74,12 +72,14 @@ struct sync_rules {
     struct sync_order order;
     uint64_t rate;
     struct sync_hours hours;
-    const char *metered_file; /* copied; NULL: none */
-    uint8_t metered_priority; /* at least, while it says so */
+    uint64_t report_ms, idle_report_ms; /* edge-agent/sync/report_plan.h */
+    const char *metered_file;           /* copied; NULL: none */
+    uint8_t metered_priority;           /* at least, while it says so */
 };
 
-/* Takes @id, on success. ERR_BAD_INPUT: the gateway's URL; ERR_CORRUPT: the
- * spool is not the one that this identity delivered from. */
+/* Call sync_set_rules before the loop runs. Takes @id, on success.
+ * ERR_BAD_INPUT: the gateway's URL; ERR_CORRUPT: the spool is not the one that
+ * this identity delivered from. */
 int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
              const struct sync_options *o, struct sync **out, struct err *err);
 void sync_free(struct sync *s); /* NULL is nothing */

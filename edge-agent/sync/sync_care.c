@@ -1,6 +1,6 @@
-/* sync_care.c: what an agent asks and tells beside its objects: a report each
- * minute, which also tells it the time; the settings each hour; a new
- * certificate at 2/3 of the old one's life. */
+/* sync_care.c: what an agent asks and tells beside its objects: reports, which
+ * also tell it the time; the settings, when a report's answer names another
+ * policy or once a day; a new certificate at 2/3 of the old one's life. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,15 +15,23 @@
 #include "edge-agent/sync/sync_internal.h"
 
 #define RENEW_AGAIN_MS (10 * 60 * 1000)
+#define SETTINGS_MS (24 * 60 * 60 * 1000)
+#define TICK_MS (60 * 1000) /* timers stand still while the device sleeps */
 
 static const char json_type[] = "Content-Type: application/json\r\n";
 
-static void again_in(struct sync *s, enum care care, uint64_t ms)
-{
-    s->due_ms[care] = clock_mono_ms() + ms;
-}
-
 /* ---- reports ---- */
+
+/* Grows with everything that is worth a report. */
+static uint64_t count_events(struct sync *s)
+{
+    struct spool_status st;
+    const struct spool_cursor *c = &st.counters;
+
+    spool_status(s->spool, &st);
+    return c->accepted_objects + c->delivered_objects + c->shed_objects +
+           c->damaged_objects + c->rejected_objects;
+}
 
 static void put_report(struct sync *s, struct buf *b)
 {
@@ -64,7 +72,10 @@ static void look_for_policy(struct sync *s, const struct http_head *head)
 
     if (text != NULL && text_u64(text, &version) &&
         version != json_u64((char *)s->id.settings.data, "policy.version")) {
-        again_in(s, CARE_SETTINGS, 0);
+        s->settings_due = true;
+    }
+    if (clock_elapsed_ms() - s->settings_ms >= SETTINGS_MS) {
+        s->settings_due = true; /* while the connection is open */
     }
 }
 
@@ -83,6 +94,9 @@ static void on_report(void *arg, int code, const struct uplink_answer *a,
             sync_failed_answer(s, a);
         }
     }
+    if (code != 0 || a->status != 204) {
+        report_plan_failed(&s->reports);
+    }
     sync_pump(s);
 }
 
@@ -91,7 +105,8 @@ static void report(struct flight *f)
     struct uplink_request r = {
         .method = "POST", .path = "/-/edge/v1/report", .fields = json_type};
 
-    again_in(f->sync, CARE_REPORT, SYNC_REPORT_MS);
+    report_plan_sent(&f->sync->reports, clock_elapsed_ms());
+    f->sync->reported_events = count_events(f->sync);
     buf_clear(&f->body);
     put_report(f->sync, &f->body);
     r.body = f->body.data;
@@ -132,12 +147,12 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
                  "new settings: but for a policy they count from the next "
                  "start",
                  NULL);
-        buf_free(&s->id.settings);
-        s->id.settings = json;
     } else {
         log_line(LOG_ERROR, "settings were not written", "err", err.text, NULL);
-        buf_free(&json);
     }
+    buf_free(&s->id.settings);
+    s->id.settings = json;
+    s->reports.sent = false; /* the owner is to see which policy counts */
 }
 
 static void on_settings(void *arg, int code, const struct uplink_answer *a,
@@ -161,7 +176,8 @@ static void ask_settings(struct flight *f)
     const struct uplink_request r = {.method = "GET",
                                      .path = "/-/edge/v1/settings"};
 
-    again_in(f->sync, CARE_SETTINGS, SYNC_SETTINGS_MS);
+    f->sync->settings_due = false;
+    f->sync->settings_ms = clock_elapsed_ms();
     sync_send(f, FLIGHT_CARE, &r, on_settings);
 }
 
@@ -236,7 +252,7 @@ static bool renew(struct flight *f)
     struct buf pem = {0};
     struct err err = {{0}};
 
-    again_in(s, CARE_RENEW, RENEW_AGAIN_MS);
+    s->renew_ms = clock_elapsed_ms() + RENEW_AGAIN_MS;
     if (!is_old(s)) {
         return false;
     }
@@ -258,23 +274,23 @@ static bool renew(struct flight *f)
 
 /* ---- what is due ---- */
 
-uint64_t sync_care_due(const struct sync *s)
+uint64_t sync_care_wait(const struct sync *s, bool busy)
 {
-    uint64_t due = UINT64_MAX;
+    uint64_t now = clock_elapsed_ms();
+    uint64_t due = s->settings_due ? 0 : report_plan_due(&s->reports, busy);
+    uint64_t tick =
+        s->reports.every_ms < TICK_MS ? s->reports.every_ms : TICK_MS;
 
     if (s->store != NULL) {
-        return clock_mono_ms() + SYNC_REPORT_MS; /* a store is told nothing */
+        return TICK_MS; /* a store is told nothing */
     }
-    for (size_t i = 0; i < CARES; i++) {
-        due = s->due_ms[i] < due ? s->due_ms[i] : due;
-    }
-    return due;
+    return due <= now ? 0 : due - now < tick ? due - now : tick;
 }
 
-bool sync_care_start(struct flight *f)
+bool sync_care_start(struct flight *f, bool busy)
 {
     struct sync *s = f->sync;
-    uint64_t now = clock_mono_ms();
+    uint64_t now = clock_elapsed_ms();
 
     if (s->store != NULL) {
         return false;
@@ -284,14 +300,17 @@ bool sync_care_start(struct flight *f)
             return false; /* one after the other */
         }
     }
-    if (s->due_ms[CARE_RENEW] <= now && renew(f)) {
+    if (s->renew_ms <= now && renew(f)) {
         return true;
     }
-    if (s->due_ms[CARE_REPORT] <= now) {
+    if (!s->reports.news && count_events(s) != s->reported_events) {
+        report_plan_news(&s->reports, now);
+    }
+    if (report_plan_due(&s->reports, busy) <= now) {
         report(f);
         return true;
     }
-    if (s->due_ms[CARE_SETTINGS] <= now) {
+    if (s->settings_due) {
         ask_settings(f);
         return true;
     }

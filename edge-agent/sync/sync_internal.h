@@ -13,6 +13,7 @@
 #include "edge-agent/link/rate.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/spool/spool.h"
+#include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync.h"
 
 struct edge_tls_trust;
@@ -37,9 +38,6 @@ struct flight {
     uint64_t sent_before; /* bytes of its uplink */
     size_t bytes;         /* of its body */
 };
-
-/* What is asked now and then. */
-enum care { CARE_RENEW, CARE_SETTINGS, CARE_REPORT, CARES };
 
 struct large; /* sync_large.c */
 
@@ -105,7 +103,11 @@ struct sync {
     unsigned failures; /* one after the other */
     uint64_t pause_until_ms;
     char error[SYNC_ERROR_MAX]; /* of the last exchange; "" */
-    uint64_t due_ms[CARES];
+    struct report_plan reports;
+    uint64_t reported_events; /* the sum of the counters in the last report */
+    bool settings_due;
+    uint64_t settings_ms,
+        renew_ms; /* last asked; next look. clock_elapsed_ms */
 
     struct sync_memory memory, stored;
     bool heard; /* the cluster's time, since the start */
@@ -184,8 +186,10 @@ void sync_large_resume(struct sync *s);
 void sync_put_meta(struct sync *s, const struct spool_object *o,
                    struct buf *out);
 
-/* sync_care.c: begin what is due; false when nothing is. */
-bool sync_care_start(struct flight *f);
-uint64_t sync_care_due(const struct sync *s); /* clock_mono_ms */
+/* sync_care.c: begin what is due; false when nothing is. @busy: objects are
+ * under way, or may be waiting. */
+bool sync_care_start(struct flight *f, bool busy);
+/* Milliseconds until something may be due; at most a minute. */
+uint64_t sync_care_wait(const struct sync *s, bool busy);
 
 #endif

@@ -99,6 +99,7 @@ def test_a_policy_is_shown_set_obeyed_and_cleared(device, store):
     ({"colour": 1}, "policy: colour: not known"),
     ({"classes": {"3": {"deadline": "soon"}}}, "classes.3.deadline: a time"),
     ({"redact": {"unreadable": 1}}, "redact.unreadable: refuse or seal"),
+    ({"idle_report": "31d"}, "idle_report: a time from 1s to 30d"),
     ({"max_bytes": 5}, "max_bytes: 4MiB"),
 ])
 def test_a_bad_policy_is_refused_at_once(device, store, policy, reason):
@@ -212,6 +213,19 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
 
     gateway.order_policy(12, {})
     assert told(device, gateway) == (12, None)
+
+
+def test_reports_come_as_often_as_the_policy_says(fake):
+    device, gateway = fake
+    gateway.order_policy(1, {"report": "1s"})
+    assert told(device, gateway) == (1, None)
+    device.put("inbox/news", b"3")
+    wait_for(lambda: gateway.reports[-1]["delivered"] == 3)
+    gateway.order_policy(2, {"report": "1s", "idle_report": "1s"})
+    device.flush()
+    wait_for(lambda: device.status()["policy_version"] == 2)
+    gateway.order_policy(3, {})  # an idle report fetches it
+    wait_for(lambda: gateway.reports[-1]["policy_version"] == 3)
 
 
 def test_a_policy_file_that_was_changed_does_not_count(fake):

@@ -1,0 +1,36 @@
+#include "edge-agent/sync/report_plan.h"
+
+#define DOUBLINGS_MAX 24
+
+void report_plan_news(struct report_plan *p, uint64_t now_ms)
+{
+    if (!p->news) {
+        p->news = true;
+        p->news_ms = now_ms;
+    }
+}
+
+void report_plan_sent(struct report_plan *p, uint64_t now_ms)
+{
+    p->sent = true;
+    p->sent_ms = now_ms;
+    p->news = false;
+}
+
+void report_plan_failed(struct report_plan *p)
+{
+    p->failures += p->failures < DOUBLINGS_MAX;
+    report_plan_news(p, p->sent_ms);
+}
+
+uint64_t report_plan_due(const struct report_plan *p, bool busy)
+{
+    uint64_t idle = p->idle_ms > p->every_ms ? p->idle_ms : p->every_ms;
+    uint64_t wait = p->every_ms << (p->failures > 0 ? p->failures - 1 : 0);
+    uint64_t due = (busy ? p->news_ms : p->sent_ms) + wait;
+
+    if (!p->sent) {
+        return 0;
+    }
+    return p->news && due < p->sent_ms + idle ? due : p->sent_ms + idle;
+}
