@@ -735,6 +735,7 @@ static int start(struct agent *a, const struct agent_config *given,
         a->fetch = fetch_new(a->loop, a->cache, a->sync);
         intake_watch_keys(a->intake, on_key_changed, a->fetch);
     }
+    options.loop = a->loop;
     options.token = a->token;
     options.below = a->below;
     options.fetch = a->fetch;

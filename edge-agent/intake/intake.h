@@ -38,6 +38,8 @@ struct intake;
 #define INTAKE_RECIPIENTS_MAX (SEAL_RECIPIENTS_MAX - 1) /* one is local */
 #define INTAKE_CLASS 5 /* unless said otherwise */
 #define INTAKE_META_MAX 32
+#define INTAKE_HEADERS_MAX 5
+#define INTAKE_HEADER_BYTES_MAX 1024 /* of a value */
 
 struct intake_options {
     const struct seal_recipient *recipients; /* copied */
@@ -80,10 +82,12 @@ struct intake_what {
     const char *key; /* "BUCKET/KEY" */
     size_t key_len;
     uint8_t class_id;
-    const char *content_type; /* may be NULL */
-    const char *const *meta;  /* name, value, name, value ... */
-    size_t meta_count;        /* pairs */
-    uint64_t size;            /* 0: not known yet */
+    const char *content_type;   /* may be NULL */
+    const char *const *meta;    /* name, value, name, value ... */
+    size_t meta_count;          /* pairs */
+    const char *const *headers; /* Cache-Control and the like, as meta */
+    size_t header_count;        /* at most INTAKE_HEADERS_MAX */
+    uint64_t size;              /* 0: not known yet */
 };
 
 struct intake_put;
@@ -142,10 +146,15 @@ struct intake_meta {
     char *content_type; /* may be NULL */
     size_t count;       /* pairs */
     char *pairs[2 * INTAKE_META_MAX];
+    size_t header_count;
+    char *headers[2 * INTAKE_HEADERS_MAX];
 };
 /* Read what an object's metadata say; intake_meta_free releases it. */
 int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
                      struct err *err);
+/* Appends its metadata and headers, but not the content type, as HTTP fields.
+ */
+void intake_meta_fields(const struct intake_meta *m, struct buf *out);
 void intake_meta_free(struct intake_meta *m);
 
 /* Give the object as a self-contained envelope, run by run. */

@@ -9,6 +9,7 @@
 #include "edge-agent/intake/tally.h"
 
 #define INTAKE_SECRET 32
+#define INTAKE_HEADER_MARK ':' /* begins a header's name among the metadata */
 
 /* Events that are logged as summaries. */
 enum intake_event {
@@ -51,6 +52,10 @@ int intake_fresh_segment(struct intake *in, struct seal_segment **to,
                          struct err *err);
 int intake_judge_key(const struct intake *in, const char *key, size_t len,
                      struct err *err);
+/* Both return ERR_BUSY: if today's flash is used up for this class; if no more
+ * large objects may arrive at once. */
+int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err);
+int intake_judge_large(const struct intake *in, struct err *err);
 /* Turn an MD5 into what the spool may hold of it, and back. */
 void intake_mask_md5(const struct intake *in, uint64_t id,
                      const uint8_t from[PRIM_MD5], uint8_t to[PRIM_MD5]);

@@ -86,6 +86,22 @@ static bool is_dropped(const struct config_list *names, const char *name)
     return false;
 }
 
+static int put_header(struct buf *b, const char *name, const char *value,
+                      struct err *err)
+{
+    char *marked;
+
+    if (!metadata_value_ok(value) || strlen(value) > INTAKE_HEADER_BYTES_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "%s is UTF-8 of at most %d bytes",
+                       name, INTAKE_HEADER_BYTES_MAX);
+    }
+    marked = mem_printf("%c%s", INTAKE_HEADER_MARK, name);
+    put_text(b, marked);
+    put_text(b, value);
+    free(marked);
+    return 0;
+}
+
 static int put_meta(struct buf *b, const struct intake_what *what,
                     const struct config_list *drop, struct err *err)
 {
@@ -103,7 +119,16 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     for (size_t i = 0; i < what->meta_count; i++) {
         count += is_dropped(drop, what->meta[2 * i]) ? 0 : 1;
     }
+    for (size_t i = 0; i < what->header_count; i++) {
+        count += is_dropped(drop, what->headers[2 * i]) ? 0 : 1;
+    }
     put_u16(b, (uint16_t)count);
+    for (size_t i = 0; code == 0 && i < what->header_count; i++) {
+        if (!is_dropped(drop, what->headers[2 * i])) {
+            code = put_header(b, what->headers[2 * i], what->headers[2 * i + 1],
+                              err);
+        }
+    }
     for (size_t i = 0; code == 0 && i < what->meta_count; i++) {
         const char *name = what->meta[2 * i];
         const char *value = what->meta[2 * i + 1];
@@ -119,8 +144,15 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     return code;
 }
 
-/* Is there flash left to write to today? */
-static int judge_budget(struct intake *in, uint8_t class_id, struct err *err)
+int intake_judge_large(const struct intake *in, struct err *err)
+{
+    return in->large < INTAKE_LARGE_MAX
+               ? 0
+               : err_set(err, ERR_BUSY, "%d large objects come already",
+                         INTAKE_LARGE_MAX);
+}
+
+int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
 {
     if (in->rules.spool.reserved[class_id] > 0 ||
         budget_left(&in->budget, spool_flash_bytes(in->spool),
@@ -151,7 +183,7 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
         /* Before others are shed for it in vain. */
         return err_set(err, ERR_FULL, "the spool has never so much room");
     }
-    code = judge_budget(in, what->class_id, err);
+    code = intake_judge_budget(in, what->class_id, err);
     if (code != 0) {
         return code;
     }
@@ -363,11 +395,10 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
                         struct err *err)
 {
     struct intake *in = p->in;
-    int code;
+    int code = intake_judge_large(in, err);
 
-    if (in->large == INTAKE_LARGE_MAX) {
-        return err_set(err, ERR_BUSY, "%d large objects come already",
-                       INTAKE_LARGE_MAX);
+    if (code != 0) {
+        return code;
     }
     choose_stream(p, bytes, len);
     code = begin_sealing(p, err);

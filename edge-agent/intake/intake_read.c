@@ -1,11 +1,33 @@
 /* intake_read.c: what an intake holds, looked at. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "policy/metadata.h"
+
+/* Takes both texts, unless it returns false. */
+static bool add_pair(struct intake_meta *m, char *name, char *value)
+{
+    bool header = name != NULL && *name == INTAKE_HEADER_MARK;
+    size_t *count = header ? &m->header_count : &m->count;
+    char **pairs = header ? m->headers : m->pairs;
+
+    if (name == NULL ||
+        *count == (header ? INTAKE_HEADERS_MAX : INTAKE_META_MAX)) {
+        return false;
+    }
+    if (header) {
+        memmove(name, name + 1, strlen(name));
+    }
+    pairs[2 * *count] = name;
+    pairs[2 * *count + 1] = value;
+    ++*count;
+    return true;
+}
 
 int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
                      struct err *err)
@@ -19,13 +41,15 @@ int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
     }
     wire_init(&r, o->meta, o->meta_len);
     m.content_type = get_text(&r, SPOOL_META_MAX);
-    m.count = get_u16(&r);
-    if (m.count > INTAKE_META_MAX) {
-        wire_fail(&r);
-        m.count = 0;
-    }
-    for (size_t i = 0; i < 2 * m.count; i++) {
-        m.pairs[i] = get_text(&r, SPOOL_META_MAX);
+    for (size_t left = get_u16(&r); left > 0; left--) {
+        char *name = get_text(&r, SPOOL_META_MAX);
+        char *value = get_text(&r, SPOOL_META_MAX);
+        if (!add_pair(&m, name, value)) {
+            free(name);
+            free(value);
+            wire_fail(&r);
+            break;
+        }
     }
     if (!wire_done(&r)) {
         intake_meta_free(&m);
@@ -35,11 +59,25 @@ int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
     return 0;
 }
 
+void intake_meta_fields(const struct intake_meta *m, struct buf *out)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        buf_printf(out, METADATA_HEADER "%s: %s\r\n", m->pairs[2 * i],
+                   m->pairs[2 * i + 1]);
+    }
+    for (size_t i = 0; i < m->header_count; i++) {
+        buf_printf(out, "%s: %s\r\n", m->headers[2 * i], m->headers[2 * i + 1]);
+    }
+}
+
 void intake_meta_free(struct intake_meta *m)
 {
     free(m->content_type);
     for (size_t i = 0; i < 2 * m->count; i++) {
         free(m->pairs[i]);
+    }
+    for (size_t i = 0; i < 2 * m->header_count; i++) {
+        free(m->headers[i]);
     }
     *m = (struct intake_meta){0};
 }

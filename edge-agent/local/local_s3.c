@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -16,37 +15,15 @@
 #include "edge-agent/local/fetch.h"
 #include "edge-agent/local/http.h"
 #include "edge-agent/local/local_list.h"
-#include "policy/metadata.h"
+#include "edge-agent/local/local_request.h"
 
 #define BUCKET_MIN 3 /* AWS "Bucket naming rules" */
 #define BUCKET_MAX 63
 
-struct local_s3 {
-    struct intake *intake;
-    struct local_s3_options options;
-};
-
-/* What an exchange needs until it is done. */
-struct request {
-    struct local_s3 *s3;
-    struct http_exchange *x;
-    struct buf name; /* "BUCKET/KEY", decoded */
-    size_t bucket_len;
-    struct intake_put *put;
-    struct intake_read *read;
-    struct cache_read *cached;
-    uint8_t md5[PRIM_MD5];
-    bool waiting; /* the intake will call back */
-    bool flushing;
-    bool offers; /* an object: an error answer counts as a rejection */
-    bool has_want;
-    uint8_t want[PRIM_MD5]; /* Content-MD5 */
-};
-
 /* ---- answers ---- */
 
-static void answer_error(struct request *r, int status, const char *code,
-                         const char *message)
+void local_error(struct request *r, int status, const char *code,
+                 const char *message)
 {
     struct buf b = {0};
 
@@ -67,7 +44,7 @@ static void answer_error(struct request *r, int status, const char *code,
     buf_free(&b);
 }
 
-static void answer_err(struct request *r, int code, const char *why)
+void local_fail(struct request *r, int code, const char *why)
 {
     static const struct {
         int code, status;
@@ -79,6 +56,9 @@ static void answer_err(struct request *r, int code, const char *why)
         {ERR_LIMIT, 400, "EntityTooLarge"},
         {ERR_NO_KEY, 404, "NoSuchKey"},
         {ERR_NOT_FOUND, 404, "NoSuchKey"},
+        {ERR_NO_UPLOAD, 404, "NoSuchUpload"},
+        {ERR_BAD_PART, 400, "InvalidPart"},
+        {ERR_PART_ORDER, 400, "InvalidPartOrder"},
         {ERR_DENIED, 403, "AccessDenied"},
         {ERR_BAD_INPUT, 400, "InvalidArgument"},
         {ERR_UNSUPPORTED, 501, "NotImplemented"},
@@ -87,164 +67,11 @@ static void answer_err(struct request *r, int code, const char *why)
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].code == code) {
-            answer_error(r, rows[i].status, rows[i].s3, why);
+            local_error(r, rows[i].status, rows[i].s3, why);
             return;
         }
     }
-    answer_error(r, 500, "InternalError", why);
-}
-
-/* ---- PUT ---- */
-
-static void on_put(void *arg, int code, const char *why)
-{
-    struct request *r = arg;
-    char hex[2 * PRIM_MD5 + 1], field[64];
-
-    r->waiting = false;
-    if (code != 0) {
-        answer_err(r, code, why);
-        return;
-    }
-    snprintf(field, sizeof field, "ETag: \"%s\"\r\n",
-             text_hex(r->md5, sizeof r->md5, hex));
-    http_answer(r->x, 200, field, NULL, 0);
-}
-
-/* What would be stored otherwise than asked is refused. */
-static int refused_header(const struct http_head *h, struct err *err)
-{
-    static const char *const names[] = {
-        "x-amz-copy-source",   "If-Match",
-        "If-None-Match",       "x-amz-tagging",
-        "x-amz-acl",           "x-amz-object-lock-mode",
-        "Content-Encoding",    "x-amz-object-lock-legal-hold",
-        "x-amz-storage-class", "x-amz-server-side-encryption",
-        "x-amz-trailer",       "x-amz-website-redirect-location",
-        "Content-Range",       "x-amz-server-side-encryption-customer-key",
-    };
-    const char *sha = http_field(h, "x-amz-content-sha256");
-
-    if (sha != NULL && strncmp(sha, "STREAMING-", 10) == 0) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "aws-chunked bodies are not read here: send them plain");
-    }
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (http_field(h, names[i]) != NULL) {
-            return err_set(err, ERR_UNSUPPORTED, "%s is not for an agent",
-                           names[i]);
-        }
-    }
-    return 0;
-}
-
-static int read_class(const struct http_head *h, uint8_t *out, struct err *err)
-{
-    const char *text = http_field(h, "x-godwit-class");
-    uint64_t n = INTAKE_CLASS;
-
-    if (text != NULL && (!text_u64(text, &n) || n >= SPOOL_CLASSES)) {
-        return err_set(err, ERR_BAD_INPUT, "x-godwit-class is 0 to %d",
-                       SPOOL_CLASSES - 1);
-    }
-    *out = (uint8_t)n;
-    return 0;
-}
-
-static int read_md5(struct request *r, struct err *err)
-{
-    const char *text = http_field(&r->x->head, "Content-MD5");
-    uint8_t bytes[3 * (PRIM_MD5 + 2) / 2];
-    size_t len = 0;
-
-    if (text == NULL) {
-        return 0;
-    }
-    if (strlen(text) != 24 || !text_unbase64(text, 24, bytes, &len) ||
-        len != PRIM_MD5) {
-        return err_set(err, ERR_BAD_INPUT, "Content-MD5 is no MD5 in base64");
-    }
-    memcpy(r->want, bytes, PRIM_MD5);
-    r->has_want = true;
-    return 0;
-}
-
-static int open_put(struct request *r, struct err *err)
-{
-    const struct http_head *h = &r->x->head;
-    const char *meta[2 * INTAKE_META_MAX];
-    struct intake_what what = {
-        .key = (const char *)r->name.data,
-        .key_len = r->name.len,
-        .content_type = http_field(h, "Content-Type"),
-        .meta = meta,
-        .size = h->content_length,
-    };
-    int code = refused_header(h, err);
-
-    if (code == 0) {
-        code = read_class(h, &what.class_id, err);
-    }
-    if (code == 0) {
-        code = read_md5(r, err);
-    }
-    for (size_t i = 0; code == 0 && i < h->field_count; i++) {
-        if (strncasecmp(h->fields[i].name, METADATA_HEADER,
-                        strlen(METADATA_HEADER)) != 0) {
-            continue;
-        }
-        if (what.meta_count == INTAKE_META_MAX) {
-            return err_set(err, ERR_LIMIT, "more than %d metadata",
-                           INTAKE_META_MAX);
-        }
-        meta[2 * what.meta_count] = h->fields[i].name + strlen(METADATA_HEADER);
-        meta[2 * what.meta_count + 1] = h->fields[i].value;
-        what.meta_count++;
-    }
-    return code == 0 ? intake_put_open(r->s3->intake, &what, &r->put, err)
-                     : code;
-}
-
-static void begin_put(struct request *r)
-{
-    const struct http_head *h = &r->x->head;
-    struct err err;
-    int code;
-
-    if (!h->has_length && !h->chunked) {
-        answer_error(r, 411, "MissingContentLength",
-                     "a PUT needs Content-Length or chunks");
-        return;
-    }
-    if (h->content_length > INTAKE_OBJECT_MAX) {
-        answer_error(r, 400, "EntityTooLarge", "an object has at most 5 GiB");
-        return;
-    }
-    code = open_put(r, &err);
-    if (code != 0) {
-        answer_err(r, code, err.text);
-    }
-}
-
-static void end_put(struct request *r)
-{
-    struct intake_put *put = r->put;
-    struct err err;
-    int code;
-
-    intake_put_md5(put, r->md5);
-    if (r->has_want && memcmp(r->want, r->md5, PRIM_MD5) != 0) {
-        answer_error(r, 400, "BadDigest",
-                     "Content-MD5 is not that of the body that came");
-        return;
-    }
-    code = intake_put_finish(put, on_put, r, &err);
-    if (code != 0) {
-        answer_err(r, code, err.text);
-        return;
-    }
-    r->waiting = true;
-    r->put = NULL;
+    local_error(r, 500, "InternalError", why);
 }
 
 /* ---- GET, HEAD, DELETE ---- */
@@ -271,10 +98,7 @@ static void object_fields(struct request *r, const struct spool_object *o,
         buf_printf(out, "Content-Type: %s\r\n",
                    meta.content_type != NULL ? meta.content_type
                                              : "binary/octet-stream");
-        for (size_t i = 0; i < meta.count; i++) {
-            buf_printf(out, METADATA_HEADER "%s: %s\r\n", meta.pairs[2 * i],
-                       meta.pairs[2 * i + 1]);
-        }
+        intake_meta_fields(&meta, out);
         intake_meta_free(&meta);
     }
 }
@@ -294,7 +118,7 @@ static void on_fetched(void *arg, int code, const char *why,
     char *fields;
 
     if (code != 0) {
-        answer_err(r, code, why);
+        local_fail(r, code, why);
         return;
     }
     r->cached = bytes;
@@ -324,7 +148,7 @@ static void get_object(struct request *r, bool head)
         fetch_get(fetch, (char *)r->name.data, r->name.len, head, on_fetched,
                   r);
     } else if (code != 0) {
-        answer_err(r, code, err.text);
+        local_fail(r, code, err.text);
     } else {
         object_fields(r, &o, &fields);
         buf_char(&fields, '\0');
@@ -340,7 +164,7 @@ static void on_delete(void *arg, int code, const char *why)
 
     r->waiting = false;
     if (code != 0) {
-        answer_err(r, code, why);
+        local_fail(r, code, why);
     } else {
         http_answer(r->x, 204, "", NULL, 0);
     }
@@ -354,14 +178,13 @@ static void delete_object(struct request *r)
 
     r->waiting = code == 0;
     if (code != 0) {
-        answer_err(r, code, err.text);
+        local_fail(r, code, err.text);
     }
 }
 
 /* ---- lists ---- */
 
-/* The value of @name in the query, decoded; "" when missing. Caller frees. */
-static char *parameter(const char *query, const char *name, bool *bad)
+char *local_parameter(const char *query, const char *name, bool *bad)
 {
     size_t name_len = strlen(name);
     struct buf b = {0};
@@ -388,22 +211,22 @@ static void list_objects(struct request *r)
     const char *query = r->x->head.query;
     bool bad = false;
     char *bucket = mem_strndup((char *)r->name.data, r->bucket_len);
-    char *type = parameter(query, "list-type", &bad);
-    char *prefix = parameter(query, "prefix", &bad);
-    char *delimiter = parameter(query, "delimiter", &bad);
-    char *start = parameter(query, "start-after", &bad);
-    char *token = parameter(query, "continuation-token", &bad);
-    char *keys = parameter(query, "max-keys", &bad);
+    char *type = local_parameter(query, "list-type", &bad);
+    char *prefix = local_parameter(query, "prefix", &bad);
+    char *delimiter = local_parameter(query, "delimiter", &bad);
+    char *start = local_parameter(query, "start-after", &bad);
+    char *token = local_parameter(query, "continuation-token", &bad);
+    char *keys = local_parameter(query, "max-keys", &bad);
     uint64_t max = LOCAL_S3_LIST_MAX;
     struct buf out = {0};
     struct err err;
     int code = 0;
 
     if (bad || (*keys != '\0' && !text_u64(keys, &max))) {
-        answer_error(r, 400, "InvalidArgument",
-                     "a parameter of the list cannot be read");
+        local_error(r, 400, "InvalidArgument",
+                    "a parameter of the list cannot be read");
     } else if (strcmp(type, "2") != 0) {
-        answer_error(r, 501, "NotImplemented", "only list-type=2 is known");
+        local_error(r, 501, "NotImplemented", "only list-type=2 is known");
     } else {
         struct local_list q = {
             .bucket = bucket,
@@ -416,7 +239,7 @@ static void list_objects(struct request *r)
         };
         code = local_list(r->s3->intake, &q, &out, &err);
         if (code != 0) {
-            answer_err(r, code, err.text);
+            local_fail(r, code, err.text);
         } else {
             http_answer(r->x, 200, "Content-Type: application/xml\r\n",
                         out.data, out.len);
@@ -499,7 +322,7 @@ static void on_flushed(void *arg, int code, const char *why)
 
     r->flushing = false;
     if (code != 0) {
-        answer_err(r, code, why);
+        local_fail(r, code, why);
     } else {
         http_answer(r->x, 204, "", NULL, 0);
     }
@@ -510,7 +333,7 @@ static void flush(struct request *r)
     const struct local_s3_options *o = &r->s3->options;
 
     if (o->flush == NULL) {
-        answer_err(r, ERR_UNAVAILABLE,
+        local_fail(r, ERR_UNAVAILABLE,
                    "this device delivers nowhere: it is not enrolled");
         return;
     }
@@ -543,7 +366,7 @@ static void own_path(struct request *r)
                strcmp(h->path, "/-/flush") == 0) {
         flush(r);
     } else {
-        answer_error(r, 404, "NoSuchKey", "no such path of the agent");
+        local_error(r, 404, "NoSuchKey", "no such path of the agent");
     }
     buf_free(&b);
 }
@@ -576,14 +399,14 @@ static bool admit(struct request *r)
         known = strlen(auth + 7) == len && mem_diff(auth + 7, token, len) == 0;
     }
     if (!known && !r->x->local) {
-        answer_error(r, 403, "AccessDenied",
-                     "from another machine it takes the agent's token");
+        local_error(r, 403, "AccessDenied",
+                    "from another machine it takes the agent's token");
         return false;
     }
     if (!known && (http_field(&r->x->head, "Origin") != NULL ||
                    is_foreign(http_field(&r->x->head, "Host")))) {
-        answer_error(r, 403, "AccessDenied",
-                     "requests of web pages are not for an agent");
+        local_error(r, 403, "AccessDenied",
+                    "requests of web pages are not for an agent");
         return false;
     }
     return true;
@@ -627,8 +450,8 @@ static void route_bucket(struct request *r)
     if (strcmp(r->x->head.method, "GET") == 0) {
         list_objects(r);
     } else {
-        answer_error(r, 501, "NotImplemented",
-                     "buckets are made and kept at the cluster");
+        local_error(r, 501, "NotImplemented",
+                    "buckets are made and kept at the cluster");
     }
 }
 
@@ -642,9 +465,9 @@ static bool may_change(struct request *r)
         (r->name.len > len && memcmp(r->name.data, below, len) == 0)) {
         return true;
     }
-    answer_error(r, 403, "AccessDenied",
-                 "this device may put and delete only below what the cluster "
-                 "gave it (godwit-edge status: below)");
+    local_error(r, 403, "AccessDenied",
+                "this device may put and delete only below what the cluster "
+                "gave it (godwit-edge status: below)");
     return false;
 }
 
@@ -652,20 +475,25 @@ static void route_object(struct request *r)
 {
     const struct http_head *h = &r->x->head;
 
-    /* SDKs name the operation; all else would ask for another one. */
-    if (*h->query != '\0' && strncmp(h->query, "x-id=", 5) != 0) {
-        answer_error(r, 501, "NotImplemented",
-                     "an agent knows no parameters of objects");
+    if (local_parts_route(r)) {
+        if (may_change(r)) {
+            local_parts_begin(r);
+        }
+    } else if (*h->query != '\0' && (strncmp(h->query, "x-id=", 5) != 0 ||
+                                     strchr(h->query, '&') != NULL)) {
+        /* SDKs name the operation; all else would ask for another one. */
+        local_error(r, 501, "NotImplemented",
+                    "an agent knows no such parameters of objects");
     } else if (strcmp(h->method, "PUT") == 0) {
         r->offers = true;
         if (may_change(r)) {
-            begin_put(r);
+            local_put_begin(r);
         }
     } else if (strcmp(h->method, "DELETE") != 0 &&
                strcmp(h->method, "GET") != 0 &&
                strcmp(h->method, "HEAD") != 0) {
-        answer_error(r, 405, "MethodNotAllowed",
-                     "an agent knows PUT, GET, HEAD and DELETE");
+        local_error(r, 405, "MethodNotAllowed",
+                    "an agent knows PUT, GET, HEAD and DELETE");
     } /* the rest once the request is whole */
 }
 
@@ -681,7 +509,7 @@ static void on_begin(void *arg, struct http_exchange *x)
         return;
     }
     if (parse_path(r, &err) != 0) {
-        answer_err(r, ERR_BAD_INPUT, err.text);
+        local_fail(r, ERR_BAD_INPUT, err.text);
     } else if (r->bucket_len < r->name.len) {
         route_object(r);
     }
@@ -691,16 +519,13 @@ static void on_body(void *arg, struct http_exchange *x, const uint8_t *p,
                     size_t len)
 {
     struct request *r = x->user;
-    struct err err;
-    int code;
 
     (void)arg;
-    if (r->put == NULL) {
-        return; /* a body that means nothing */
-    }
-    code = intake_put_update(r->put, p, len, &err);
-    if (code != 0) {
-        answer_err(r, code, err.text);
+    checksum_update(r->checksum, p, len);
+    if (r->parts != NULL) {
+        local_parts_body(r, p, len);
+    } else if (r->put != NULL) {
+        local_put_body(r, p, len);
     }
 }
 
@@ -709,8 +534,13 @@ static void on_end(void *arg, struct http_exchange *x)
     struct request *r = x->user;
 
     (void)arg;
-    if (r->put != NULL) {
-        end_put(r);
+    if (!local_checked(r, r->checksum)) {
+        return;
+    }
+    if (r->parts != NULL) {
+        local_parts_end(r);
+    } else if (r->put != NULL) {
+        local_put_end(r);
     } else if (strncmp(x->head.path, "/-/", 3) == 0) {
         own_path(r);
     } else if (r->bucket_len == r->name.len) {
@@ -741,6 +571,8 @@ static void on_done(void *arg, struct http_exchange *x)
     if (r->s3->options.fetch != NULL) {
         fetch_forget(r->s3->options.fetch, r);
     }
+    local_parts_done(r);
+    checksum_free(r->checksum);
     intake_put_abort(r->put);
     intake_read_close(r->read);
     cache_read_close(r->cached);
@@ -756,11 +588,15 @@ struct local_s3 *local_s3_new(struct intake *in,
 
     s->intake = in;
     s->options = *options;
+    local_parts_init(s);
     return s;
 }
 
 void local_s3_free(struct local_s3 *s)
 {
+    if (s != NULL) {
+        local_parts_free(s);
+    }
     free(s);
 }
 

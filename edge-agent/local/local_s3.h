@@ -1,13 +1,15 @@
 /* local_s3.h: the S3-like way in, and what the command line asks.
  *
  *     PUT, GET, HEAD, DELETE /BUCKET/KEY
+ *     the four requests of a multipart upload
  *     GET /BUCKET?list-type=2[&prefix][&delimiter][&max-keys]
  *                [&start-after][&continuation-token]
  *     GET /-/status, GET /-/metrics, POST /-/flush, GET /-/ready
  *
  * One sees what is buffered, and with a cache gets what the cluster has. Bodies
  * come plain: aws-chunked ones are refused, as is whatever else would be stored
- * otherwise than asked. Headers kept: Content-Type, x-amz-meta-*;
+ * otherwise than asked. Headers kept: Content-Type, x-amz-meta-*, and
+ * those that S3 keeps, like Cache-Control;
  * x-godwit-class (0 to 9) gives the class. Signatures are not looked at: who
  * may connect may put; from other machines that takes "Authorization: Bearer
  * TOKEN". Requests that a web page of another origin sends are refused.
@@ -24,10 +26,12 @@ struct fetch;
 struct http_handler;
 struct intake;
 struct local_s3;
+struct loop;
 
 #define LOCAL_S3_LIST_MAX 1000 /* S3: keys in a page */
 
 struct local_s3_options {
+    struct loop *loop; /* kept */
     const char *token; /* for other machines; NULL: none may. Kept. */
     /* Append what /-/status shows beside the spool, as JSON members that each
      * begin with a comma. May be NULL. */

@@ -152,6 +152,10 @@ void spool_part_end(struct spool *s, struct spool_upload *u);
 int spool_finish(struct spool *s, struct spool_upload *u,
                  const struct spool_object *object, uint64_t *id,
                  struct err *err);
+/* Appends the payload of part @number of an open upload, after committing what
+ * is not written yet. ERR_CORRUPT, ERR_IO. */
+int spool_part_read(struct spool *s, const struct spool_upload *u,
+                    uint32_t number, struct buf *out, struct err *err);
 void spool_abort(struct spool *s, struct spool_upload *u); /* or nothing */
 
 /* Make all that ended durable: one write, one fdatasync. */

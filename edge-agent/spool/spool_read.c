@@ -164,6 +164,25 @@ int spool_parts(struct spool *s, uint32_t slot, uint32_t at,
     return 0;
 }
 
+int spool_part_read(struct spool *s, const struct spool_upload *u,
+                    uint32_t number, struct buf *out, struct err *err)
+{
+    const struct spool_part *part = &u->parts[number];
+    struct buf record = {0};
+    struct spool_record r;
+    int code =
+        part->slot == s->active && part->at >= s->at ? spool_commit(s, err) : 0;
+
+    if (code == 0) {
+        code = spool_read_record(s, part->slot, part->at, &record, &r, err);
+    }
+    if (code == 0) {
+        buf_append(out, record.data + SPOOL_RECORD, r.payload_len);
+    }
+    buf_free(&record);
+    return code;
+}
+
 bool spool_is_sound(struct spool *s, const struct index_entry *e)
 {
     struct spool_part *parts = NULL;

@@ -71,6 +71,9 @@ static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
 
     if (code == 0 && o.kind == SPOOL_OBJECT) {
         code = intake_meta_read(&o, &meta, err);
+        if (code == 0 && meta.header_count > 0) {
+            code = ERR_LIMIT; /* a batch has no place for them; an upload has */
+        }
         if (code == 0) {
             code = sync_read_envelope(s, id, &envelope, err);
         }

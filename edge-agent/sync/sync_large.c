@@ -336,10 +336,7 @@ void sync_put_meta(struct sync *s, const struct spool_object *o,
         if (meta.content_type != NULL) {
             buf_printf(out, "Content-Type: %s\r\n", meta.content_type);
         }
-        for (size_t i = 0; i < meta.count; i++) {
-            buf_printf(out, METADATA_HEADER "%s: %s\r\n", meta.pairs[2 * i],
-                       meta.pairs[2 * i + 1]);
-        }
+        intake_meta_fields(&meta, out);
         intake_meta_free(&meta);
     }
     if (s->store == NULL) {

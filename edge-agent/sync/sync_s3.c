@@ -175,7 +175,8 @@ static bool fits_tar(const struct spool_object *o, const char *bucket,
     if (o->kind != SPOOL_OBJECT || intake_meta_read(o, &meta, NULL) != 0) {
         return false;
     }
-    plain = meta.count == 0 && meta.content_type == NULL;
+    plain =
+        meta.count == 0 && meta.header_count == 0 && meta.content_type == NULL;
     intake_meta_free(&meta);
     return plain && bucket != NULL && tar_path_key(key, &as) == NULL &&
            as == key && key[strlen(key) - 1] != '/';

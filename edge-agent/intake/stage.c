@@ -1,0 +1,125 @@
+#include "edge-agent/intake/stage.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/wire.h"
+#include "edge-agent/intake/intake_internal.h"
+
+#define RUN INTAKE_SMALL
+
+struct stage {
+    struct intake *in;
+    uint8_t class_id;
+    uint8_t key[PRIM_KEY]; /* the nonce is the number of the run */
+    uint8_t *text;         /* secret; NULL after the end */
+    size_t len;
+    struct spool_upload upload;
+};
+
+int stage_open(struct intake *in, uint8_t class_id, bool may_shed,
+               struct stage **out, struct err *err)
+{
+    struct stage *s;
+    int code = intake_judge_large(in, err);
+
+    if (code == 0) {
+        code = intake_judge_budget(in, class_id, err);
+    }
+    if (code != 0) {
+        return code;
+    }
+    s = mem_alloc(sizeof *s);
+    s->in = in;
+    s->class_id = class_id;
+    s->text = mem_alloc(RUN);
+    s->upload.unsized = !may_shed;
+    rng_bytes(s->key, sizeof s->key);
+    in->large++;
+    *out = s;
+    return 0;
+}
+
+static int write_run(struct stage *s, struct err *err)
+{
+    uint8_t nonce[PRIM_NONCE] = {0};
+    uint8_t *payload;
+    int code = spool_part_begin(s->in->spool, &s->upload, s->len + PRIM_TAG,
+                                s->class_id, &payload, err);
+
+    if (code == 0) {
+        store_u32(nonce, s->upload.count);
+        prim_seal(s->in->algorithm, s->key, nonce, "", 0, s->text, s->len,
+                  payload);
+        spool_part_end(s->in->spool, &s->upload);
+        s->len = 0;
+    }
+    return code;
+}
+
+int stage_write(struct stage *s, const void *p, size_t len, struct err *err)
+{
+    int code = 0;
+
+    for (size_t at = 0; code == 0 && at < len;) {
+        size_t n = len - at < RUN - s->len ? len - at : RUN - s->len;
+        memcpy(s->text + s->len, (const uint8_t *)p + at, n);
+        s->len += n;
+        at += n;
+        code = s->len == RUN ? write_run(s, err) : 0;
+    }
+    return code;
+}
+
+static void drop_text(struct stage *s)
+{
+    if (s->text != NULL) {
+        mem_wipe(s->text, RUN);
+        free(s->text);
+        s->text = NULL;
+        s->in->large--;
+    }
+}
+
+int stage_end(struct stage *s, struct err *err)
+{
+    int code = s->len > 0 || s->upload.count == 0 ? write_run(s, err) : 0;
+
+    drop_text(s);
+    return code;
+}
+
+int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
+               struct err *err)
+{
+    uint8_t nonce[PRIM_NONCE] = {0};
+    struct buf sealed = {0};
+    int code = spool_part_read(s->in->spool, &s->upload, number, &sealed, err);
+
+    if (code == 0) {
+        store_u32(nonce, number);
+        buf_reserve(out, sealed.len);
+        code = prim_open(s->in->algorithm, s->key, nonce, "", 0, sealed.data,
+                         sealed.len, out->data + out->len, err);
+    }
+    if (code == 0) {
+        out->len += sealed.len - PRIM_TAG;
+        *more = number + 1 < s->upload.count;
+    }
+    buf_free(&sealed);
+    return code;
+}
+
+void stage_free(struct stage *s)
+{
+    if (s != NULL) {
+        drop_text(s);
+        spool_abort(s->in->spool, &s->upload);
+        mem_wipe(s->key, sizeof s->key);
+        free(s);
+    }
+}

@@ -1,0 +1,36 @@
+/* stage.h: bytes that wait in the spool until they become part of an object.
+ *
+ * The parts of a multipart upload arrive in any order, but an envelope is
+ * sealed from its first byte to its last. So each part is encrypted with a key
+ * of its own, which only this process knows, and is read back when the upload
+ * is complete. After a restart staged bytes are unreadable, and their room is
+ * free.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_STAGE_H
+#define GODWIT_EDGE_STAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+struct err;
+struct intake;
+struct stage;
+
+/* Other objects are shed for it only if @may_shed. ERR_BUSY: too many large
+ * objects are arriving, or today's flash budget is used up. */
+int stage_open(struct intake *in, uint8_t class_id, bool may_shed,
+               struct stage **out, struct err *err);
+/* Both fail as spool_part_begin does; only free the stage then. */
+int stage_write(struct stage *s, const void *p, size_t len, struct err *err);
+int stage_end(struct stage *s, struct err *err);
+/* After stage_end: appends run @number, from 0, of at most 64 KiB. *@more is
+ * false with the last one. */
+int stage_read(struct stage *s, uint32_t number, struct buf *out, bool *more,
+               struct err *err);
+void stage_free(struct stage *s); /* accepts NULL */
+
+#endif

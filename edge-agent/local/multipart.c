@@ -1,0 +1,232 @@
+#include "edge-agent/local/multipart.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/intake/stage.h"
+
+struct part {
+    unsigned number;
+    bool chosen;
+    struct stage *stage;
+    uint64_t size;
+    uint8_t md5[PRIM_MD5];
+};
+
+struct multipart {
+    struct intake *in;
+    struct intake_what what; /* its texts are those below */
+    char *key, *content_type;
+    char *texts[2 * (INTAKE_META_MAX + INTAKE_HEADERS_MAX)];
+    struct part *parts; /* in the order of their numbers */
+    size_t count;
+    uint64_t size; /* of all */
+    size_t at;     /* the part that is read, and its next run */
+    uint32_t run;
+    bool spent;
+};
+
+int multipart_new(struct intake *in, const struct intake_what *what,
+                  struct multipart **out, struct err *err)
+{
+    size_t meta = 2 * what->meta_count;
+    struct intake_put *trial;
+    struct multipart *m;
+    int code = intake_put_open(in, what, &trial, err);
+
+    if (code != 0) {
+        return code;
+    }
+    intake_put_abort(trial);
+    m = mem_alloc(sizeof *m);
+    m->in = in;
+    m->what = *what;
+    m->what.key = m->key = mem_strndup(what->key, what->key_len);
+    m->content_type =
+        what->content_type != NULL ? mem_strdup(what->content_type) : NULL;
+    m->what.content_type = m->content_type;
+    for (size_t i = 0; i < meta + 2 * what->header_count; i++) {
+        m->texts[i] =
+            mem_strdup(i < meta ? what->meta[i] : what->headers[i - meta]);
+    }
+    m->what.meta = (const char *const *)m->texts;
+    m->what.headers = m->what.meta + meta;
+    *out = m;
+    return 0;
+}
+
+void multipart_free(struct multipart *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        stage_free(m->parts[i].stage);
+    }
+    for (size_t i = 0; i < sizeof m->texts / sizeof m->texts[0]; i++) {
+        free(m->texts[i]);
+    }
+    free(m->parts);
+    free(m->key);
+    free(m->content_type);
+    free(m);
+}
+
+bool multipart_is_of(const struct multipart *m, const void *key, size_t len)
+{
+    return len == m->what.key_len && memcmp(m->key, key, len) == 0;
+}
+
+int multipart_stage(struct multipart *m, uint64_t size, struct stage **out,
+                    struct err *err)
+{
+    uint64_t half = spool_object_max(intake_spool(m->in)) / 2;
+
+    return stage_open(m->in, m->what.class_id,
+                      size > 0 && m->size + size <= half, out, err);
+}
+
+void multipart_add(struct multipart *m, unsigned number, struct stage *stage,
+                   uint64_t size, const uint8_t md5[PRIM_MD5])
+{
+    size_t i = m->count;
+
+    while (i > 0 && m->parts[i - 1].number >= number) {
+        i--;
+    }
+    if (i < m->count && m->parts[i].number == number) {
+        stage_free(m->parts[i].stage);
+        m->size -= m->parts[i].size;
+    } else {
+        m->parts = mem_realloc(m->parts, (m->count + 1) * sizeof m->parts[0]);
+        memmove(m->parts + i + 1, m->parts + i,
+                (m->count++ - i) * sizeof m->parts[0]);
+    }
+    m->parts[i] = (struct part){.number = number, .stage = stage, .size = size};
+    memcpy(m->parts[i].md5, md5, PRIM_MD5);
+    m->size += size;
+}
+
+/* Returns the text after @tag, such as "<ETag>", before @end; or "". */
+static const char *after(const char *from, const char *end, const char *tag)
+{
+    const char *at = memmem(from, (size_t)(end - from), tag, strlen(tag));
+
+    return at != NULL ? at + strlen(tag) : "";
+}
+
+/* The quotes around an ETag may be missing, or escaped in any way. */
+static bool names_md5(const char *etag, const uint8_t md5[PRIM_MD5])
+{
+    char hex[2 * PRIM_MD5 + 1];
+
+    return memmem(etag, strcspn(etag, "<"), text_hex(md5, PRIM_MD5, hex),
+                  2 * PRIM_MD5) != NULL;
+}
+
+static int choose(struct multipart *m, const char *xml, struct err *err)
+{
+    uint64_t last = 0;
+    size_t i = 0;
+
+    for (const char *at = xml; (at = strstr(at, "<Part>")) != NULL;) {
+        const char *end = strstr(at, "</Part>");
+        const char *text = end != NULL ? after(at, end, "<PartNumber>") : "";
+        uint64_t number;
+        if (end == NULL || !text_u64_n(text, strcspn(text, "<"), &number)) {
+            return err_set(err, ERR_BAD_INPUT, "a Part has no PartNumber");
+        }
+        if (last > 0 && number <= last) {
+            return err_set(err, ERR_PART_ORDER,
+                           "the parts are not in ascending order");
+        }
+        while (i < m->count && m->parts[i].number < number) {
+            i++;
+        }
+        if (i == m->count || m->parts[i].number != number ||
+            !names_md5(after(at, end, "<ETag>"), m->parts[i].md5)) {
+            return err_set(err, ERR_BAD_PART,
+                           "part %llu was not uploaded, or has another ETag",
+                           (unsigned long long)number);
+        }
+        m->parts[i].chosen = true;
+        last = number;
+        at = end;
+    }
+    return last > 0 && strstr(xml, "</CompleteMultipartUpload>") != NULL
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "the body is no CompleteMultipartUpload with a Part");
+}
+
+/* Sets the size of the object, and writes the ETag that S3 would give it. */
+static void sum_up(struct multipart *m, char etag[MULTIPART_ETAG_MAX])
+{
+    uint8_t digest[PRIM_HASH_MAX];
+    char hex[2 * PRIM_MD5 + 1];
+    struct prim_hash hash;
+    uint16_t count = 0;
+
+    prim_hash_init(&hash, PRIM_HASH_MD5);
+    m->what.size = 0;
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->parts[i].chosen) {
+            prim_hash_update(&hash, m->parts[i].md5, PRIM_MD5);
+            m->what.size += m->parts[i].size;
+            count++;
+        }
+    }
+    prim_hash_final(&hash, digest);
+    snprintf(etag, MULTIPART_ETAG_MAX, "%.32s-%u",
+             text_hex(digest, PRIM_MD5, hex), count);
+}
+
+static void skip_unchosen(struct multipart *m)
+{
+    while (m->at < m->count && !m->parts[m->at].chosen) {
+        m->at++;
+    }
+}
+
+int multipart_complete(struct multipart *m, const char *xml,
+                       struct intake_put **put, char etag[MULTIPART_ETAG_MAX],
+                       struct err *err)
+{
+    int code;
+
+    for (size_t i = 0; i < m->count; i++) {
+        m->parts[i].chosen = false;
+    }
+    code = choose(m, xml, err);
+    if (code != 0) {
+        return code;
+    }
+    sum_up(m, etag);
+    m->at = m->run = 0;
+    skip_unchosen(m);
+    return intake_put_open(m->in, &m->what, put, err);
+}
+
+int multipart_next(struct multipart *m, struct buf *out, bool *more,
+                   struct err *err)
+{
+    struct part *p = &m->parts[m->at];
+    int code = stage_read(p->stage, m->run++, out, more, err);
+
+    if (code == 0 && !*more) {
+        stage_free(p->stage);
+        p->stage = NULL;
+        m->spent = true;
+        m->run = 0;
+        m->at++;
+        skip_unchosen(m);
+        *more = m->at < m->count;
+    }
+    return code;
+}
+
+bool multipart_is_spent(const struct multipart *m)
+{
+    return m->spent;
+}

@@ -1,0 +1,48 @@
+/* multipart.h: one multipart upload by a local program.
+ *
+ * Its parts wait as stages (edge-agent/intake/stage.h). When it is complete
+ * they are put in order as one object, and each is freed as soon as it was
+ * read. So only the finished object is durable, and a restart forgets the
+ * upload.
+ *
+ * Source: AWS API reference, CompleteMultipartUpload.
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_MULTIPART_H
+#define GODWIT_EDGE_MULTIPART_H
+
+#include "edge-agent/intake/intake.h"
+
+struct multipart;
+struct stage;
+
+#define MULTIPART_PARTS_MAX 10000 /* as in S3 */
+#define MULTIPART_ETAG_MAX (2 * PRIM_MD5 + 8)
+
+/* Copies @what. Fails as intake_put_open would. */
+int multipart_new(struct intake *in, const struct intake_what *what,
+                  struct multipart **out, struct err *err);
+void multipart_free(struct multipart *m);
+bool multipart_is_of(const struct multipart *m, const void *key, size_t len);
+
+/* Opens a stage for a part of @size bytes (0: not known). Nothing is shed for
+ * an upload beyond half of the spool, because it may never fit. */
+int multipart_stage(struct multipart *m, uint64_t size, struct stage **out,
+                    struct err *err);
+/* Takes the ended @stage, in place of an earlier part of this number. */
+void multipart_add(struct multipart *m, unsigned number, struct stage *stage,
+                   uint64_t size, const uint8_t md5[PRIM_MD5]);
+
+/* Chooses the parts by the XML of a CompleteMultipartUpload, and opens the put
+ * of the object. ERR_BAD_INPUT, ERR_BAD_PART, ERR_PART_ORDER, and the errors of
+ * intake_put_open; the upload can be completed again after any of them. */
+int multipart_complete(struct multipart *m, const char *xml,
+                       struct intake_put **put, char etag[MULTIPART_ETAG_MAX],
+                       struct err *err);
+/* Appends the next run of the chosen parts; *@more is false with the last. */
+int multipart_next(struct multipart *m, struct buf *out, bool *more,
+                   struct err *err);
+/* Returns true once multipart_next has freed a part: it cannot begin again. */
+bool multipart_is_spent(const struct multipart *m);
+
+#endif
