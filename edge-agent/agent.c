@@ -35,6 +35,7 @@
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
+#define COMPANY_BYTES (4 * SPOOL_BLOCK) /* a write of so many wastes little */
 
 #define AT(field) offsetof(struct agent_config, field)
 
@@ -67,6 +68,9 @@ const struct config_row agent_table[] = {
      "refuse|oldest|class",
      "What gives way when the spool is full: the newest is refused, the oldest "
      "is shed, or the oldest of the lowest class is shed."},
+    {"commit-delay", CONFIG_DURATION, AT(commit_delay), NULL, 0, 30000, "TIME",
+     "Wait up to this long for more small objects before writing and "
+     "acknowledging them. Each write takes at least 4 KiB of flash."},
     {"local-read", CONFIG_BOOL, AT(local_read), NULL, 0, 0, NULL,
      "Keep a key in memory, so that what came since the start can be read back "
      "on this device."},
@@ -168,6 +172,8 @@ struct agent {
     struct fetch *fetch;
     struct mqtt *mqtt;
     size_t gathered; /* objects that wait for a commit */
+    uint64_t
+        commit_ms; /* with --commit-delay: when they wait no longer; or 0 */
     char *budget_path;
     struct s3_keys keys; /* for another store */
     struct loop_fd signals;
@@ -345,6 +351,29 @@ static int read_flags(struct agent *a, struct err *err)
 
 /* ---- running ---- */
 
+/* Returns true, and shortens the loop's wait, while a commit is to be delayed.
+ */
+static bool waits_for_company(struct agent *a, size_t waiting, int *timeout_ms)
+{
+    uint64_t now;
+
+    if (a->c.commit_delay == 0 || waiting == 0 ||
+        spool_round_bytes(intake_spool(a->intake)) >= COMPANY_BYTES) {
+        return false;
+    }
+    now = clock_mono_ms();
+    if (a->commit_ms == 0) {
+        a->commit_ms = now + a->c.commit_delay;
+    }
+    if (now >= a->commit_ms) {
+        return false;
+    }
+    if (*timeout_ms < 0 || (uint64_t)*timeout_ms > a->commit_ms - now) {
+        *timeout_ms = (int)(a->commit_ms - now);
+    }
+    return true;
+}
+
 /* One write and one sync for all who are ready: while each turn of the loop
  * brings more, it takes another one first. And another one at once when
  * something was acknowledged: its connection may have more. */
@@ -358,8 +387,12 @@ static void before_wait(void *arg, int *timeout_ms)
         *timeout_ms = 0;
         return;
     }
-    a->gathered = 0;
     intake_tick(a->intake, timeout_ms);
+    if (waits_for_company(a, waiting, timeout_ms)) {
+        return;
+    }
+    a->gathered = 0;
+    a->commit_ms = 0;
     if (intake_commit(a->intake)) {
         *timeout_ms = 0;
         if (a->sync != NULL) {

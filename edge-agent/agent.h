@@ -29,6 +29,7 @@ struct agent_config {
     uint64_t max_bytes;
     uint64_t max_objects;
     char *when_full;
+    uint64_t commit_delay;
     bool local_read;
     uint64_t cache;
     bool zstd;

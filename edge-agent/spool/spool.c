@@ -467,6 +467,11 @@ bool spool_dirty(const struct spool *s)
     return s->active != SPOOL_NONE && s->round_len > 0;
 }
 
+size_t spool_round_bytes(const struct spool *s)
+{
+    return s->round_len;
+}
+
 int spool_end_segment(struct spool *s, struct err *err)
 {
     int code = s->active != SPOOL_NONE ? write_round(s, err) : 0;

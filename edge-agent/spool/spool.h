@@ -161,6 +161,7 @@ void spool_abort(struct spool *s, struct spool_upload *u); /* or nothing */
 /* Make all that ended durable: one write, one fdatasync. */
 int spool_commit(struct spool *s, struct err *err);
 bool spool_dirty(const struct spool *s); /* there is something to commit */
+size_t spool_round_bytes(const struct spool *s); /* that wait for a commit */
 /* As spool_commit; and what comes next begins a segment. */
 int spool_end_segment(struct spool *s, struct err *err);
 

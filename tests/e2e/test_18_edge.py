@@ -535,6 +535,23 @@ def wait_for(what, seconds=20):
         time.sleep(0.05)
 
 
+def test_small_objects_wait_for_company(make_agent):
+    a = make_agent("--commit-delay", "30s")
+    waiting = [Unix(os.path.join(a.data, "socket")) for _ in range(11)]
+    for i, c in enumerate(waiting[:10]):
+        c.request("PUT", f"/bucket/{i}", b"reading")
+        assert a.status()["accepted_objects"] == 0
+    waiting[10].request("PUT", "/bucket/enough", bytes(20000))
+    for c in waiting:
+        assert c.getresponse().status == 200
+        c.close()
+    assert a.status()["syncs"] == 1
+    a.stop()
+    a.flags = ["--commit-delay", "50ms"]
+    a.start()
+    a.put("bucket/alone", b"reading")
+
+
 def test_what_never_fits_sheds_nothing(make_agent, tmp_path):
     folder = tmp_path / "in"
     folder.mkdir()
