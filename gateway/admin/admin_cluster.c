@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "cluster/forecast.h"
 #include "cluster/operate.h"
 #include "erasure/map_list.h"
 #include "gateway/access/audit_request.h"
@@ -378,7 +379,41 @@ static bool is_drain(const char *action)
 static int unknown_action(const char *action, struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
-                   "action: \"%s\" is not drain, resume or remove", action);
+                   "action: \"%s\" is not drain, resume, remove or forecast",
+                   action);
+}
+
+static void survival_json(struct buf *b, const char *name,
+                          const struct map_survival *s)
+{
+    buf_printf(b, "\"%s\":{", name);
+    put_json_u64(b, "drives", s->drives, false);
+    put_json_u64(b, "servers", s->nodes, false);
+    put_json_u64(b, "zones", s->zones, false);
+    put_json_u64(b, "lost", s->groups_lost, true);
+    buf_str(b, "},");
+}
+
+/* This is an action of its own and not a dry run of "drain": an older server
+ * would ignore a parameter that it does not know, and drain. */
+static void reply_forecast(struct request *r, uint32_t server, uint16_t drive)
+{
+    struct buf *b = &r->reply_body;
+    struct cluster_forecast f;
+    struct err err = {{0}};
+    int rc = cluster_forecast(r->store->cluster, server, drive, &f, &err);
+
+    if (rc != 0) {
+        fail(r, rc, &err);
+        return;
+    }
+    reply_json(r);
+    buf_char(b, '{');
+    survival_json(b, "now", &f.now);
+    survival_json(b, "stopped", &f.stopped);
+    survival_json(b, "moved", &f.moved);
+    put_json_u64(b, "homeless", f.homeless, true);
+    buf_str(b, "}\n");
 }
 
 void admin_server(struct request *r)
@@ -396,6 +431,10 @@ void admin_server(struct request *r)
     }
     request_who(r, &who);
     rc = cluster_find_server(c, param_or(r, "server", ""), &server, &err);
+    if (rc == 0 && strcmp(action, "forecast") == 0) {
+        reply_forecast(r, server, 0);
+        return;
+    }
     if (rc == 0 && is_drain(action)) {
         rc = cluster_drain_server(c, server, strcmp(action, "drain") == 0, &who,
                                   warning, &err);
@@ -464,6 +503,10 @@ void admin_drive(struct request *r)
         return;
     }
     if (!in_cluster(r)) {
+        return;
+    }
+    if (strcmp(action, "forecast") == 0) {
+        reply_forecast(r, 0, (uint16_t)id);
         return;
     }
     request_who(r, &who);

@@ -1,0 +1,32 @@
+/* forecast.h: what the stored data would survive without a server or a drive.
+ *
+ * A forecast changes nothing. It goes by the layout, so it does not see shards
+ * that are still being rebuilt; cluster_remove_server checks those itself.
+ *
+ * Threads: any but the cluster's own; calls block.
+ */
+#ifndef GODWIT_CLUSTER_FORECAST_H
+#define GODWIT_CLUSTER_FORECAST_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "erasure/map.h"
+
+struct cluster;
+struct err;
+
+struct cluster_forecast {
+    struct map_survival now;     /* with the drives that answer now */
+    struct map_survival stopped; /* if it stopped now, before any repair */
+    struct map_survival moved;   /* once its shards are on other drives */
+    size_t homeless;             /* slots for which no other drive is left */
+};
+
+/* Fills @out for @server with all its drives, or, if @server is 0, for @drive.
+ * Returns ERR_NOT_FOUND if there is no such drive, and ERR_UNAVAILABLE if the
+ * catalogue has no majority or no layout yet. */
+int cluster_forecast(struct cluster *c, uint32_t server, uint16_t drive,
+                     struct cluster_forecast *out, struct err *err);
+
+#endif
