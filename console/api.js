@@ -1,5 +1,5 @@
-// Asking the server: S3 by XML, all below /-/ by JSON, each request signed by
-// the temporary keys of whoever signed in. The secret itself is kept nowhere.
+// Requests to the server: S3 in XML and the admin API in JSON. Each is signed with the
+// temporary credentials of the user who signed in. The user's secret key is never stored.
 
 import { encode, encodePath, queryText, signHeaders, signLink, UNSIGNED } from "./sign.js";
 import { hex, sha256 } from "./sha256.js";
@@ -21,7 +21,7 @@ async function answered(coming) {
     return await coming;
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw new ApiError(0, "Unreachable", "This server does not answer");
+    throw new ApiError(0, "Unreachable", "This server does not respond.");
   }
 }
 
@@ -39,7 +39,7 @@ const policy = globalThis.trustedTypes?.createPolicy("godwit-xml", {
   createHTML: (text) => text, // read by parseXml alone, as XML, never shown
 });
 
-function parseXml(text) {
+export function parseXml(text) {
   const trusted = policy ? policy.createHTML(text) : text;
   return new DOMParser().parseFromString(trusted, "application/xml")
     .documentElement;
@@ -118,19 +118,22 @@ export async function signIn(access, secret) {
 
 const errorOf = (reply, node) => new ApiError(
   reply.status, text(node, "Code") || `HTTP ${reply.status}`,
-  text(node, "Message") || reply.statusText || "no reason was given",
+  text(node, "Message") || reply.statusText || "The server gave no reason.",
   reply.headers?.get("x-amz-request-id"));
 
 // Keys with these parts cannot be asked for by a browser: it takes them away.
 export const isReachable = (key) =>
   !key.split("/").some((part) => part === "." || part === "..");
 
+/** @param {string} bucket @param {string} [key] */
 export const pathOf = (bucket, key) =>
   "/" + encode(bucket) + (key === undefined ? "" : "/" + encodePath(key));
 
 // What fetch and XMLHttpRequest are to be given.
+/** @typedef {{ query?: object, headers?: object, body?: string, signal?: AbortSignal }} More */
+/** @param {string} method @param {string} path @param {More} more */
 export function prepare(method, path, { query = {}, headers = {}, body } = {}) {
-  if (!session) throw new ApiError(403, "ExpiredToken", "Nobody is signed in");
+  if (!session) throw new ApiError(403, "ExpiredToken", "You are not signed in.");
   const q = queryText(query);
   const payload = typeof body === "string" ? hex(sha256(body)) : UNSIGNED;
   return {
@@ -149,6 +152,7 @@ export function failed(reply, body) {
   return error;
 }
 
+/** @param {string} method @param {string} path @param {More} more */
 export async function send(method, path, more = {}) {
   const { url, headers } = prepare(method, path, more);
   const reply = await reach(url, {
@@ -160,6 +164,7 @@ export async function send(method, path, more = {}) {
 }
 
 // Below /-/: JSON.
+/** @param {string} method @param {string} name @param {object} [query] @param {More} more */
 export async function admin(method, name, query, { body, signal } = {}) {
   const reply = await send(method, `/-/${name}`, { query, body,
     signal: method !== "GET" ? signal
@@ -167,10 +172,28 @@ export async function admin(method, name, query, { body, signal } = {}) {
   return reply.json();
 }
 
-// As admin; null for those who may not ask for it.
-export async function adminMaybe(...asked) {
+/** @type {string[] | null} The admin operations that the user may call; null if unknown. */
+let permitted = null;
+
+export async function loadPermissions() {
+  permitted = await admin("GET", "console/permissions")
+    .then((answer) => answer.operations, () => null);
+}
+
+/**
+ * Only decides what to show: the server checks every request.
+ * @param {string} operation
+ */
+export const may = (operation) => permitted?.includes(operation) ?? true;
+
+/**
+ * A GET of the admin API that returns null if the user lacks the permission.
+ * @param {string} operation @param {string} name @param {object} query
+ * @param {AbortSignal} [signal]
+ */
+export async function adminMaybe(operation, name, query, signal) {
   try {
-    return await admin(...asked);
+    return may(operation) ? await admin("GET", name, query, { signal }) : null;
   } catch (error) {
     if (error.status === 403) return null;
     throw error;
@@ -178,9 +201,15 @@ export async function adminMaybe(...asked) {
 }
 
 // S3: the root element of the answer, or null for an empty one.
+/**
+ * @param {string} method
+ * @param {string} bucket
+ * @param {string} [key]
+ * @param {More} more
+ * @returns {Promise<any>}
+ */
 export async function s3(method, bucket, key, more = {}) {
-  const path = bucket === undefined ? "/" : pathOf(bucket, key);
-  const answer = await (await send(method, path, more)).text();
+  const answer = await (await send(method, pathOf(bucket, key), more)).text();
   return answer ? parseXml(answer) : null;
 }
 

@@ -4,13 +4,13 @@ import { admin, send } from "./api.js";
 import { Chain } from "./chain.js";
 import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
   "./dom.js";
-import { count, some, span, time } from "./format.js";
+import { count, some, time } from "./format.js";
 
 const PAGE = 200;
 const DIGEST = /(sha256:[0-9a-f]{8})[0-9a-f]+/g;
 const CHECKED_AT_ONCE = 1000;
 const DAY_MS = 86400000;
-const LEVELS = [["none", "Only changes of permissions"], ["denied", "Denied requests"],
+const LEVELS = [["none", "Only permission changes"], ["denied", "Denied requests"],
   ["writes", "Writes and denied requests"], ["all", "All requests"]];
 
 async function lines(query, signal) {
@@ -19,9 +19,9 @@ async function lines(query, signal) {
 }
 
 async function settings(s) {
-  if (await ask({ title: "Settings of the audit log", body: [
+  if (await ask({ title: "Audit log settings", body: [
     field("Requests to record", choice("level", LEVELS, s.level)),
-    field("Names of objects", choice("keys",
+    field("Object names", choice("keys",
       [["plain", "Plain"], ["hashed", "Hashed"]], s.keys)),
     field("Days to keep", h("input", { name: "days", type: "number", min: 0,
       value: Math.round(s.keep_ms / DAY_MS) }), "0 keeps entries forever."),
@@ -55,7 +55,7 @@ const outcome = (e) => e.kind === "decision"
   : badge(e.kind === "lost" ? "warn" : "off", e.kind);
 
 const row = (e) => [time(e.clock_ms || e.time_ms), outcome(e),
-  [e.user || h("span", { class: "hint" }, "nobody"),
+  [e.user || h("span", { class: "hint" }, e.kind === "decision" ? "anonymous" : "system"),
     e.address && h("small", {}, ` ${e.address}`)],
   e.operation, [[e.bucket, e.key].filter(Boolean).join("/"),
     e.detail && h("small", {}, ` ${e.detail.replace(DIGEST, "$1…")}`),
@@ -67,8 +67,8 @@ export async function show(_, signal) {
   const body = h("div", {});
   const verdict = h("p", { role: "status" });
   const find = h("input", { type: "search", placeholder: "User, bucket, operation…",
-    "aria-label": "Find in what is shown" });
-  const older = button("Older", () => more().catch(told));
+    "aria-label": "Search the loaded entries" });
+  const older = button("Show older entries", () => more().catch(told));
   let from = s.number;
   let entries = [];
 
@@ -77,8 +77,8 @@ export async function show(_, signal) {
     const shown = entries.filter((e) => words === "" || [e.user, e.access_key, e.address,
       e.bucket, e.key, e.operation, e.detail, e.denied ? "denied" : "allowed"]
       .some((t) => t.toLowerCase().includes(words)));
-    body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], [""], ["User"],
-      ["Operation"], ["Object", "long"], ["Rule", "side"]], shown.map(row))
+    body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Result"], ["User"],
+      ["Operation"], ["Details", "long"], ["Decided by", "side"]], shown.map(row))
       : empty(entries.length > 0 ? "No matches" : "No entries yet"));
     older.hidden = from <= s.base;
   }
@@ -101,7 +101,7 @@ export async function show(_, signal) {
       tell("right", `The log is complete and unchanged: ${
         some(c.entries, "entry", "entries")} in one chain, ${
         some(c.checkpoints, "checkpoint")} ${c.signed ? `signed by ${c.key.slice(0, 16)}…`
-        : "(this browser cannot check signatures: godwit audit verify does)"}.`);
+        : "(this browser cannot check their signatures; use godwit audit verify)"}.`);
     } catch (error) {
       tell("wrong", `The log was changed or is incomplete. ${error.message}.`);
     }
@@ -113,9 +113,9 @@ export async function show(_, signal) {
   return { title: "Audit log", content: [
     head("Audit log", find,
       button("Settings", () => settings(s)), button("Verify", check, "primary")),
-    hint(`${some(s.number - s.base, "entry", "entries")}; recorded requests: ${
-      LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}; kept ${
-      s.keep_ms ? `for ${span(s.keep_ms / 1000)}` : "forever"}.`),
+    hint(`The log has ${some(s.number - s.base, "entry", "entries")}. It records ${
+      LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
+      s.keep_ms ? `for ${some(Math.ceil(s.keep_ms / DAY_MS), "day")}` : "forever"}.`),
     verdict, body, h("div", { class: "more" }, older),
   ] };
 }

@@ -1,157 +1,174 @@
-// How a bucket keeps what is in it, and who may. Each section asks and tells the
-// server by itself; what it refuses has changed nothing.
+// The settings of a bucket. Each section reads and saves its own setting.
 
-import { admin, adminMaybe, all, pathOf, s3, send, text, xml, xmlText } from "./api.js";
-import { remove, tabs } from "./buckets.js";
-import { ask, badge, button, card, changed, choice, h, hint, pageOf, row, say, told } from
-  "./dom.js";
+import { admin, adminMaybe, all, may, pathOf, s3, send, text, xml, xmlText } from "./api.js";
+import { remove, tabs, visibleBuckets } from "./buckets.js";
+import { ask, badge, button, card, changed, choice, facts, field, h, hint, notice, pageOf, panel,
+  say, small, told } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
-import { iam, opensToAll, policyForm } from "./policy.js";
-import { cors, lifecycle } from "./rules.js";
+import { bucketPolicy } from "./policy.js";
+import { cors, lifecycle, tags } from "./rules.js";
 
-const form = (fields, save) => row(fields, "Save", (all) => save(all).then(() => {
-  say("Saved");
-  changed();
-}));
+const MODES = [["GOVERNANCE", "Governance: users with a special permission can bypass it"],
+  ["COMPLIANCE", "Compliance: nobody can bypass it, not even root"]];
+const CIPHERS = [["", "None"], ["AES256", "SSE-S3, with the default master key"],
+  ["aws:kms", "SSE-KMS, with a master key that you name"]];
 
 const put = (bucket, what, body) =>
   s3("PUT", bucket, undefined, { query: { [what]: "" }, body });
 const drop = (bucket, what) =>
   s3("DELETE", bucket, undefined, { query: { [what]: "" } });
+/**
+ * Returns null if the bucket has no such setting.
+ * @param {string} bucket
+ * @param {string} what
+ * @param {boolean} isSet
+ */
+const get = (bucket, what, isSet) => !isSet ? null
+  : s3("GET", bucket, undefined, { query: { [what]: "" } })
+    .catch((error) => error.status === 404 ? null : Promise.reject(error));
+
+/**
+ * A dialog that changes one setting.
+ * @param {Parameters<typeof ask>[0]} dialog
+ */
+async function change(dialog) {
+  if (!await ask(dialog)) return;
+  say("The setting was saved.");
+  changed();
+}
 
 // ---- sections ----
 
 async function versioning(bucket) {
-  const now = text(await s3("GET", bucket, undefined, { query: { versioning: "" } }),
-    "Status");
+  const now = text(await get(bucket, "versioning", true), "Status");
   const on = now === "Enabled";
-  const turn = () => put(bucket, "versioning", xml("VersioningConfiguration",
-    xmlText("Status", on ? "Suspended" : "Enabled"))).then(changed, told);
+  const verb = on ? "Suspend" : "Enable";
+  const turn = () => change({ title: `${verb} versioning?`, verb,
+    body: h("p", {}, on ? "Existing versions stay. New uploads are no longer kept when they are " +
+      "overwritten or deleted." : "Overwritten and deleted objects will be kept as old versions, " +
+      "which take up space. Versioning can be suspended later, but not turned off."),
+    act: () => put(bucket, "versioning", xml("VersioningConfiguration",
+      xmlText("Status", on ? "Suspended" : "Enabled"))) });
 
-  return card("Versioning",
-    h("p", {}, badge(on ? "good" : "off", on ? "Enabled"
-      : now ? "Suspended: existing versions stay, new uploads overwrite"
-        : "Off: overwritten and deleted objects are gone")),
-    h("div", { class: "actions" }, button(on ? "Suspend" : "Enable versioning", turn, "small")));
+  return panel("Versioning", small(verb, "versioning", turn),
+    h("p", {}, badge(on ? "good" : "off", now || "Off")),
+    hint(on ? "Overwritten and deleted objects can be restored."
+      : "Objects that are overwritten or deleted now cannot be restored."));
 }
 
 async function lock(bucket, isSet) {
-  if (!isSet) {
-    return card("Object Lock", hint("Off. It can only be enabled when a bucket is created."));
-  }
-  const rule = all(await s3("GET", bucket, undefined, { query: { "object-lock": "" } }),
-    "Rule")[0];
-  const days = text(rule, "DefaultRetention", "Days") ||
-    365 * text(rule, "DefaultRetention", "Years") || "";
+  const config = await get(bucket, "object-lock", isSet);
+  const now = (name) => text(config, "Rule", "DefaultRetention", name);
+  const unit = now("Years") ? "Years" : "Days";
+  const edit = () => change({ title: "Object Lock and default retention", body: [
+    !config && h("p", { class: "warn" }, "Saving enables Object Lock, which needs versioning. ",
+      "After that, neither can be turned off."),
+    h("p", {}, "New versions cannot be deleted during this period. Existing versions keep ",
+      "their retention."),
+    h("div", { class: "pair" },
+      field("Period", h("input", { name: "period", type: "number", min: 1, value: now(unit) }),
+        "Leave it empty for no default."), field("Unit", choice("unit", ["Days", "Years"], unit))),
+    field("Mode", choice("mode", MODES, now("Mode")))],
+  act: (form) => put(bucket, "object-lock", xml("ObjectLockConfiguration",
+    xmlText("ObjectLockEnabled", "Enabled"), form.period && xml("Rule", xml("DefaultRetention",
+      xmlText("Mode", form.mode), xmlText(form.unit, form.period))))) });
 
-  return card("Object Lock",
-    hint("New versions cannot be deleted for this number of days. Empty: no default."),
-    form([choice("mode", [["GOVERNANCE", "Governance"], ["COMPLIANCE", "Compliance"]],
-      text(rule, "DefaultRetention", "Mode"), "Mode"),
-    h("input", { name: "days", type: "number", min: 0, value: days, "aria-label": "Days",
-      placeholder: "days" })],
-    ({ mode, days: n }) => put(bucket, "object-lock", xml("ObjectLockConfiguration",
-      xmlText("ObjectLockEnabled", "Enabled"),
-      n > 0 ? xml("Rule", xml("DefaultRetention", xmlText("Mode", mode),
-        xmlText("Days", n))) : ""))));
+  return panel("Object Lock", small("Edit", "Object Lock", edit),
+    h("p", {}, config ? badge("good", "Enabled") : badge("off", "Off")),
+    hint(!config ? "Object Lock protects versions from deletion for a retention period."
+      : now(unit) ? `New versions are retained for ${some(Number(now(unit)),
+        unit.slice(0, -1).toLowerCase())} in ${now("Mode").toLowerCase()} mode.`
+        : "New versions have no default retention."));
 }
 
 async function encryption(bucket, isSet) {
-  const by = isSet ? all(all(await s3("GET", bucket, undefined,
-    { query: { encryption: "" } }), "Rule")[0], "ApplyServerSideEncryptionByDefault")[0]
-    : null;
-  const key = text(by, "KMSMasterKeyID");
+  const by = all(all(await get(bucket, "encryption", isSet), "Rule")[0],
+    "ApplyServerSideEncryptionByDefault")[0];
+  const [cipher, key] = [text(by, "SSEAlgorithm"), text(by, "KMSMasterKeyID")];
+  const edit = () => change({ title: "Default encryption", body: [
+    field("Encryption", choice("how", CIPHERS, cipher), "Existing objects are not changed."),
+    field("Master key", h("input", { name: "name", value: key, placeholder: "s3" }),
+      "Only for SSE-KMS.")],
+  act: ({ how, name }) => how === "" ? drop(bucket, "encryption")
+    : put(bucket, "encryption", xml("ServerSideEncryptionConfiguration",
+      xml("Rule", xml("ApplyServerSideEncryptionByDefault", xmlText("SSEAlgorithm", how),
+        how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : "")))) });
 
-  return card("Encryption",
-    hint("For uploads that do not ask for encryption themselves."),
-    form([choice("by", [["", "None"], ["AES256", "SSE-S3: a key of the store"],
-      ["aws:kms", "SSE-KMS: a named key"]], text(by, "SSEAlgorithm"), "Default encryption"),
-    h("input", { name: "key", value: key, placeholder: "name of the key",
-      "aria-label": "Name of the key" })],
-    ({ by: how, key: name }) => how === "" ? drop(bucket, "encryption")
-      : put(bucket, "encryption", xml("ServerSideEncryptionConfiguration",
-        xml("Rule", xml("ApplyServerSideEncryptionByDefault",
-          xmlText("SSEAlgorithm", how),
-          how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : ""))))));
+  return panel("Default encryption", small("Edit", "default encryption", edit),
+    h("p", {}, cipher ? badge("good", cipher === "AES256" ? "SSE-S3" : `SSE-KMS, key ${key || "s3"}`)
+      : badge("off", "Off")),
+    hint("This applies to uploads that do not ask for encryption themselves."));
 }
 
 function storage(bucket, b) {
   const r = b.recoding;
-  return card("Storage",
-    form([h("input", { name: "ec", value: b.ec_set ? b.ec : "", placeholder: b.ec,
-      "aria-label": "Erasure code" }),
-    choice("compression", ["default", "zstd", "off"].map((how) => [how, `Compression: ${how}`]),
-      b.compression_set && b.compression, "Compression")],
-    ({ ec, compression }) => admin("POST", "buckets",
-      { bucket, ec: ec.trim() || "default", compression })),
-    hint(r.wanted
-      ? `Objects are being rewritten${r.here ? `: ${r.objects_done} of ${
-        some(r.objects, "object")}${r.eta_s ? `, about ${span(r.eta_s)}` : ""}` : ""}.`
-      : "4+2 means four data shards and two parity shards, 1+2 means three copies. " +
-        "Existing objects are rewritten in the background."));
+  const edit = () => change({ title: "Storage", body: [
+    field("Erasure code", h("input", { name: "ec", value: b.ec_set ? b.ec : "" }),
+      "4+2 means four data shards and two parity shards, and 1+2 means three copies. " +
+      "Leave it empty for the default."),
+    field("Compression", choice("compression", ["default", "zstd", "off"],
+      b.compression_set && b.compression)),
+    h("p", {}, "Existing objects are rewritten in the background.")],
+  act: ({ ec, compression }) => admin("POST", "buckets",
+    { bucket, ec: ec.trim() || "default", compression }) });
+
+  return panel("Storage", small("Edit", "storage", edit),
+    facts([["Erasure code", b.ec], ["Compression", b.compression]]),
+    r.wanted && hint(`Objects are being rewritten${r.here ? `: ${r.objects_done} of ${
+      some(r.objects, "object")} are done${r.eta_s ? `, about ${span(r.eta_s)} left` : ""}` : ""}.`));
 }
 
 async function policy(bucket, isSet) {
-  const now = isSet ? await (await send("GET", pathOf(bucket),
-    { query: { policy: "" } })).text() : "";
+  const now = !isSet ? "" : await send("GET", pathOf(bucket), { query: { policy: "" } })
+    .then((reply) => reply.text(), (error) => error.status === 404 ? "" : Promise.reject(error));
 
-  return card("Bucket policy", policyForm(now,
-    iam("s3:GetObject", { Principal: "*", Resource: `arn:aws:s3:::${bucket}/*` }),
-    "Without one, only the owner and users whose own policy allows it have access.",
-    async (words) => {
-      if (opensToAll(words) && !opensToAll(now) && !await ask({
-        title: "Open this bucket to everybody?", verb: "Open it", danger: true,
-        body: h("p", {}, "With this policy anyone who can reach the store can use the bucket ",
-          "without signing in."),
-        act: () => true })) throw new Error("Nothing was changed");
-      await (words === "" ? drop(bucket, "policy") : put(bucket, "policy", words));
-      changed();
-    }));
+  return bucketPolicy(bucket, now,
+    (words) => words ? put(bucket, "policy", words) : drop(bucket, "policy"));
 }
 
-// The documents themselves, as S3 has them.
-const raw = (bucket, isSet) => card("As XML",
-  [["lifecycle", "Lifecycle rules"], ["cors", "Cross-origin rules"],
-    ["tagging", "Tags of the bucket"]].map(([what, title]) => {
-    const area = h("textarea", { "aria-label": title,
-      placeholder: "Empty: none" });
-    const save = () => (area.value.trim() === "" ? drop(bucket, what)
-      : put(bucket, what, area.value)).then(() => say("Saved"), told);
-    const load = async () => {
-      if (!isSet(what)) return;
-      area.value = (await (await send("GET", pathOf(bucket),
-        { query: { [what]: "" } })).text()).replace(/></g, ">\n<");
-    };
-    return h("details", { ontoggle: () => load().catch(told) },
-      h("summary", {}, title), area,
-      h("div", { class: "actions" }, button("Save", save, "small")));
-  }));
+/** @param {string} bucket @param {{ public_policy: boolean, public_acl: boolean }} seen */
+function publicNotice(bucket, { public_policy, public_acl }) {
+  const close = () => change({ title: "Make the ACL private?", verb: "Make it private",
+    body: h("p", {}, "This removes all grants of the bucket's ACL, including those to users."),
+    act: () => s3("PUT", bucket, undefined, { query: { acl: "" },
+      headers: { "x-amz-acl": "private" } }) }).catch(told);
+
+  return (public_policy || public_acl) && notice({ level: "warn", title: "This bucket is public.",
+    advice: [public_policy && "Its bucket policy gives access to anyone. ", public_acl &&
+      ["Its ACL gives access to anyone, or to all users. ",
+        button("Make the ACL private…", close, "small")]] });
+}
 
 // ---- the page ----
 
 export async function show([bucket], signal) {
-  // Whoever may not see the cluster asks for each thing, and hears that there
-  // is none.
-  const b = await adminMaybe("GET", "buckets", { bucket }, { signal });
+  const [b, [seen]] = await Promise.all([adminMaybe("AdminBucket", "buckets", { bucket }, signal),
+    visibleBuckets({ bucket }, signal)]);
+  // Without the admin API we do not know which settings exist, and request each of them.
   const isSet = (what) => b === null || b.configured.includes(what);
-  const part = (promise) => promise.catch((error) =>
-    error.status === 404 ? null : h("p", { class: "wrong" }, error.message));
+  const part = (title, promise) => promise.catch((error) => {
+    if (error.code === "NoSuchBucket") throw error;
+    return card(title, error.status === 403 ? hint("You do not have permission to see this.")
+      : h("p", { class: "wrong" }, error.message));
+  });
+  const [tiles, lists] = await Promise.all([Promise.all([
+    part("Versioning", versioning(bucket)),
+    part("Object Lock", lock(bucket, isSet("object-lock"))),
+    part("Default encryption", encryption(bucket, isSet("encryption"))),
+    b && storage(bucket, b)]), Promise.all([
+    part("Bucket policy", policy(bucket, isSet("policy"))),
+    part("Lifecycle rules", lifecycle(bucket, isSet("lifecycle"))),
+    part("CORS rules", cors(bucket, isSet("cors"))),
+    part("Event notifications", notifications(bucket)),
+    part("Tags", tags(bucket, isSet("tagging")))])]);
 
   return { title: `Settings of ${bucket}`, content: [
     tabs(bucket, "Settings",
-      h("a", { class: "button", href: pageOf("erasures", bucket) },
-        "Erase permanently…"),
+      may("AdminErase") && h("a", { class: "button", href: pageOf("erasures", bucket) },
+        "Erase objects…"),
       button("Delete bucket", () => remove(bucket))),
-    h("div", { class: "tiles wide" }, await Promise.all([
-      part(versioning(bucket)),
-      part(lock(bucket, isSet("object-lock"))),
-      part(encryption(bucket, isSet("encryption"))),
-      b && storage(bucket, b)])),
-    await part(policy(bucket, isSet("policy"))),
-    await part(lifecycle(bucket, isSet("lifecycle"))),
-    await part(cors(bucket, isSet("cors"))),
-    await part(notifications(bucket)),
-    raw(bucket, isSet),
+    seen && publicNotice(bucket, seen),
+    h("div", { class: "tiles wide" }, tiles), lists,
   ] };
 }

@@ -1,17 +1,16 @@
-// All buckets: open, make, remove.
+// The buckets that the user can use, and the header that the pages of one bucket share.
 
-import { all, s3, text } from "./api.js";
-import { ask, button, crumbs, empty, field, h, head, hint, icon, pageOf, small, sure, table }
-  from "./dom.js";
-import { some, time } from "./format.js";
+import { admin, may, s3 } from "./api.js";
+import { ask, badge, button, check, crumbs, empty, field, filtered, h, head, icon, pageOf, small,
+  sure } from "./dom.js";
+import { time } from "./format.js";
 
-// The head of each page of a bucket.
 export const tabs = (bucket, here, ...more) => [
   crumbs(["Buckets", "#/buckets"], [bucket]),
   head(bucket, more),
   h("nav", { class: "tabs", "aria-label": "Bucket" }, [["Objects", "objects"],
-    ["Deleted", "deleted"], ["Settings", "bucket"], ["Policy", "policy"],
-    ["Calendar", "calendar"]]
+    ["Deleted", "deleted"], ["Settings", "bucket"], may("AdminPolicy") && ["Data policy", "policy"],
+    ["Calendar", "calendar"]].filter(Boolean)
     .map(([name, page]) => h("a", { href: pageOf(page, bucket),
       "aria-current": name === here && "page" }, name)))];
 
@@ -21,12 +20,15 @@ async function make() {
     body: [
       field("Name", h("input", { name: "name", required: true, minlength: 3,
         maxlength: 63, autocapitalize: "off" }),
-      "3 to 63 lower-case letters, digits, dots and hyphens."),
-      h("label", { class: "check" }, h("input", { type: "checkbox", name: "lock" }),
-        h("span", {}, "Object Lock: versions can be protected from deletion. ",
-          "It cannot be enabled later.")),
+      "Use 3 to 63 lower-case letters, digits, dots and hyphens."),
+      check("lock", "Enable Object Lock, so that versions can be protected from deletion. " +
+        "This cannot be undone."),
     ],
     act: async ({ name, lock }) => {
+      // In us-east-1, creating a bucket again would succeed and reset its ACL.
+      if ((await visibleBuckets({ bucket: name })).length > 0) {
+        throw new Error(`The bucket ${name} already exists.`);
+      }
       await s3("PUT", name, undefined, { headers: lock
         ? { "x-amz-bucket-object-lock-enabled": "true" } : {} });
       return name;
@@ -35,33 +37,41 @@ async function make() {
   if (name) location.hash = pageOf("objects", name);
 }
 
-export const remove = (name) => sure("Delete", name, "Only an empty bucket can be deleted: " +
-  "one without objects, old versions and unfinished uploads.", () => s3("DELETE", name),
-"#/buckets");
+const open = () => ask({ title: "Open a bucket", verb: "Open",
+  body: field("Name", h("input", { name: "name", required: true, autocapitalize: "off" }),
+    "If you have access to only one folder, enter bucket/folder."),
+  act: ({ name }) => {
+    const [bucket, ...folders] = name.trim().replace(/^s3:\/\//, "").split("/").filter(Boolean);
+    if (!bucket) throw new Error("Enter the name of a bucket.");
+    location.hash = pageOf("objects", bucket, folders.map((part) => `${part}/`).join(""));
+  } });
+
+export const remove = (name) => sure("Delete", name,
+  "A bucket can be deleted only if it has no objects and no old versions.",
+  () => s3("DELETE", name), "#/buckets");
+
+/** @param {{ bucket?: string }} query @param {AbortSignal} [signal] */
+export const visibleBuckets = async (query, signal) =>
+  (await admin("GET", "console/buckets", query, { signal })).buckets;
 
 export async function show(_, signal) {
-  const answer = await s3("GET", undefined, undefined, { signal });
-  const buckets = all(all(answer, "Buckets")[0], "Bucket")
-    .map((b) => [text(b, "Name"), text(b, "CreationDate")]);
-  const rows = ([name, made]) => [
-    h("a", { href: pageOf("objects", name), class: "main" }, icon("buckets"), name),
-    time(made),
-    [h("a", { href: pageOf("bucket", name), "aria-label": `Settings of ${name}` },
-      "Settings"),
-    small("Delete", name, () => remove(name))],
-  ];
+  const buckets = await visibleBuckets({}, signal);
+  const row = (b) => ({ name: b.name, cells: [
+    h("a", { href: pageOf("objects", b.name), class: "main" }, icon("buckets"), b.name),
+    b.public_policy || b.public_acl ? badge("bad", "Public") : badge("off", "Private"),
+    time(b.created_ms),
+    [h("a", { href: pageOf("bucket", b.name), "aria-label": `Settings of ${b.name}` }, "Settings"),
+      small("Delete", b.name, () => remove(b.name))]] });
 
   return {
     title: "Buckets",
     content: [
-      head("Buckets",
-        hint(buckets.length > 0 && some(buckets.length, "bucket")),
-        button("Create bucket", make, "primary")),
+      head("Buckets", button("Open by name", open), button("Create bucket", make, "primary")),
       buckets.length > 0
-        ? table("Buckets", [["Name"], ["Created", "side"], ["", "do"]],
-          buckets.map(rows))
-        : empty("No buckets yet", h("p", {}, "Objects are stored in buckets. Create one ",
-          "here or with any S3 client.")),
+        ? filtered("Buckets", [["Name"], ["Access"], ["Created", "side"], ["", "do"]],
+          buckets.map(row))
+        : empty("No buckets yet", h("p", {}, "Create a bucket here or with any S3 client. If ",
+          "someone has shared a folder with you, open it by name.")),
     ],
   };
 }

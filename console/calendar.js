@@ -18,7 +18,7 @@ const startOf = (ms, date) => {
   return +new Date(d.getFullYear(), d.getMonth(), date ?? d.getDate());
 };
 const sum = (list) => list.length > 0 && [count(list.length),
-  h("small", {}, ` ${size(list.reduce((n, v) => n + v.bytes, 0))}`)];
+  h("small", {}, ` (${size(list.reduce((n, v) => n + v.bytes, 0))})`)];
 
 // A page of versions, each with what keeps it and what ends it: docs/S3.md.
 export const calendar = async (bucket, prefix, token, signal) =>
@@ -68,10 +68,10 @@ export async function show([bucket, prefix = ""], signal) {
 
   function open(title, list) {
     names.replaceChildren(h("h2", {}, title), table(title, [["Object"], ["Size", "number"],
-      ["Protected", "long"], ["Deleted", "long"]], list.slice(0, SHOWN).map((v) => [
+      ["Protected", "long"], ["Deletion", "long"]], list.slice(0, SHOWN).map((v) => [
       h("a", { href: pageOf("object", bucket, v.key, !v.latest && v.version), class: "main" },
         v.key), size(v.bytes), kept(v), end(v)])),
-    list.length > SHOWN && hint(`The first ${SHOWN} of ${
+    list.length > SHOWN && hint(`Showing the first ${SHOWN} of ${
       count(list.length)}.`) || "");
     names.focus();
   }
@@ -85,14 +85,14 @@ export async function show([bucket, prefix = ""], signal) {
     const list = [...months.keys()].sort((a, b) => a - b);
     chosen ??= list.find((at) => at >= startOf(Date.now(), 1)) ?? list[0];
     body.replaceChildren(h("div", { class: "stack" }, chosen === undefined
-      ? empty("No dates", h("p", {}, "No retention ends in this bucket, and no policy or ",
+      ? empty("Nothing is scheduled", h("p", {}, "No retention ends in this bucket, and no policy or ",
         "lifecycle rule deletes anything."))
       : h("section", { class: "card" }, grid(chosen, days, openDay),
         hint(h("span", { class: "key one" }, "retention ends "),
           h("span", { class: "key two" }, "deleted by a rule"))), names),
     h("div", { class: "stack" },
-      tile("Legal hold", held, "Until the hold is removed."),
-      tile("Not protected", now, "Can be deleted at any time."),
+      tile("Legal hold", held, "These versions are kept until the hold is removed."),
+      tile("Not protected", now, "These versions can be deleted at any time."),
       list.length > 0 && table("Months", [["Month"],
         ["Retention ends", "number"], ["Deleted", "number"]],
       list.map((at) => [h("button", { type: "button", class: "small", "aria-pressed":
@@ -100,8 +100,8 @@ export async function show([bucket, prefix = ""], signal) {
         chosen = at;
         draw();
       } }, month.format(at)), sum(months.get(at).free), sum(months.get(at).gone)]))));
-    far.textContent = next ? `First ${some(looked, "version")}, by name.`
-      : `All ${some(looked, "version")}.`;
+    far.textContent = next ? `Checked the first ${some(looked, "version")}, in order of name.`
+      : `Checked ${some(looked, "version")}.`;
     on.hidden = !next;
   }
   async function look() {
@@ -119,17 +119,18 @@ export async function show([bucket, prefix = ""], signal) {
       }
       looked += page.looked;
       next = page.next;
-      far.textContent = `Looking: ${some(looked, "version")}…`;
+      far.textContent = `Checking: ${some(looked, "version")}…`;
     }
     draw();
   }
 
   const find = h("input", { type: "search", value: prefix,
-    placeholder: "Prefix", "aria-label": "Prefix",
+    placeholder: "Filter by prefix", "aria-label": "Prefix",
     onchange: () => {
       location.hash = pageOf("calendar", bucket, find.value);
     } });
   await look();
   return { title: `Calendar of ${bucket}`, content: [
-    tabs(bucket, "Calendar", find), h("div", { class: "more" }, far, on), body] };
+    tabs(bucket, "Calendar"), h("div", { class: "search" }, find),
+    h("div", { class: "more" }, far, on), body] };
 }

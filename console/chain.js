@@ -86,7 +86,7 @@ export class Chain {
 
   entry(line, e) {
     if (e.number !== this.last + 1) {
-      throw new Error(`Entry ${e.number} stands where ${this.last + 1} is to be`);
+      throw new Error(`Expected entry ${this.last + 1}, but found entry ${e.number}`);
     }
     this.hash = sha256(bytesOf(line, e, this.hash));
     if (hex(this.hash) !== e.hash) {
@@ -104,13 +104,13 @@ export class Chain {
       this.hash = unhex(c.hash);
     }
     if (c.number !== this.last || c.hash !== hex(this.hash)) {
-      throw new Error(`Checkpoint ${c.number} was signed over another log`);
+      throw new Error(`Checkpoint ${c.number} does not match this log`);
     }
     if (c.key !== (this.key ??= c.key)) {
-      throw new Error(`Checkpoint ${c.number} is signed by another key`);
+      throw new Error(`Checkpoint ${c.number} is signed with a different key`);
     }
     const good = await isSigned(this.cluster, line, c);
-    if (good === false) throw new Error(`Checkpoint ${c.number}: its signature is wrong`);
+    if (good === false) throw new Error(`Checkpoint ${c.number} has an invalid signature`);
     this.signed &&= good !== null;
     this.checkpoints++;
     this.sealed = true;
@@ -119,7 +119,7 @@ export class Chain {
   end() {
     if (!this.sealed) throw new Error("The log has no checkpoint at its end");
     if (this.base !== this.cut) {
-      throw new Error(`The log begins behind entry ${this.base}, and was cut at ${this.cut}`);
+      throw new Error(`The log starts after entry ${this.base}, but was trimmed at ${this.cut}`);
     }
   }
 }

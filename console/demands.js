@@ -1,147 +1,135 @@
-// What a bucket demands of the store (docs/POLICY.md), as a form and as text; beside it
-// what that would mean, and what becomes of an object and why.
+// The data policy of a bucket (docs/POLICY.md): retention, encryption and where data may be
+// stored. The server's dry run shows the effect of a change before it is saved.
 
 import { admin } from "./api.js";
 import { tabs } from "./buckets.js";
-import { ask, button, card, changed, choice, facts, field, h, hint, row, small, table,
-  told } from "./dom.js";
-import { count, end, kept, size, some, time } from "./format.js";
 import { calendar } from "./calendar.js";
-import { policyForm } from "./policy.js";
+import { difference, editor, parseJson } from "./document.js";
+import { card, choice, facts, field, h, hint, row, table } from "./dom.js";
+import { count, end, kept, size, some, time } from "./format.js";
 
-const START = (bucket) => ({ version: 1, bucket, rules: [
-  { name: "keep", retention: { minimum: "30d", maximum: "1y" } }] });
-
-// Of a rule: where it stands, what it is called, and an example or the choices. What else
-// a rule may say stands in the text, and stays as it is.
+// The fields of the form: path in a rule, label, example or choices, and how to read the
+// value. Whatever else a rule has stays as it is.
 const FIELDS = [
-  ["name", "Name"], ["prefix", "Prefix", "all"],
-  ["retention.minimum", "Keep for at least", "30d, 7y"],
-  ["retention.mode", "In mode", ["governance", "compliance"]],
-  ["retention.maximum", "Delete after", "1y"], ["retention.at_end", "How", ["delete", "erase"]],
-  ["retention.versions", "Old versions to keep", "all", Number],
-  ["retention.hold", "Legal hold on everything", [["true", "yes"]], () => true],
-  ["privacy.sealing", "Encryption", ["at-rest", "cluster", "end-to-end"]],
-  ["privacy.key", "Master key", "any"],
+  ["name", "Name", ""], ["prefix", "Prefix", "All objects"],
+  ["retention.minimum", "Keep for at least", "For example 30d or 7y"],
+  ["retention.mode", "Retention mode", [["governance", "Governance"],
+    ["compliance", "Compliance"]]],
+  ["retention.maximum", "Delete after", "For example 1y"],
+  ["retention.at_end", "How to delete", [["delete", "Delete"], ["erase", "Erase with a receipt"]]],
+  ["retention.versions", "Old versions to keep", "All", (n) => /^\d+$/.test(n) ? Number(n) : n],
+  ["retention.hold", "Legal hold", [["true", "On"]], () => true],
+  ["privacy.sealing", "Required encryption", [["at-rest", "Any kind"],
+    ["cluster", "With a master key"], ["end-to-end", "By the client"]]],
+  ["privacy.key", "Required master key", "Any"],
 ];
 
-function set(rule, path, value) {
-  const [name, inner] = path.split(".");
-  if (inner) {
-    rule[name] = { ...rule[name], [inner]: value };
-    if (!Object.values(rule[name]).some((v) => v !== undefined)) delete rule[name];
-  } else {
-    rule[name] = value;
+const fields = (rule) => [h("div", { class: "pair" }, FIELDS.map(([path, label, example]) => {
+  const now = String(path.split(".").reduce((o, name) => o?.[name], rule) ?? "");
+  return field(label, Array.isArray(example) ? choice(path, [["", "Not set"], ...example], now)
+    : h("input", { name: path, value: now, placeholder: example, required: path === "name" }));
+}))];
+
+/** @param {Record<string, string>} form @param {object} [old] */
+function build(form, old) {
+  const rule = structuredClone(old ?? {});
+  for (const [path, , , read = String] of FIELDS) {
+    const [name, inner] = path.split(".");
+    const value = form[path] === "" ? undefined : read(form[path]);
+    rule[name] = inner ? { ...rule[name], [inner]: value } : value;
+    if (inner && Object.values(rule[name]).every((v) => v === undefined)) delete rule[name];
   }
+  return rule;
 }
 
-function ruleForm(rule, write, remove) {
-  return h("fieldset", {}, h("legend", {}, rule.name || "New rule"),
-    FIELDS.map(([path, label, hint, read = String]) => {
-      const now = path.split(".").reduce((o, name) => o?.[name], rule) ?? "";
-      const input = Array.isArray(hint) ? choice(path, [["", "–"], ...hint], String(now))
-        : h("input", { value: now, placeholder: hint });
-      input.addEventListener("change", () => {
-        set(rule, path, input.value === "" ? undefined : read(input.value));
-        write();
-      });
-      return field(label, input);
-    }), small("Remove", `rule ${rule.name}`, remove));
+/**
+ * What a rule requires, in words.
+ * @param {Record<string, any>} rule
+ */
+function demandsOf({ retention: r = {}, privacy: { sealing, key, ...privacy } = {}, recode }) {
+  return [r.minimum && `keep for at least ${r.minimum}${r.mode ? ` in ${r.mode} mode` : ""}`,
+    r.maximum && `${r.at_end ?? "delete"} after ${r.maximum}`,
+    r.versions !== undefined && `keep ${some(r.versions, "old version")}`,
+    r.hold && "legal hold",
+    sealing && `require encryption (${sealing}${key ? `, key ${key}` : ""})`,
+    ...Object.entries(privacy).map(([name, value]) => `${name}: ${value}`),
+    recode && `use the erasure code ${recode.ec} after ${recode.after}`]
+    .filter(Boolean).join("; ") || "nothing";
 }
 
-// What it finds among what is there.
-const meaning = (d) => [
-  d.locks && h("p", { class: "warn" }, "Versioning and Object Lock will be enabled permanently ",
-    "for this bucket."),
-  d.weakens && h("p", { class: "warn" },
-    `It protects less than the present rule “${d.weakens}”.`),
-  ...d.refused.map((why) => h("p", { class: "warn" }, `This would be refused: ${why}`)),
-  d.outside[0] && h("p", { class: "warn" }, "Servers outside the allowed zones: ",
-    d.outside.map((s) => s.name).join(", ")),
-  facts([["Versions checked", count(d.versions)],
-    ["Protected from deletion", count(d.held + d.retained)],
-    ["To be deleted soon", d.due > 0 ? `${some(d.due, "version")}, ${size(d.due_bytes)}` : "none"],
-    d.recoded > 0 && ["To be stored with another erasure code", some(d.recoded, "version")],
-    d.elsewhere > 0 && ["To be moved", some(d.elsewhere, "version")],
-    d.unsealed > 0 && ["Not encrypted as required", some(d.unsealed, "version")]])];
-const dryRun = (body) => admin("POST", "policy", { "dry-run": "" }, { body });
+/** @param {Record<string, any>} rule */
+const describe = (rule) => `${rule.name} (${rule.prefix || "all objects"}): ${demandsOf(rule)}.`;
 
-async function save(bucket, words) {
-  const found = words && await dryRun(words);
-  const done = await ask({
-    title: words ? "Apply this policy?" : "Remove the policy?", verb: words ? "Apply" : "Remove",
-    danger: found.due > 0,
-    body: words ? meaning(found) : h("p", {}, "Present retention of objects stays in force."),
-    act: () => words ? admin("POST", "policy", {}, { body: words })
+// The answer of the dry run, in words.
+const effect = (d) => [h("h3", {}, "Effect on stored objects"), [
+  d.locks && "Versioning and Object Lock will be enabled permanently for this bucket.",
+  d.weakens && `This protects less than the current rule “${d.weakens}”.`,
+  ...d.refused.map((why) => `The server will refuse this policy: ${why}`),
+  d.outside[0] && `These servers are outside the allowed zones: ${
+    d.outside.map((s) => s.name).join(", ")}.`,
+].filter(Boolean).map((words) => h("p", { class: "warn" }, words)),
+facts([["Versions checked", count(d.versions)],
+  ["Protected from deletion", count(d.held + d.retained)],
+  ["Deleted soon", d.due > 0 ? `${some(d.due, "version")}, ${size(d.due_bytes)}` : "None"],
+  d.recoded > 0 && ["Rewritten with another erasure code", some(d.recoded, "version")],
+  d.elsewhere > 0 && ["Moved to other zones", some(d.elsewhere, "version")],
+  d.unsealed > 0 && ["Not encrypted as required", some(d.unsealed, "version")]])];
+
+/**
+ * @param {string} bucket
+ * @param {object[]} rules
+ * @param {object[]} before
+ * @param {string} body
+ */
+async function review(bucket, rules, before, body) {
+  const changes = difference(rules, before, describe);
+  if (!body) {
+    return { title: "Remove the data policy?", verb: "Remove", danger: true,
+      body: [changes, h("p", {}, "Objects that were uploaded under a rule keep their retention.")] };
+  }
+  if (parseJson(body)?.bucket !== bucket) throw new Error(`"bucket" must be "${bucket}".`);
+  const found = await admin("POST", "policy", { "dry-run": "" }, { body });
+  return { danger: found.due > 0, body: [changes,
+    rules.some((rule) => rule.retention?.mode === "compliance") && h("p", { class: "warn" },
+      "Nobody can shorten or remove a rule in compliance mode, not even root."), effect(found)] };
+}
+
+/** @param {string} bucket @param {object | null} policy */
+function rulesEditor(bucket, policy) {
+  const { version = 1, bucket: _, rules: __, ...more } = policy ?? {};
+  return editor({ title: "Data policy", noun: "rule", syntax: "JSON",
+    about: "A data policy says how long objects are kept and how they must be encrypted. " +
+      "If several rules apply to an object, the strictest wins." + (Object.keys(more).length > 0
+      ? ` This policy also sets ${Object.keys(more).join(", ")}; see the JSON.` : ""),
+    read: (document) => document ? [parseJson(document)?.rules ?? []].flat().filter(Boolean) : [],
+    write: (rules) => rules.length + Object.keys(more).length === 0 ? ""
+      : JSON.stringify({ version, bucket, ...more, rules }, null, 2),
+    columns: [["Rule"], ["Prefix"], ["Requires", "long"]],
+    cells: (rule) => [h("b", {}, rule.name), rule.prefix || "All objects", demandsOf(rule)],
+    fields, build, review: (...change) => review(bucket, ...change),
+    save: (body) => body ? admin("POST", "policy", {}, { body })
       : admin("DELETE", "policy", { bucket }),
-  });
-  if (!done) throw new Error("Nothing was changed");
-  changed();
-}
-
-function editor(bucket, policy) {
-  const text = policyForm(policy ? JSON.stringify(policy) : "", START(bucket),
-    "You see the effect before the policy is applied.", (words) => save(bucket, words));
-  const area = text.querySelector("textarea");
-  const rules = h("div", { class: "stack" });
-  let mine = false;
-
-  function draw() {
-    let all;
-    try {
-      all = area.value ? JSON.parse(area.value) : { version: 1, bucket };
-    } catch {
-      return; // while it is typed
-    }
-    const write = () => {
-      mine = true;
-      area.value = JSON.stringify(all, null, 2);
-      area.dispatchEvent(new Event("input"));
-      mine = false;
-    };
-    const change = (list) => {
-      all.rules = list;
-      write();
-      draw();
-    };
-    rules.replaceChildren(...(all.rules ?? []).map((rule, i) => ruleForm(rule, write,
-      () => change(all.rules.filter((_, n) => n !== i)))),
-    button("Add a rule", () => {
-      const list = all.rules ?? [];
-      change([...list, { name: `rule ${list.length + 1}` }]);
-    }, "small"));
-  }
-  area.addEventListener("input", () => mine || draw());
-  draw();
-  text.prepend(rules);
-  return [text, area];
+  }, policy ? JSON.stringify(policy) : "");
 }
 
 async function explain(bucket, key, place) {
   const found = (await calendar(bucket, key)).versions.filter((v) => v.key === key);
-  place.replaceChildren(found.length > 0 ? table("Versions", [["Version of"], ["Protected"],
-    ["Deleted"]], found.map((v) => [time(v.modified_ms), kept(v), end(v)]))
+  place.replaceChildren(found.length > 0 ? table("Versions", [["Version"], ["Protected"],
+    ["Deletion"]], found.map((v) => [time(v.modified_ms), kept(v), end(v)]))
     : hint("No object has this name."));
 }
 
 export async function show([bucket, key = ""], signal) {
   const { policy } = await admin("GET", "policy", { bucket }, { signal });
-  const [form, area] = editor(bucket, policy);
-  const [found, why] = [h("div", { role: "status" }), h("div", { role: "status" })];
+  const why = h("div", { role: "status" });
   const name = h("input", { value: key, required: true, "aria-label": "Name of an object",
-    placeholder: "name of an object" });
+    placeholder: "Name of an object" });
   const look = () => explain(bucket, name.value, why);
 
   if (key) await look();
-  return { title: `Policy of ${bucket}`, content: [tabs(bucket, "Policy"),
-    h("div", { class: "two-thirds" },
-      card("Rules", form),
-      h("div", { class: "stack" },
-        card("Effect on stored objects",
-          hint("This check changes nothing."), found,
-          h("div", { class: "actions" }, button("Check", () => dryRun(area.value)
-            .then((d) => found.replaceChildren(...meaning(d).filter(Boolean)), told)))),
-        card("Explain for one object",
-          row(name, "Explain", look), why))),
+  return { title: `Data policy of ${bucket}`, content: [tabs(bucket, "Data policy"),
+    rulesEditor(bucket, policy),
+    card("Check an object", hint("See how long an object is protected, and when a rule deletes it."),
+      row(name, "Check", look), why),
   ] };
 }

@@ -17,7 +17,7 @@ function state(d, now) {
       : ["off", "enrolment code expired"];
   }
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
-  if (now - d.seen_ms > DAY_MS) return ["warn", "silent"];
+  if (now - d.seen_ms > DAY_MS) return ["warn", "not seen for over a day"];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
   return ["good", "ok"];
 }
@@ -27,16 +27,17 @@ async function enroll() {
     title: "Add a device", verb: "Create the code",
     body: [
       field("Name", h("input", { name: "name", required: true }),
-        "Letters, digits and any of . _ -"),
+        "Use letters, digits, dots, hyphens and underscores."),
       field("Bucket", h("input", { name: "bucket", required: true })),
       field("Prefix", h("input", { name: "prefix" }),
         "The device can only write below this prefix. Default: NAME/."),
       field("Who can read its objects", choice("seal", [
-        ["end-to-end", "Only the owners of these keys"],
-        ["cluster", "The store, for users with access to the bucket"]])),
-      field("Keys", h("textarea", { name: "recipients", rows: "2",
+        ["end-to-end", "Only the holders of the public keys below"],
+        ["cluster", "Users with access to the bucket"]])),
+      field("Public keys", h("textarea", { name: "recipients", rows: "2",
         class: "short" }),
-      "age1…, one on each line, by `godwit identity create`. Leave empty for the store."),
+      "One per line, as “godwit identity create” prints them (age1…). Optional if users " +
+        "with access to the bucket can read the objects."),
     ],
     act: ({ name, bucket, prefix, seal, recipients }) => admin("POST", "devices", {}, {
       body: JSON.stringify({ name, bucket, seal, prefix: prefix || `${name}/`,
@@ -50,15 +51,15 @@ async function enroll() {
   changed();
 }
 
-const revoke = (name) => sure("Revoke", name, "Its uploads are refused from now on; it " +
-  "keeps what it has not delivered. It can continue once it is enrolled again.",
+const revoke = (name) => sure("Revoke", name, "Its uploads are refused from now on. It " +
+  "keeps undelivered objects, and can deliver them if you enrol it again.",
 () => admin("POST", "devices/revoke", { name }));
 
 const remove = (name) => sure("Remove", name, "It disappears from this list. Its objects stay.",
   () => admin("DELETE", "devices", { name }), "#/devices");
 
 const skew = (ms) => ms === undefined ? "–"
-  : Math.abs(ms) < 1000 ? "right" : `${span(Math.abs(ms) / 1000)} ${ms < 0 ? "ahead" : "behind"}`;
+  : Math.abs(ms) < 1000 ? "correct" : `${span(Math.abs(ms) / 1000)} ${ms < 0 ? "ahead" : "behind"}`;
 
 async function one(name, signal) {
   const { devices: [d], now_ms: now } = await admin("GET", "devices", { name },
@@ -75,23 +76,23 @@ async function one(name, signal) {
       card("Not delivered yet",
         h("p", { class: "big" }, count(r.backlog_objects ?? 0),
           h("small", {}, ` objects, ${size(r.backlog_bytes ?? 0)}`)),
-        facts([["Oldest", ago(r.oldest_ms, now)],
+        facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           ["Delivered", count(r.delivered ?? 0)],
           ["Refused", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)]])),
-      card("The device", facts([
+      card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
         ["Clock", skew(r.skew_ms)],
         ["Flash written", size(r.flash_bytes ?? 0)],
-        ["Agent", r.version ?? "–"]])),
+        ["Agent version", r.version ?? "–"]])),
       card("Permissions", facts([
-        ["Writes below", `${d.settings.bucket}/${d.settings.prefix}`],
-        ["Seals to", d.settings.recipients.length > 0
-          ? d.settings.recipients.map((k) => h("code", {}, k)) : "nobody else"],
-        ["Policy", rules ? `version ${rules.version}, obeys ${r.policy_version ?? 0}`
-          : "none of its own"],
+        ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
+        ["Encrypts for", d.settings.recipients.length > 0
+          ? d.settings.recipients.map((k) => h("code", {}, k)) : "The cluster only"],
+        ["Policy", rules ? `Version ${rules.version}; the device has version ${r.policy_version ?? 0}`
+          : "None"],
         r.policy_error && ["Policy refused", r.policy_error]]))),
-    rules && h("details", { class: "card" }, h("summary", {}, "Its policy"),
-      h("pre", {}, JSON.stringify(JSON.parse(rules.document).policy, null, 2))),
+    rules && h("details", { class: "card" }, h("summary", {}, "Show the device policy"),
+      h("pre", { tabindex: "0" }, JSON.stringify(JSON.parse(rules.document).policy, null, 2))),
   ] };
 }
 
@@ -116,8 +117,8 @@ export async function show([name], signal) {
       devices.length > 0 && hint(`${some(devices.length, "device")}; ${
         some(sum("backlog_objects"), "object", "objects")} not delivered yet`),
       button("Add a device", enroll, "primary")),
-    devices.length > 0 ? table("Devices", [["Device"], ["State"], ["Seen", "when"],
-      ["Waiting", "number"], ["Oldest", "side"], ["Clock", "side"],
+    devices.length > 0 ? table("Devices", [["Device"], ["State"], ["Last seen", "when"],
+      ["Backlog", "number"], ["Oldest in backlog", "side"], ["Clock", "side"],
       ["Flash written", "number side"]],
     devices.map((d) => [
       h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
@@ -127,7 +128,7 @@ export async function show([name], signal) {
       d.report ? skew(d.report.skew_ms) : "",
       d.report ? size(d.report.flash_bytes ?? 0) : ""]))
       : empty("No devices yet", h("p", {}, "Devices run ", h("code", {}, "godwit-edge"),
-        ", which seals objects, keeps them through power cuts and days without a ",
-        "link, and delivers each exactly once.")),
+        ", which encrypts objects, keeps them through power cuts and days offline, ",
+        "and delivers each exactly once.")),
   ] };
 }

@@ -34,10 +34,11 @@ const ICONS = {
   devices: "M5 5h6v6H5zM7 5V2.5M9 5V2.5M7 13.5V11M9 13.5V11M5 7H2.5M5 9H2.5M13.5 7H11M13.5 9H11",
   users: "M8 8a2.7 2.7 0 1 0 0-5.4A2.7 2.7 0 0 0 8 8zM2.8 13.5c.8-4.5 9.6-4.5 10.4 0",
   keys: "M9.5 9a3.3 3.3 0 1 0-2.5-2.5L2.5 11v2.5H5V12h1.5v-1.5zM10.7 5.3h.01",
+  groups: "M6 7.5a2.2 2.2 0 1 0 0-4.4A2.2 2.2 0 0 0 6 7.5zM1.8 13c.6-4 7.8-4 8.4 0M10.5 3.3a2.2 2.2 0 0 1 0 4M12 10c1.2.5 2 1.5 2.2 3",
+  encryption: "M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2",
   events: "M4 11V7a4 4 0 0 1 8 0v4l1 1.5H3zM7 14h2",
   erasures: "M3 4.5h10M6 4.5V2.5h4v2M4.2 4.5l.6 9h6.4l.6-9M6.7 7v4M9.3 7v4",
   audit: "M3.5 2.5h9v11h-9zM6 6h4M6 8.5h4M6 11h2",
-  policy: "M8 2l5 2v4c0 3-2 5-5 6-3-1-5-3-5-6V4zM6 8l1.5 1.5L10.5 6.5",
   folder: "M2 4h4.5l1.5 1.5h6v7H2z",
   file: "M4 2.5h5l3 3v8H4zM9 2.5v3h3",
   menu: "M2.5 4.5h11M2.5 8h11M2.5 11.5h11",
@@ -118,19 +119,55 @@ export const pageOf = (...parts) =>
 // A page has changed something: draw it anew.
 export const changed = () => dispatchEvent(new Event("godwit-changed"));
 
-const voice = h("div", { class: "toasts", role: "status" });
+// ---- messages ----
 
-// A line that comes, is read aloud, and goes. Behind a dialog it would be neither
-// seen nor heard.
+const MESSAGE_MS = 6000;
+const messages = h("div", { role: "status" });
+const transfers = h("div", {});
+// Messages and transfers have a row of their own below the page, so they cover nothing.
+export const tray = h("section", { class: "tray", "aria-label": "Messages" }, transfers, messages);
+
+// Shows the latest message. An error stays until it is dismissed; other messages go by
+// themselves. While a dialog is open, the message is part of it, to be seen and read aloud.
 export function say(message, level = "good") {
-  const place = document.querySelector("dialog[open]") ?? document.body;
-  if (voice.parentNode !== place) place.append(voice);
-  const line = h("div", { class: `toast ${level}` }, message);
-  voice.append(line);
-  setTimeout(() => line.remove(), 6000);
+  const inside = [...document.querySelectorAll("dialog[open] .said")].pop();
+  const place = inside ?? messages;
+  const line = h("div", { class: `message ${level}` }, h("span", {}, message),
+    level === "bad" && button("Dismiss", () => line.remove(), "small"));
+  place.querySelectorAll(`.message.${level}`).forEach((old) => old.remove());
+  place.append(line);
+  if (level !== "bad") setTimeout(() => line.remove(), MESSAGE_MS);
 }
 
-export const told = (error) => say(error.message, "bad");
+// Thrown when the user cancels a confirmation. It is no error to report.
+export class Declined extends Error {}
+
+export const told = (error) => error instanceof Declined || say(error.message, "bad");
+
+addEventListener("beforeunload", (event) => {
+  if (transfers.children.length > 0) event.preventDefault();
+});
+
+/**
+ * Shows the progress of an upload or download until `end` is called.
+ * @param {string} title
+ */
+export function transfer(title) {
+  const stop = new AbortController();
+  const bar = h("progress", { max: 1, value: 0, "aria-label": title });
+  const state = h("small", {});
+  const line = h("div", { class: "transfer" }, h("span", {}, title), bar, state,
+    small("Stop", title, () => stop.abort()));
+
+  transfers.append(line);
+  return { signal: stop.signal, end: () => line.remove(),
+    progress: (/** @type {number} */ share, /** @type {string} */ words) => {
+      bar.value = share;
+      state.textContent = words;
+    } };
+}
+
+// ---- building blocks ----
 
 // A command with a button that copies it.
 export function command(line) {
@@ -141,7 +178,7 @@ export function command(line) {
       getSelection().selectAllChildren(code);
       document.execCommand("copy");
     }
-    say("Copied");
+    say("Copied to the clipboard.");
   }, "small");
   const code = h("code", { tabindex: "0" }, line);
   return h("div", { class: "command" }, code, copy);
@@ -152,22 +189,49 @@ export const empty = (title, ...more) =>
 
 // From the top down to this page: [name, href] each; the last has no href.
 export const crumbs = (...places) =>
-  h("nav", { class: "path", "aria-label": "Where this is" }, h("ol", {},
+  h("nav", { class: "path", "aria-label": "Breadcrumb" }, h("ol", {},
     places.map(([name, href]) => h("li", { "aria-current": !href && "page" },
       href ? h("a", { href }, name) : name))));
 
-// @columns: [title, kind]; @rows: arrays of cells.
+// @columns: [title, kind]; @rows: arrays of cells. On a phone a row becomes a block, in which
+// each cell shows its title.
 export const table = (label, columns, rows) =>
-  h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": label },
+  h("div", { class: "scroll", tabindex: "0", role: "group", "aria-label": label },
     h("table", {},
       h("thead", {}, h("tr", {}, columns.map(([title, kind]) =>
-        h("th", { scope: "col", class: kind },
-          title || h("span", { class: "unseen" }, "Actions"))))),
+        h("th", { scope: "col", class: kind }, title && kind !== "pick" ? title
+          : h("span", { class: "unseen" }, title || "Actions"))))),
       h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((cell, i) =>
-        h("td", { class: columns[i][1] }, cell)))))));
+        h("td", { class: columns[i][1], "data-title": columns[i][0] }, cell)))))));
+
+/**
+ * A table with a search field, which looks at the `name` of each row.
+ * @param {string} label @param {string[][]} columns
+ * @param {{ name: string, cells: unknown[] }[]} rows
+ */
+export function filtered(label, columns, rows) {
+  const body = h("div", {});
+  const draw = () => {
+    const shown = rows.filter((r) => r.name.toLowerCase().includes(find.value.toLowerCase()));
+    body.replaceChildren(shown.length > 0 ? table(label, columns, shown.map((r) => r.cells))
+      : empty("No matches"));
+  };
+  const find = h("input", { type: "search", placeholder: `Search ${label.toLowerCase()}`,
+    "aria-label": `Search ${label.toLowerCase()}`, oninput: draw });
+  draw();
+  return [h("div", { class: "search" }, find), body];
+}
 
 export const head = (title, ...more) =>
   h("div", { class: "head" }, h("h1", {}, title), more);
+/**
+ * A card with buttons beside its title.
+ * @param {string} title
+ * @param {unknown} actions
+ * @param {...unknown} more
+ */
+export const panel = (title, actions, ...more) =>
+  h("section", { class: "card" }, h("div", { class: "head" }, h("h2", {}, title), actions), more);
 export const card = (title, ...more) =>
   h("section", { class: "card" }, h("h2", {}, title), more);
 export const hint = (...words) => h("p", { class: "hint" }, words);
@@ -175,11 +239,17 @@ export const facts = (rows) =>
   h("dl", { class: "facts" }, rows.filter(Boolean).map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 
+/** @param {string} label @param {HTMLElement} input @param {string} [hint] */
 export const field = (label, input, hint) =>
   h("label", { class: "field" }, h("span", {}, label), input,
     hint && h("small", {}, hint));
 
+/** @param {string} name @param {string} label @param {boolean} [checked] */
+export const check = (name, label, checked) => h("label", { class: "check" },
+  h("input", { type: "checkbox", name, checked }), h("span", {}, label));
+
 // @options: [value, label] each, or what is both.
+/** @param {string} name @param {any[]} options @param {any} [now] @param {string} [label] */
 export const choice = (name, options, now, label) =>
   h("select", { name, "aria-label": label }, options.map((o) => [o].flat())
     .map(([value, words = value]) => h("option", { value, selected: value === now }, words)));
@@ -193,31 +263,37 @@ export function row(fields, verb, send) {
   return form;
 }
 
-// A dialog with a form. @act gets the form's data and may refuse by throwing;
-// what it gives is what is given, null when the dialog was left.
-export function ask({ title, body, act, verb = "Save", danger = false }) {
+/**
+ * A dialog with a form. `act` gets the form's data and keeps the dialog open by throwing.
+ * Returns the result of `act`, or null if the user left the dialog.
+ * @param {{ title: string, body: unknown, act?: (form: any) => unknown, verb?: string,
+ *   danger?: boolean, wide?: boolean }} dialog
+ * @returns {Promise<any>}
+ */
+export function ask({ title, body, act, verb = "Save", danger = false, wide = false }) {
   return new Promise((resolve) => {
     const wrong = h("p", { class: "wrong", role: "alert" });
     const go = h("button", { class: danger ? "danger" : "primary" }, verb);
     const form = h("form", { method: "dialog" },
-      h("h2", { id: "ask-title" }, title), body, wrong,
+      h("h2", {}, title), body, wrong, h("div", { class: "said", role: "status" }),
       h("div", { class: "actions" },
         button(act ? "Cancel" : "Close", () => dialog.close()), act && go));
-    const dialog = h("dialog", { "aria-labelledby": "ask-title" }, form);
+    const dialog = h("dialog", { "aria-label": title, class: wide && "wide" }, form);
     let result = null;
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
-      go.disabled = true;
+      if (go.ariaDisabled) return;
+      go.ariaDisabled = "true"; // a disabled button would lose the focus
+      wrong.textContent = "";
       try {
         result = (await act(Object.fromEntries(new FormData(form)))) ?? true;
         dialog.close();
       } catch (error) {
         wrong.textContent = error.message;
       }
-      go.disabled = false;
+      go.ariaDisabled = null;
     });
     dialog.addEventListener("close", () => {
-      if (dialog.contains(voice)) document.body.append(voice);
       dialog.remove();
       resolve(result);
     });
@@ -226,11 +302,11 @@ export function ask({ title, body, act, verb = "Save", danger = false }) {
   });
 }
 
-// Before what cannot be taken back: "Remove ann?" Then the page @to, or this one anew.
+// Asks "Delete ann?" before it acts. Then it opens the page @to, or draws this one again.
 export async function sure(verb, what, words, act, to = location.hash) {
   if (await ask({ title: `${verb} ${what}?`, verb, danger: true,
     body: h("p", {}, words), act })) {
-    say(`${what} is ${verb.toLowerCase()}d`);
+    say(`${verb}d ${what}.`);
     if (location.hash === to) changed();
     else location.hash = to;
   }

@@ -8,21 +8,21 @@ import { count, size, some, time } from "./format.js";
 const LEVELS = { running: "warn", blocked: "bad", done: "good", cancelled: "off" };
 
 const subject = (e) => e.selector === "subject" ? `${e.field} = ${e.value}`
-  : e.selector === "device" ? `all of device ${e.value}`
-    : e.selector === "prefix" ? `all below ${e.key || "the bucket"}` : e.key;
+  : e.selector === "device" ? `all objects of device ${e.value}`
+    : e.selector === "prefix" ? `all objects in ${e.key || "the bucket"}` : e.key;
 
 async function begin(bucket) {
   const asked = await ask({
     title: "Erase permanently", verb: "Preview",
     body: [
       field("Bucket", h("input", { name: "bucket", required: true, value: bucket ?? "" })),
-      field("What", choice("by", [["key", "One object"], ["prefix", "All objects with a prefix"],
+      field("What to erase", choice("by", [["key", "One object"], ["prefix", "All objects with a prefix"],
         ["device", "All objects of a device"],
         ["subject", "All objects about a person, by metadata"]])),
       field("Name, prefix, device, or field=value",
         h("input", { name: "value", required: true }),
-        "For a person the value is enough if the bucket's policy names the field."),
-      field("Reason", h("input", { name: "reason" }), "It is part of the receipt."),
+        "For a person, the value is enough if the bucket's data policy names the field."),
+      field("Reason", h("input", { name: "reason" }), "The reason appears in the receipt."),
     ],
     act: async ({ bucket: b, by, value, reason }) => {
       const [name, ...rest] = value.split("=");
@@ -39,8 +39,8 @@ async function begin(bucket) {
     body: [h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
       "again, wherever their bytes are. Other objects are deleted. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
-      "the catalogue still contain what they had."),
-    facts([["Bytes", size(found.bytes)],
+      "the catalogue are not changed."),
+    facts([["Size", size(found.bytes)],
       ["Keys to destroy, unless a copy uses them", count(found.keys_destroyed)],
       found.held + found.retained > 0 && ["Postponed",
         `${found.held} on hold, ${found.retained} under retention: erased when that ends`],
@@ -48,7 +48,7 @@ async function begin(bucket) {
     act: () => admin("POST", "erasures", all),
   });
   if (gone) {
-    say("The erasure has started");
+    say("The erasure has started.");
     changed();
   }
 }
@@ -61,8 +61,8 @@ async function receipt(id) {
   const url = URL.createObjectURL(new Blob([words], { type: "application/jose" }));
 
   await ask({ title: `Receipt of erasure ${id}`, body: [
-    h("p", {}, "Signed by the store; ", h("code", {}, "godwit receipt verify"),
-      " checks it on any machine."),
+    h("p", {}, "The store has signed this receipt. You can check it on any machine with ",
+      h("code", {}, "godwit receipt verify"), "."),
     h("pre", { tabindex: "0" },
       JSON.stringify(JSON.parse(new TextDecoder().decode(bytes)), null, 2)),
     h("a", { class: "button", href: url, download: `erasure-${id}.jws` }, "Download")] });
@@ -74,13 +74,13 @@ const cancel = (id) => ask({ title: `Cancel erasure ${id}?`, verb: "Cancel the e
   act: () => admin("DELETE", "erasures", { id }).then(changed) });
 
 const state = (e) => [badge(LEVELS[e.state], e.state),
-  e.state === "blocked" && h("small", {}, ` ${some(e.held, "hold")}, ${
-    some(e.retained, "retention")}${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
+  e.state === "blocked" && h("small", {}, ` ${count(e.held)} on legal hold, ${
+    count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
   e.state === "done" && !e.clean &&
-    h("small", {}, e.aside ? ` remove ${e.aside}, an earlier catalogue, to finish`
-      : ` traces are being removed from ${some(e.unclean.length, "server")}`)];
+    h("small", {}, e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
+      : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
 
-const list = (erasures) => table("Erasures", [["No.", "number"], ["What", "long"],
+const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", "long"],
   ["State"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],
 erasures.reverse().map((e) => [e.id,
   [`${e.bucket}: ${subject(e)}`, e.reason && h("small", {}, ` ${e.reason}`)],

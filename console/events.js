@@ -8,17 +8,17 @@ import { ago, count, some } from "./format.js";
 
 async function set(t = {}) {
   const made = await ask({
-    title: t.name ? `Change ${t.name}` : "Add a target", verb: t.name ? "Save" : "Add",
+    title: t.name ? `Edit ${t.name}` : "Add a target", verb: t.name ? "Save" : "Add",
     body: [
       !t.name && field("Name", h("input", { name: "name", required: true, maxlength: 64,
         pattern: "[A-Za-z0-9_\\-]+" }),
-      "Letters, digits, - and _. Buckets refer to the target by this name."),
+      "Use letters, digits, hyphens and underscores. Buckets refer to the target by this name."),
       field("URL", h("input", { name: "url", type: "url", required: true,
         value: t.url ?? "", placeholder: "https://HOST/PATH" }),
-      "It must take a POST, and answer 2xx once it has stored the event."),
+      "The endpoint must accept POST requests and return 2xx once it has stored the event."),
       field("Secret", h("input", { name: "secret", minlength: 16, maxlength: 256,
         autocomplete: "off" }),
-      `Signs the messages. Leave empty to ${t.name ? "keep it" : "have one created"}.`),
+      `The store signs events with it. Leave it empty to ${t.name ? "keep it" : "generate one"}.`),
       field("Queue length", h("input", { name: "room", type: "number", min: 1,
         max: 10000000, value: t.room ?? 100000 }),
       "When the queue is full, further events are lost and counted."),
@@ -35,7 +35,8 @@ async function set(t = {}) {
   changed();
 }
 
-const remove = (name) => sure("Remove", name, "This is refused while a bucket sends events to it.",
+const remove = (name) => sure("Remove", name, 
+  "A target can be removed only if no bucket sends events to it.",
   () => admin("DELETE", "events", { name }));
 
 const row = (t) => [
@@ -44,7 +45,7 @@ const row = (t) => [
     t.trouble && h("small", {}, ` ${t.trouble}, ${ago(t.trouble_ms, Date.now())}`),
     t.lost > 0 && h("small", { class: "wrong" }, ` ${some(t.lost, "event")} lost`)],
   count(t.waiting), count(t.sent),
-  [small("Change…", t.name, () => set(t)), small("Remove", t.name, () => remove(t.name))]];
+  [small("Edit", t.name, () => set(t)), small("Remove", t.name, () => remove(t.name))]];
 
 export async function show(_, signal) {
   const body = h("div", {});
@@ -52,7 +53,7 @@ export async function show(_, signal) {
   async function look() {
     const { targets } = await admin("GET", "events", {}, { signal });
     redraw(body, [targets.length > 0 ? table("Targets", [["Target", "long"],
-      ["State", "long"], ["Waiting", "number"], ["Sent", "number side"],
+      ["State", "long"], ["Queued", "number"], ["Sent", "number side"],
       ["", "do"]], targets.map(row))
       : empty("No targets yet", h("p", {}, "A target is an HTTP endpoint that gets events when ",
         "objects are created or deleted. Events are queued while it is down."))]);
@@ -62,6 +63,5 @@ export async function show(_, signal) {
   return { title: "Events", content: [
     head("Events",
       button("Add a target", () => set(), "primary")),
-    hint("Each bucket's settings say which events it sends, and to ",
-      "which target."), body] };
+    hint("Targets receive event notifications. Choose the events in the settings of each bucket."), body] };
 }

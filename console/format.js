@@ -25,6 +25,12 @@ export function span(seconds) {
   return `${Math.floor(whole)} ${one}${part >= 1 ? ` ${Math.floor(part)} ${other}` : ""}`;
 }
 
+/**
+ * One word for a shell.
+ * @param {string} word
+ */
+export const quoted = (word) => `'${word.replace(/'/g, "'\\''")}'`;
+
 const moment = new Intl.DateTimeFormat("en-GB", {
   dateStyle: "medium", timeStyle: "short",
 });
@@ -35,9 +41,9 @@ export const ago = (ms, now) =>
   ms ? (now - ms < 5000 ? "just now" : `${span((now - ms) / 1000)} ago`) : "never";
 
 // What keeps a version, and what ends it: of a policy's report, or the calendar.
-const by = (rule) => rule ? ` by “${rule}”` : "";
-const ENDS = { hide: "hidden", delete: "deleted", erase: "erased" };
-export const kept = (v) => v.kept === "hold" ? `legal hold${by(v.kept_by)}`
-  : v.kept ? `until ${time(v.until_ms)}${by(v.kept_by)}` : "no";
+const by = (rule) => rule ? ` by rule “${rule}”` : "";
+const ENDS = { hide: "Delete marker on", delete: "Deleted on", erase: "Erased on" };
+export const kept = (v) => v.kept === "hold" ? `Legal hold${by(v.kept_by)}`
+  : v.kept ? `Until ${time(v.until_ms)}${by(v.kept_by)}` : "No";
 export const end = (v) => v.ends_ms > 0
-  ? `${ENDS[v.at_end]} ${time(v.ends_ms)}${by(v.ended_by)}` : "never";
+  ? `${ENDS[v.at_end]} ${time(v.ends_ms)}${by(v.ended_by)}` : "Never";

@@ -1,10 +1,11 @@
-// Groups of users: what a group's policy says counts for each of its members, too.
+// Groups of users. The policy of a group applies to each of its members.
 
 import { admin } from "./api.js";
-import { ask, button, card, changed, choice, crumbs, empty, field, h, head, hint, pageOf,
-  row, small, sure, table, told } from "./dom.js";
-import { some, time } from "./format.js";
-import { isOfAccount, ofAccount, policyForm, pretty, READS } from "./policy.js";
+import { ask, button, card, changed, choice, crumbs, field, h, head, hint, pageOf, row, small,
+  sure, table, told } from "./dom.js";
+import { time } from "./format.js";
+import { identityPolicy, isOfAccount, managedPolicies } from "./policy.js";
+import { nameOf } from "./users.js";
 
 export async function add() {
   const made = await ask({ title: "Create a group", verb: "Create",
@@ -14,45 +15,38 @@ export async function add() {
   if (made) location.hash = pageOf("groups", made);
 }
 
-const remove = (name) => sure("Remove", name,
-  "Its members stay, but lose the permissions that came from the group.",
+const remove = (name) => sure("Delete", nameOf(name).name,
+  "Its members stay, but they lose the permissions of the group.",
   () => admin("DELETE", "groups", { name }), "#/users");
-
-export const list = (groups) => groups.length > 0
-  ? table("Groups", [["Group"], ["Permissions", "long"], ["Members", "side"]],
-    groups.map((g) => [h("a", { href: pageOf("groups", g.name), class: "main" }, g.name),
-      pretty(g.policy, "none"), some(g.members.length, "user")]))
-  : hint("No groups. A group gives its policy to all of its members.");
 
 function members({ name, members: inside }, users) {
   const fixed = isOfAccount(name);
   const others = users.filter((u) => !isOfAccount(u.name) && !inside.includes(u.name));
   const join = ({ user }) => admin("POST", "groups/members", { name, user }).then(changed);
 
-  return [inside.length > 0 ? table("Members", [["Member"], ["", "do"]],
+  return card("Members", inside.length > 0 ? table("Members", [["User"], ["", "do"]],
     inside.map((user) => [
-      h("a", { href: pageOf("users", user), class: "main" }, user),
+      h("a", { href: pageOf("users", user), class: "main" }, nameOf(user).name),
       !fixed && small("Remove", user, () => admin("DELETE", "groups/members",
         { name, user }).then(changed, told))]))
-    : empty("No members"), !fixed && others.length > 0 &&
-    row(choice("user", others.map((u) => u.name), "", "User"), "Add", join)];
+    : hint("No members yet."), !fixed && others.length > 0 &&
+    row(choice("user", others.map((u) => u.name), "", "User"), "Add member", join));
 }
 
-export async function show([name], signal) {
+export async function show([full], signal) {
   const [{ groups }, { users }] = await Promise.all([
     admin("GET", "groups", {}, { signal }), admin("GET", "users", {}, { signal })]);
-  const g = groups.find((x) => x.name === name);
+  const g = groups.find((x) => x.name === full);
+  const { name, source } = nameOf(full ?? "");
   if (!g) throw new Error(`There is no group ${name}`);
 
   return { title: name, content: [
-    crumbs(["Users", "#/users"], [name]),
-    head(name,
-      hint(`Group, created ${time(g.created_ms)}`),
-      button("Remove", () => remove(name))),
+    crumbs(["Users and groups", "#/users"], [name]),
+    head(name, button("Delete group", () => remove(full))),
+    hint(`Created ${time(g.created_ms)} (${source}).`),
     members(g, users),
-    card("Policy",
-      isOfAccount(name) ? ofAccount(g.policy)
-        : policyForm(g.policy, READS, "Members have these permissions besides their own.", (body) =>
-          admin("POST", "groups", { name, update: "" }, { body }).then(changed))),
+    isOfAccount(full) ? managedPolicies(g.policy)
+      : identityPolicy(g.policy, "Members get these permissions in addition to their own policy.",
+        (body) => admin("POST", "groups", { name, update: "" }, { body })),
   ] };
 }

@@ -1,55 +1,61 @@
-// How a cluster is, from what /-/status says: a sentence, and what to do. Pure.
+// The state of the cluster as a headline and advice, from /-/status. Pure functions.
 
 import { some, span } from "./format.js";
 
-const names = (list) => list.map((s) => s.name).join(", ");
+const names = (list) => new Intl.ListFormat("en").format(list.map((s) => s.name));
 
-// Each judges one thing; the first one that speaks gives the sentence.
+/**
+ * An election takes less than 5 seconds.
+ * @param {any} s the status
+ */
+const hasNoQuorum = (s) => s.cluster && !s.catalogue.leader && !s.cluster.starting &&
+  !(s.catalogue.leaderless_ms < 5000);
+
+// Each checks one thing. The first finding is the headline.
 const judges = [
   (s) => s.removed && {
     level: "bad", title: "This server was removed from the cluster.",
     advice: "Stop it, and open the console of another server.",
   },
-  // An election takes less.
-  (s) => s.cluster && !s.catalogue.leader &&
-    !s.cluster.starting && !(s.catalogue.leaderless_ms < 5000) && {
-    level: "bad", title: "Nothing can be written.",
-    advice: "A majority of the servers that vote on the catalogue is " +
-      `missing. Start ${names(silent(s)) || "the servers that are down"}.`,
+  (s) => hasNoQuorum(s) && {
+    level: "bad", title: "The cluster has lost its quorum.",
+    advice: "It cannot serve requests until a majority of the voting servers is running. " +
+      `Start ${names(silent(s)) || "the servers that are down"}.`,
   },
-  (s) => !s.ready && {
+  (s) => !s.ready && !hasNoQuorum(s) && {
     level: "warn", title: "This server is starting.",
-    advice: "It waits for a majority of the servers. This takes seconds if they are running.",
+    advice: "It is waiting for a majority of the servers. This takes seconds if they are running.",
   },
   (s) => s.cluster?.layout?.lost > 0 && {
     level: "bad", title: "Some objects cannot be read.",
-    advice: `${some(s.cluster.layout.lost, "placement group misses",
-      "placement groups miss")} too many shards. Bring back the drives or ` +
-      "servers that are gone: nothing was deleted.",
+    advice: "Too many of their shards are unavailable. Nothing was deleted: bring back the " +
+      "missing drives or servers.",
   },
-  (s) => silent(s).length > 0 && {
-    level: "warn",
-    title: `${some(silent(s).length, "server does", "servers do")} not answer.`,
-    advice: `${names(silent(s))}: check that it is running and reaches the other servers.` +
-      (s.catalogue.leader && !s.cluster.layout.lost
-        ? " Reads and writes still work." : ""),
+  (s) => silent(s).length > 0 && !hasNoQuorum(s) && {
+    level: "bad",
+    title: silent(s).length === 1 ? `Server ${names(silent(s))} is down.`
+      : `${silent(s).length} servers are down: ${names(silent(s))}.`,
+    advice: (s.catalogue.leader && !s.cluster.layout.lost
+      ? `Reads and writes still work. ${survival(s)} ` : "") +
+      `Check that ${silent(s).length === 1 ? "the server is" : "they are"} running and reachable.`,
   },
   (s) => bad(s).length > 0 && {
     level: "warn",
     title: `${some(bad(s).length, "drive has", "drives have")} a problem.`,
     advice: [...new Set(bad(s).map(why))].map((reason) => `Drive ${bad(s)
-      .filter((d) => why(d) === reason).map((d) => d.id).join(", ")}: ${reason}.`).join(" "),
+      .filter((d) => why(d) === reason).map((d) => d.id).join(", ")}: ${reason}.`).join(" ") +
+      ` ${survival(s)}`,
   },
-  (s) => s.cluster?.layout?.degraded > 0 && {
+  (s) => s.cluster?.layout?.degraded > 0 && !s.cluster.layout.lost && silent(s).length === 0 && {
     level: "warn", title: "Some shards are missing.",
-    advice: "Every object can be read. The shards come back with their server or " +
-      "drive, or are rebuilt on others" + (s.cluster.layout.eta_s > 0
-      ? `, in about ${span(s.cluster.layout.eta_s)}.` : " when it stays away."),
+    advice: "Every object can still be read. " + (s.cluster.layout.eta_s > 0
+      ? `Rebuilding takes about ${span(s.cluster.layout.eta_s)}.`
+      : "If the server or drive does not come back, its shards are rebuilt on other drives."),
   },
 ];
 
-// Its drives are missed before its word is.
-const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited &&
+// The drives of a server time out before its heartbeat does.
+export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited &&
   (!x.heard ||
     drivesOf(s).some((d) => d.server === x.id && d.state === "silent")));
 export const drivesOf = (s) => s.cluster?.drives?.length
@@ -58,21 +64,36 @@ const why = (d) => d.reason || d.state;
 const bad = (s) => drivesOf(s).filter((d) =>
   !["up", "draining", "removed", "silent", "awaited"].includes(d.state));
 
-// What may be lost with nothing lost, as a sentence.
+/**
+ * The servers that vote on the catalogue and are running, beyond a majority.
+ * @param {any} s the status
+ * @param {number} [without] a server to count as stopped
+ */
+export function spareVoters(s, without) {
+  const voters = s.cluster.servers.filter((x) => x.catalogue === "votes");
+  return voters.filter((x) => x.id !== without && !silent(s).includes(x)).length -
+    Math.floor(voters.length / 2) - 1;
+}
+
+// Which failures the store survives now, in a sentence or two.
 export function survival(s) {
   const said = s.cluster?.layout?.survives;
-  if (said) return `The store ${said}.`;
+  if (said) {
+    return (said.endsWith("no drive") ? "If a drive fails now, data can be lost."
+      : `The data ${said.replace(/\bnode/, "server")}.`) +
+      (s.cluster.servers.length > 1 && spareVoters(s) === 0
+        ? " If a voting server stops now, the cluster loses its quorum." : "");
+  }
   const [, ...parity] = s.ec.split("+").map(Number);
   const any = parity.length > 1 ? parity[1] + 1 : parity[0];
-  const up = s.drives.filter((d) => d.state !== "removed").length;
-  return any > 0 && up > any
-    ? `Any ${any === 1 ? "drive" : `${any} of the ${up} drives`} can fail, ` +
-      "and no data is lost."
-    : "No drive can be lost: there is one copy of everything.";
+  const drives = s.drives.filter((d) => d.state !== "removed");
+  const left = drives.length > any ? any - drives.filter((d) => d.state === "failed").length : 0;
+  return left > 0 ? `The data survives the loss of any ${some(left, "drive")}.`
+    : "If a drive fails now, data can be lost.";
 }
 
 export function judge(s) {
   const found = judges.map((j) => j(s)).filter(Boolean);
   return found.length > 0 ? found
-    : [{ level: "good", title: "All is well.", advice: survival(s) }];
+    : [{ level: "good", title: "The store is healthy.", advice: survival(s) }];
 }

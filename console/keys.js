@@ -1,63 +1,65 @@
-// Master keys: they wrap the key of each encrypted object, and the root key wraps them.
+// Access keys, with which users and programs sign their requests.
 
 import { admin } from "./api.js";
-import { ask, badge, button, changed, command, facts, field, h, head, hint, small, sure,
-  table } from "./dom.js";
-import { some, time } from "./format.js";
+import { ask, button, changed, choice, command, empty, field, filtered, h, head, hint, pageOf,
+  small, sure, table } from "./dom.js";
+import { time } from "./format.js";
+import { isOfAccount } from "./policy.js";
+import { nameOf } from "./users.js";
 
-const set = (query, title, words, verb) => ask({ title, verb,
-  body: h("p", {}, words), act: () => admin("POST", "master-keys", query).then(changed) });
+const AT_ONCE = 6; // users whose keys are requested together
 
-const make = () => ask({ title: "Create a master key", verb: "Create",
-  body: field("Name", h("input", { name: "name", required: true, maxlength: 128 }),
-    "Letters, digits and any of -_./ Buckets and uploads refer to the key by this name."),
-  act: ({ name }) => admin("POST", "master-keys", { name, create: "" }).then(changed) });
+export const showKey = (made) => ask({ title: `Access key for ${made.name}`, body: [
+  h("p", {}, "Copy the secret key now. It is not shown again."),
+  h("h3", {}, "Access key"), command(made.access_key),
+  h("h3", {}, "Secret key"), command(made.secret_key)] });
 
-const rotate = (name) => set({ name, rotate: "" }, `Rotate ${name}?`,
-  "New uploads use a new version of the key. Existing objects stay readable.",
-  "Rotate");
-const disable = (name) => sure("Disable", name, "Objects that it encrypts can be neither read " +
-  "nor written until you enable it again.",
-() => admin("POST", "master-keys", { name, disable: "" }));
-const enable = (name) => admin("POST", "master-keys", { name, enable: "" }).then(changed);
+/** @param {string} name */
+const create = (name) => admin("POST", "keys", {}, { body: JSON.stringify({ name }) });
+/** @param {string} name */
+export const addKey = (name) => create(name).then(showKey).then(changed);
 
-const changeRoot = () => set({ root: "" }, "Replace the root key?",
-  "All servers must be running. Objects are not rewritten. Copies of the old key and " +
-  "earlier backups of the catalogue cannot open anything encrypted from now on.", "Replace");
-
-const row = (k) => [h("b", {}, k.name), k.disabled ? badge("bad", "disabled")
-  : badge("good", "in use"), k.number, time(k.created_ms),
-k.number > 1 ? time(k.rotated_ms) : "",
-[small("Rotate", k.name, () => rotate(k.name)),
-  k.disabled ? small("Enable", k.name, () => enable(k.name))
-    : small("Disable", k.name, () => disable(k.name))]];
-
-function rootCard(root) {
-  return h("section", { class: "card" },
-    h("div", { class: "head" }, h("h2", {}, "Root key"),
-      root.mark && button("Replace…", changeRoot, "small")),
-    root.mark ? facts([["State", root.unclean.length > 0
-      ? badge("warn", `traces of the previous key on ${some(root.unclean.length, "server")}`)
-      : badge("good", "in use")],
-    ["Fingerprint", h("code", {}, root.mark)], ["Source", h("code", {}, root.source)],
-    root.changed_ms > 0 && ["Changed", time(root.changed_ms)]])
-      : h("p", { class: "warn" }, "This server has no root key and cannot read encrypted objects. ",
-        "Start it with the key of the other servers."),
-    hint("Keep a copy, and not with the backups: without this key all encrypted objects ",
-      "are lost. To read it from a file or a vault, start each server like this:"),
-    command("godwit server … --master-key-command 'vault kv get -field=key godwit'"));
+/** @param {string[]} names */
+async function addKeyFor(names) {
+  const made = await ask({ title: "Create an access key", verb: "Create",
+    body: field("User", choice("name", names), "The key has the permissions of this user."),
+    act: ({ name }) => create(name) });
+  if (made) await showKey(made).then(changed);
 }
 
-export async function show(_, signal) {
-  const { root, keys } = await admin("GET", "master-keys", {}, { signal });
+const COLUMNS = [["Access key"], ["Created", "side"], ["", "do"]];
+/** @param {{ access_key: string, created_ms: number }} key */
+const cells = ({ access_key, created_ms }) => [h("code", {}, access_key), time(created_ms),
+  small("Delete", access_key, () => sure("Delete", access_key,
+    "Requests and sessions that use this key stop working at once.",
+    () => admin("DELETE", "keys", { access_key })))];
 
-  return { title: "Encryption keys", content: [
-    head("Master keys",
-      button("Create key", make, "primary")),
-    table("Master keys", [["Name"], ["State"], ["Version", "number side"], ["Created", "side"],
-      ["Rotated", "side"], ["", "do"]], keys.map(row)),
-    hint("The key “s3” is used where encryption names no key. The default ",
-      "encryption of a bucket is in its settings."),
-    rootCard(root),
+/** @param {{ access_key: string, created_ms: number }[]} keys */
+export const keyTable = (keys) => table("Access keys", COLUMNS, keys.map(cells));
+
+export async function show(_, signal) {
+  const names = (await admin("GET", "users", {}, { signal })).users.map((u) => u.name)
+    .filter((name) => !nameOf(name).kind);
+  const ours = names.filter((name) => !isOfAccount(name));
+  const rowsOf = async (user) => (await admin("GET", "keys", { user }, { signal })).keys
+    .map((key) => {
+      const [code, ...rest] = cells(key);
+      return { name: `${key.access_key} ${user}`,
+        cells: [code, h("a", { href: pageOf("users", user) }, nameOf(user).name), ...rest] };
+    });
+  const rows = [];
+
+  for (let i = 0; i < names.length; i += AT_ONCE) {
+    rows.push(...(await Promise.all(names.slice(i, i + AT_ONCE).map(rowsOf))).flat());
+  }
+  return { title: "Access keys", content: [
+    head("Access keys",
+      ours.length > 0 && button("Create access key", () => addKeyFor(ours), "primary")),
+    hint("Programs and people sign their requests with access keys. The keys of root are not ",
+      "listed here. Keys that encrypt objects are under ",
+      h("a", { href: "#/encryption" }, "Encryption"), "."),
+    rows.length > 0 ? filtered("Access keys", [COLUMNS[0], ["User"], ...COLUMNS.slice(1)], rows)
+      : empty("No access keys yet", h("p", {}, h("a", { href: "#/users" }, "Create a user"),
+        " to get one.")),
   ] };
 }

@@ -1,7 +1,7 @@
 // The frame around all pages: signing in, the menu, and which page is shown.
 
-import { signIn, signOut, whenOver, who } from "./api.js";
-import { button, field, h, hint, icon } from "./dom.js";
+import { loadPermissions, may, signIn, signOut, whenOver, who } from "./api.js";
+import { button, field, h, hint, icon, tray } from "./dom.js";
 import { trouble } from "./trouble.js";
 import * as audit from "./audit.js";
 import * as bucket from "./bucket.js";
@@ -9,6 +9,7 @@ import * as buckets from "./buckets.js";
 import * as calendar from "./calendar.js";
 import * as demands from "./demands.js";
 import * as devices from "./devices.js";
+import * as encryption from "./encryption.js";
 import * as erasures from "./erasures.js";
 import * as events from "./events.js";
 import * as groups from "./groups.js";
@@ -19,18 +20,22 @@ import * as overview from "./overview.js";
 import * as servers from "./servers.js";
 import * as users from "./users.js";
 
-// The menu. #/NAME/ARGUMENT/... shows pages[NAME](arguments, life).
+// The menu: name, title, page, and the admin operation that the page needs.
+// #/NAME/ARGUMENT/... shows pages[NAME](arguments, life).
 const menu = [
-  ["overview", "Overview", overview.show],
+  ["overview", "Overview", overview.show, "Status"],
   ["buckets", "Buckets", buckets.show],
-  ["servers", "Servers", servers.show],
-  ["devices", "Devices", devices.show],
-  ["users", "Users", users.show],
-  ["keys", "Encryption", keys.show],
-  ["events", "Events", events.show],
-  ["erasures", "Erasures", erasures.show],
-  ["audit", "Audit log", audit.show],
+  ["servers", "Servers", servers.show, "Status"],
+  ["devices", "Devices", devices.show, "AdminDevices"],
+  ["users", "Users and groups", users.show, "AdminUsers"],
+  ["keys", "Access keys", keys.show, "AdminKeys"],
+  ["encryption", "Encryption", encryption.show, "AdminMasterKeys"],
+  ["events", "Events", events.show, "AdminEvents"],
+  ["erasures", "Erasures", erasures.show, "AdminErasures"],
+  ["audit", "Audit log", audit.show, "AdminAudit"],
 ];
+const offered = () => menu.filter(([, , , operation]) => !operation || may(operation));
+const home = () => offered()[0][0];
 const pages = { ...Object.fromEntries(menu.map(([n, , show]) => [n, show])),
   bucket: bucket.show, calendar: calendar.show, deleted: objects.showDeleted,
   groups: groups.show, object: object.show, objects: objects.show, policy: demands.show };
@@ -70,9 +75,9 @@ function signInPage(why) {
     field("Access key", access),
     field("Secret key", secret),
     wrong, go,
-    hint("The keys of root are in ",
-      h("code", {}, "DIR/credentials"), " on the server. The secret key is not ",
-      "stored: the console uses temporary credentials."),
+    hint("The root user's keys are in the file ",
+      h("code", {}, "credentials"), " in the server's data directory. Your secret key is ",
+      "not stored: the console uses temporary credentials."),
     !isSecureContext && h("p", { class: "hint warn" }, "This connection is not ",
       "encrypted: anyone on the network path can read what you see and act as you ",
       "until the session ends. To prevent this, start the server with ",
@@ -84,7 +89,7 @@ function signInPage(why) {
     wrong.textContent = "";
     try {
       await signIn(access.value.trim(), secret.value.trim());
-      frame();
+      await frame();
     } catch (error) {
       const { title, advice } = trouble(error);
       wrong.textContent = `${title} ${advice}`;
@@ -103,9 +108,11 @@ function signInPage(why) {
 
 // ---- the frame ----
 
-function frame() {
+async function frame() {
+  await loadPermissions();
+  if (!who()) return; // the session has expired
   const nav = h("nav", { id: "menu", "aria-label": "Pages" },
-    menu.map(([name, title]) =>
+    offered().map(([name, title]) =>
       h("a", { href: `#/${name}`, "data-page": name }, icon(name), title)));
   const toggle = h("button", { type: "button", class: "quiet menu-button",
     "aria-expanded": "false", "aria-controls": "menu",
@@ -125,20 +132,21 @@ function frame() {
     } }, "Skip to content"),
     h("header", {},
       toggle,
-      h("a", { class: "brand", href: "#/overview" },
+      h("a", { class: "brand", href: `#/${home()}` },
         h("img", { src: "/-/console/icon.svg", alt: "" }), "Godwit"),
       nav,
       h("div", { class: "me" },
         h("span", { class: "name", title: "Signed in" }, who().name),
         h("button", { type: "button", class: "quiet", onclick: turnTheme,
-          "aria-label": "Light or dark", title: "Light or dark" },
+          "aria-label": "Switch theme", title: "Switch theme" },
         icon("theme")),
         h("button", { type: "button", class: "quiet", "aria-label": "Sign out",
           title: "Sign out", onclick: () => {
             signOut();
             signInPage();
           } }, icon("out")))),
-    main);
+    main, tray);
+  main.replaceChildren();
   show();
 }
 
@@ -147,9 +155,9 @@ function frame() {
 function place() {
   const [name, ...rest] = location.hash.replace(/^#\/?/, "").split("/");
   try {
-    return [name || "overview", rest.map(decodeURIComponent)];
+    return [name || home(), rest.map(decodeURIComponent)];
   } catch {
-    return ["overview", []];
+    return [home(), []];
   }
 }
 
@@ -167,17 +175,13 @@ async function show() {
   }
   main.setAttribute("aria-busy", "true");
   try {
-    if (!pages[name]) throw new Error(`There is no page "${name}".`);
+    if (!Object.hasOwn(pages, name)) throw new Error(`There is no page "${name}".`);
     const { title, content } = await pages[name](rest, mine.signal);
     if (mine.signal.aborted) return;
     document.title = `${title} · Godwit`;
     main.replaceChildren(...[content].flat(Infinity).filter(Boolean));
   } catch (error) {
     if (mine.signal.aborted) return;
-    if (error.code === "AccessDenied" && !location.hash) { // just signed in
-      location.hash = "#/buckets";
-      return;
-    }
     const { title, advice } = trouble(error);
     document.title = `${title} · Godwit`;
     main.replaceChildren(h("div", { class: "empty", role: "alert" },
@@ -191,7 +195,12 @@ async function show() {
 }
 
 addEventListener("hashchange", () => {
-  if (who()) show().then(() => main.focus({ preventScroll: true }));
+  if (!who() || !main.isConnected) return;
+  document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
+  show().then(() => {
+    main.scrollTo(0, 0);
+    main.focus();
+  });
 });
 // "/" finds, as it does elsewhere.
 addEventListener("keydown", (event) => {

@@ -1,8 +1,7 @@
-// What a bucket tells of its objects, and whom. Rules that others made go back as they
-// came.
+// The event notifications of a bucket. Rules that the form cannot make are kept as they are.
 
 import { adminMaybe, all, s3, text, xml, xmlText } from "./api.js";
-import { card, changed, choice, h, hint, row, small, table, told } from "./dom.js";
+import { ask, button, changed, choice, field, h, hint, panel, small, sure, table } from "./dom.js";
 
 const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
   ["LifecycleExpiration:*", "expired by a lifecycle rule"], ["ObjectTagging:*", "tagged"],
@@ -10,14 +9,14 @@ const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
 const label = (event) => KINDS.find(([name]) => event === `s3:${name}`)?.[1] ?? event;
 
 const save = (bucket, rules) => s3("PUT", bucket, undefined, { query: { notification: "" },
-  body: xml("NotificationConfiguration", ...rules) }).then(changed, told);
+  body: xml("NotificationConfiguration", ...rules) });
 
 // Of one rule: its target, and what a name has to begin and end with.
 const targetOf = (rule) => ["Queue", "Topic", "CloudFunction"]
   .map((name) => text(rule, name)).join("").split(":").at(-1);
 const filterOf = (rule) => ["prefix", "suffix"].map((name) =>
   text(all(all(all(rule, "Filter")[0], "S3Key")[0], "FilterRule")
-    .find((f) => text(f, "Name").toLowerCase() === name), "Value")).join("…");
+    .find((f) => text(f, "Name").toLowerCase() === name), "Value"));
 
 const filter = (name, value) => value && xml("FilterRule", xmlText("Name", name),
   xmlText("Value", value));
@@ -28,23 +27,26 @@ const written = ({ event, target, prefix, suffix }) => xml("QueueConfiguration",
 export async function notifications(bucket) {
   const [answer, known] = await Promise.all([
     s3("GET", bucket, undefined, { query: { notification: "" } }),
-    adminMaybe("GET", "events", {})]);
+    adminMaybe("AdminEvents", "events", {})]);
   const rules = [...answer.children];
   const raw = rules.map((rule) => rule.outerHTML);
-  const box = (name, hint) => h("input", { name, placeholder: hint, "aria-label": hint });
-  const form = row([
-    choice("event", KINDS.map(([value, words]) => [value, `When ${words}`]), "",
-      "When an object is"),
-    box("prefix", "prefix"), box("suffix", "suffix"),
-    known ? choice("target", known.targets.map((t) => t.name), "", "Target")
-      : box("target", "target")], "Add", (all) => save(bucket, [...raw, written(all)]));
+  const add = () => ask({ title: "Add an event notification", verb: "Add", body: [
+    field("When an object is", choice("event", KINDS)),
+    field("Prefix", h("input", { name: "prefix" }), "Optional: only names that start with it."),
+    field("Suffix", h("input", { name: "suffix" }), "Optional: only names that end with it."),
+    field("Target", known ? choice("target", known.targets.map((t) => t.name))
+      : h("input", { name: "target", required: true }))],
+  act: (form) => save(bucket, [...raw, written(form)]).then(changed) });
+  const hasTargets = known?.targets.length !== 0;
 
-  return card("Events",
-    rules.length > 0 && table("Events", [["When an object is"], ["Name", "long"],
-      ["Target"], ["", "do"]], rules.map((rule, i) => [
+  return panel("Event notifications", hasTargets && button("Add notification", add, "small"),
+    hint("The bucket can notify an HTTP endpoint when objects change. ", !hasTargets &&
+      [h("a", { href: "#/events" }, "Add a target"), " first."]),
+    rules.length > 0 && table("Event notifications", [["When an object is"], ["Prefix"],
+      ["Suffix"], ["Target"], ["", "do"]], rules.map((rule, i) => [
       all(rule, "Event").map((e) => label(e.textContent)).join(", "),
-      filterOf(rule), targetOf(rule),
-      small("Remove", `rule ${i + 1}`, () => save(bucket, raw.filter((_, n) => n !== i)))])),
-    known?.targets.length === 0 ? hint("No targets yet. First add a ",
-      h("a", { href: "#/events" }, "target"), ".") : form);
+      ...filterOf(rule), targetOf(rule),
+      small("Remove", `notification ${i + 1}`, () => sure("Remove", "this notification",
+        `These events will no longer be sent to ${targetOf(rule)}.`,
+        () => save(bucket, raw.filter((_, n) => n !== i))))])));
 }

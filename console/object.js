@@ -1,65 +1,12 @@
-// One object: what is in it, what is known of it, its versions, where it lies.
+// One object: its content, details, versions, and where it is stored.
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, pathOf, s3, secondsLeft, send,
   text, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, empty, facts, field, h, hint,
-  pageOf, small, sure, table, told } from "./dom.js";
-import { size, some, span, time } from "./format.js";
+  pageOf, panel, small, sure, table, told } from "./dom.js";
+import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
-
-const TEXT_MAX = 256 << 10;
-const IMAGE_MAX = 32 << 20;
-
-// ---- looking inside ----
-
-// Only what a picture begins with makes one: names and types are anyone's to
-// choose, and a drawing in SVG is a page.
-const PICTURES = [
-  ["image/png", /^\x89PNG\r\n/], ["image/jpeg", /^\xff\xd8\xff/],
-  ["image/gif", /^GIF8[79]a/], ["image/webp", /^RIFF[^]{4}WEBP/],
-  ["image/avif", /^[^]{4}ftypavif/],
-];
-
-// JSON on lines of its own; other text, and numbers that JavaScript would round, as it is.
-function readable(words) {
-  try {
-    const shown = JSON.stringify(JSON.parse(words), null, 2);
-    return shown.replace(/\s/g, "") === words.replace(/\s/g, "") ? shown : words;
-  } catch {
-    return words;
-  }
-}
-
-async function preview(bucket, key, query, bytes, signal) {
-  const reply = await send("GET", pathOf(bucket, key), { query, signal,
-    headers: bytes > 0 ? { range: `bytes=0-${TEXT_MAX - 1}` } : {} });
-  const start = new Uint8Array(await reply.arrayBuffer());
-  const [, player] = /^(audio|video)\//.exec(reply.headers.get("content-type")) ?? [];
-  const letters = String.fromCharCode(...start.subarray(0, 16));
-  const [type] = PICTURES.find(([, magic]) => magic.test(letters)) ?? [];
-
-  if (type && bytes <= IMAGE_MAX) {
-    const all = bytes <= start.length ? start : await (await send("GET",
-      pathOf(bucket, key), { query, signal })).arrayBuffer();
-    const url = URL.createObjectURL(new Blob([all], { type }));
-    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
-    return h("img", { class: "picture", src: url, alt: `Preview of ${key}` });
-  }
-  if (player) {
-    return h(player, { class: "picture", controls: true, "aria-label": `Preview of ${key}`,
-      src: linkTo(bucket, key, Math.min(3600, secondsLeft() - 1), query) });
-  }
-  try {
-    const words = new TextDecoder("utf-8", { fatal: true })
-      .decode(start, { stream: bytes > start.length });
-    if (bytes === 0) return hint("The object is empty.");
-    if (!words.includes("\0")) {
-      return [h("pre", { tabindex: "0", "aria-label": "Preview" }, readable(words)),
-        bytes > start.length && hint(`The first ${size(start.length)} of ${size(bytes)}.`)];
-    }
-  } catch { /* no text either */ }
-  return hint("No preview for this type: download it to open it.");
-}
+import { preview } from "./preview.js";
 
 // ---- acting ----
 
@@ -80,18 +27,18 @@ async function share(bucket, key, versionId) {
     body: [h("p", {}, "Anyone who has the link can read this object, and nothing ",
       "else, until the link expires."),
     field("Expires after", choice("seconds",
-      [...choices, [most - 1, `${span(most)}, with your session`]]))],
+      [...choices, [most - 1, `${span(most)}, when your session ends`]]))],
     act: (form) => Number(form.seconds),
   });
   if (seconds) {
-    await ask({ title: "The link", body: command(location.origin +
+    await ask({ title: "Copy the link", body: command(location.origin +
       linkTo(bucket, key, seconds, { versionId })) });
   }
 }
 
 const remove = (bucket, key, versionId) => sure("Delete",
   versionId ? `this version of ${key}` : key, versionId ? "This cannot be undone."
-    : "If the bucket has versioning it can be restored; otherwise it is gone.",
+    : "The object can be restored only if the bucket has versioning.",
   () => deleteObjects(bucket, [[key, versionId]]),
   versionId ? undefined : pageOf("objects", bucket, key.slice(0, key.lastIndexOf("/") + 1)));
 
@@ -107,7 +54,7 @@ function details(head) {
     ["Modified", time(get("last-modified"))],
     ["ETag", h("code", {}, get("etag"))],
     get("x-amz-version-id") && ["Version", h("code", {}, get("x-amz-version-id"))],
-    get("x-amz-server-side-encryption") && ["Encryption key",
+    get("x-amz-server-side-encryption") && ["Encryption",
       get("x-amz-server-side-encryption-aws-kms-key-id") ??
       get("x-amz-server-side-encryption")],
     ...mine.map(([name, value]) => [name.slice("x-amz-meta-".length), value]),
@@ -119,7 +66,7 @@ async function tags(bucket, key, query) {
   const list = all(all(answer, "TagSet")[0], "Tag")
     .map((t) => [text(t, "Key"), text(t, "Value")]);
   const edit = () => ask({
-    title: "Tags", body: field("One on each line: name=value",
+    title: "Tags", body: field("One tag per line, as key=value",
       h("textarea", { name: "tags", rows: "6" },
         list.map((t) => t.join("=")).join("\n"))),
     act: async (form) => {
@@ -133,9 +80,8 @@ async function tags(bucket, key, query) {
     },
   });
 
-  return h("section", { class: "card" },
-    h("div", { class: "head" }, h("h2", {}, "Tags"), button("Edit tags", edit, "small")),
-    list.length > 0 ? facts(list) : hint("None."));
+  return panel("Tags", button("Edit tags", edit, "small"),
+    list.length > 0 ? facts(list) : hint("This object has no tags."));
 }
 
 // Of versions only; whether the bucket has a lock, the server says when asked.
@@ -151,7 +97,8 @@ function lock(bucket, key, query, { headers }) {
         value: until.slice(0, 10) })),
       field("Mode", choice("mode", [
         ["GOVERNANCE", "Governance: users with the permission to bypass it can shorten it"],
-        ["COMPLIANCE", "Compliance: nobody can shorten it"]]))],
+        ["COMPLIANCE", "Compliance: nobody can shorten it"]],
+      headers.get("x-amz-object-lock-mode")))],
     act: async ({ day, mode }) => {
       await s3("PUT", bucket, key, { query: { retention: "", ...query },
         body: xml("Retention", xmlText("Mode", mode),
@@ -191,9 +138,9 @@ async function versions(bucket, key, shown) {
       return [
         marker ? when : h("a", { href: pageOf("object", bucket, key, id) }, when),
         marker ? "" : size(Number(text(node, "Size"))),
-        marker ? badge("off", "delete marker")
-          : latest ? badge("good", "current")
-            : id === shown ? badge("warn", "shown here") : "older",
+        marker ? badge("off", "Delete marker")
+          : latest ? badge("good", "Current")
+            : id === shown ? badge("warn", "Shown here") : "Old version",
         [!marker && act("Download", () => download(bucket, key, id)),
           latest === marker && act("Restore", () => bringBack(bucket, key, id, marker)),
           act("Delete", () => remove(bucket, key, id))],
@@ -202,16 +149,16 @@ async function versions(bucket, key, shown) {
 }
 
 async function place(bucket, key) {
-  const where = await adminMaybe("GET", "explain", { bucket, key });
+  const where = await adminMaybe("AdminExplain", "explain", { bucket, key });
   if (!where) return null; // for those who run the cluster
   const shards = where.chunks.flatMap((c) => c.shards.map((s) => ({ ...s, chunk: c })));
   return card("Storage",
     where.kept === "catalogue"
-      ? h("p", {}, "In the catalogue, as small objects are.")
+      ? h("p", {}, "This object is small, so it is stored in the catalogue.")
       : [h("p", {}, where.shards_lost > 0
-        ? badge("warn", `${some(where.shards_lost, "shard")} missing; the object can still be read`)
+        ? badge("warn", `${some(where.shards_lost, "shard")} missing`)
         : badge("good", `${some(shards.length, "shard")}, all in place`)),
-      h("details", {}, h("summary", {}, "Each shard"),
+      h("details", {}, h("summary", {}, "Show the shards"),
         table("Shards", [["Chunk", "number"], ["Kind"], ["Drive", "number"], ["Server"],
           ["Size", "number"], ["State"]], shards.map((s) => [s.chunk.chunk, s.kind,
           s.drive, s.name ? `${s.name} (${s.zone})` : "", size(s.bytes), s.state])))]);
@@ -223,7 +170,7 @@ function unreachable(bucket, key) {
   return empty("Browsers cannot open this name",
     h("p", {}, "It has “.” or “..” between slashes, which browsers remove. Use the ",
       "command line:"),
-    command(`godwit cat 's3://${bucket}/${key.replace(/'/g, "'\\''")}'`),
+    command(`godwit cat ${quoted(`s3://${bucket}/${key}`)}`),
     button("Delete", () => remove(bucket, key), "danger"));
 }
 
@@ -231,9 +178,9 @@ export async function show([bucket, key, versionId], signal) {
   const name = key.split("/").filter(Boolean).at(-1) ?? key;
   const title = [path(bucket, key, name), h("h1", {}, name)];
   const query = { versionId };
-  // What cannot be told is told so, beside what can.
+  // A part that fails does not hide the others. One that the user may not see is left out.
   const part = (promise) => promise.catch((error) =>
-    h("p", { class: "wrong" }, error.message));
+    error.status === 403 ? null : h("p", { class: "wrong" }, error.message));
 
   if (!isReachable(key)) {
     return { title: name, content: [...title, unreachable(bucket, key)] };
@@ -249,7 +196,8 @@ export async function show([bucket, key, versionId], signal) {
   }
   const bytes = Number(head.headers.get("content-length"));
   const [inside, tagged, older, where] = await Promise.all([
-    part(preview(bucket, key, query, bytes, signal)), part(tags(bucket, key, query)),
+    preview(bucket, key, query, bytes, signal).catch((error) => hint(error.message)),
+    part(tags(bucket, key, query)),
     part(versions(bucket, key, versionId)),
     part(place(bucket, key)),
   ]);
@@ -262,8 +210,8 @@ export async function show([bucket, key, versionId], signal) {
       button("Download", () => download(bucket, key, versionId), "primary")),
     h("div", { class: "two-thirds" },
       h("div", { class: "stack" },
-        card("Preview", inside), older),
+        card("Preview", inside), older, where),
       h("div", { class: "stack" }, details(head), tagged,
-        lock(bucket, key, query, head), where)),
+        lock(bucket, key, query, head))),
   ] };
 }

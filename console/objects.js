@@ -1,15 +1,21 @@
-// What is in a bucket, or was and can come back, folder by folder.
+// The objects of a bucket, or its deleted objects, folder by folder.
 
-import { all, deleteObjects, pathOf, s3, send, text } from "./api.js";
+import { deleteObjects, isReachable, s3 } from "./api.js";
+import { downloadArchive } from "./archive.js";
 import { tabs } from "./buckets.js";
-import { ask, button, changed, crumbs, empty, field, h, icon, pageOf, say, table } from
-  "./dom.js";
+import { ask, button, changed, choice, crumbs, empty, field, h, hint, icon, pageOf, say, table,
+  told } from "./dom.js";
 import { size, some, time } from "./format.js";
-import { upload } from "./upload.js";
+import { list, pages, SEARCHES } from "./listing.js";
+import { dropped, upload } from "./upload.js";
 
-const PAGE = 200;
+/** @typedef {import("./listing.js").Place} Place @typedef {import("./listing.js").Page} Page */
 
-// From the bucket down to the prefix, each part a link.
+const TYPING_MS = 200; // a search waits this long for the next letter
+const DELETE_MAX = 1000; // keys in one request
+const NAMES_SHOWN = 8;
+
+// The path from the bucket down to the prefix, each part a link.
 export function path(bucket, prefix, last) {
   const parts = prefix.split("/").slice(0, -1);
 
@@ -19,184 +25,224 @@ export function path(bucket, prefix, last) {
     ...(last ? [[last]] : []));
 }
 
-// ---- a page of names: { folders, objects: [{ key, size, modified }], next } ----
+// ---- actions ----
 
-async function list(bucket, prefix, after, signal, deleted, delimiter = "/") {
-  const answer = await s3("GET", bucket, undefined, { signal, query: {
-    delimiter, "encoding-type": "url", "max-keys": PAGE, prefix,
-    ...(deleted ? { versions: "", "key-marker": after }
-      : { "list-type": 2, "continuation-token": after }) } });
-  const name = (node, field) => decodeURIComponent(text(node, field));
-
-  return {
-    folders: all(answer, "CommonPrefixes").map((node) => name(node, "Prefix")),
-    objects: (deleted ? all(answer, "DeleteMarker")
-      .filter((node) => text(node, "IsLatest") === "true") : all(answer, "Contents"))
-      .map((node) => ({ key: name(node, "Key"), size: Number(text(node, "Size")),
-        modified: text(node, "LastModified") })),
-    next: deleted ? name(answer, "NextKeyMarker") : text(answer, "NextContinuationToken"),
-  };
+/** @param {Place} place @param {[string, File][]} files each with its path */
+async function store({ bucket, prefix }, files) {
+  const here = location.hash;
+  if (await upload(bucket, prefix, files) > 0 && location.hash === here) changed();
 }
 
-// size > 1MiB and tag.project = apollo: docs/S3.md, "Finding objects".
-const isQuestion = (words) => /[=<>]|\blike\b|^not\b/.test(words);
-
-async function search(bucket, prefix, query, after, signal) {
-  const reply = await send("GET", pathOf(bucket), { signal, query: {
-    query, prefix, "max-keys": PAGE, "continuation-token": after } });
-  return { folders: [], ...await reply.json() };
-}
-
-// ---- acting ----
-
-async function store(bucket, prefix, files) {
-  const stored = await Promise.all([...files].map((file) =>
-    upload(bucket, prefix + (file.webkitRelativePath || file.name), file)));
-  if (stored.some(Boolean)) changed();
-}
-
-const newFolder = (bucket, prefix) => ask({ title: "Create a folder", verb: "Create",
+/** @param {Place} place */
+const newFolder = ({ bucket, prefix }) => ask({ title: "Create a folder", verb: "Create",
   body: field("Name", h("input", { name: "name", required: true, maxlength: 255 }),
-    "An empty object whose name ends with a slash keeps the folder."),
+    "S3 stores a folder as an empty object whose name ends with a slash."),
   act: async ({ name }) => {
-    const folder = `${prefix}${name.replace(/^\/+|\/+$/g, "")}/`;
-    await s3("PUT", bucket, folder, { body: "" });
-    location.hash = pageOf("objects", bucket, folder);
+    const folder = name.trim().replace(/^\/+|\/+$/g, "");
+    if (folder === "" || !isReachable(folder)) {
+      throw new Error("The name must not be empty, “.” or “..”.");
+    }
+    await s3("PUT", bucket, `${prefix}${folder}/`, { body: "" });
+    location.hash = pageOf("objects", bucket, `${prefix}${folder}/`);
   } });
 
-async function deleteFolder(bucket, folder) {
-  for (let more = true; more;) {
-    const page = await list(bucket, folder, undefined, undefined, false, "");
-    if (page.objects.length > 0) {
-      await deleteObjects(bucket, page.objects.map((o) => [o.key]));
-    }
-    more = page.next !== "";
+/**
+ * @param {string} bucket
+ * @param {string[]} folders
+ * @param {string[]} keys
+ * @param {(deleted: number) => void} tell
+ * @param {AbortSignal} signal
+ */
+async function deleteAll(bucket, folders, keys, tell, signal) {
+  let deleted = 0;
+  const remove = async (/** @type {string[]} */ batch) => {
+    signal.throwIfAborted();
+    if (batch.length > 0) await deleteObjects(bucket, batch.map((key) => [key]));
+    tell(deleted += batch.length);
+  };
+  for (const prefix of folders) {
+    for await (const page of pages({ bucket, prefix })) await remove(page.map((o) => o.key));
   }
+  for (let i = 0; i < keys.length; i += DELETE_MAX) await remove(keys.slice(i, i + DELETE_MAX));
 }
 
-// Names that end with a slash are folders.
-async function deleteAll(bucket, keys) {
-  for (const folder of keys.filter((key) => key.endsWith("/"))) {
-    await deleteFolder(bucket, folder);
-  }
-  const rest = keys.filter((key) => !key.endsWith("/"));
-  for (let i = 0; i < rest.length; i += 1000) {
-    await deleteObjects(bucket, rest.slice(i, i + 1000).map((key) => [key]));
-  }
+/** @param {string} bucket @param {string[]} folders @param {string[]} keys */
+async function remove(bucket, folders, keys) {
+  const names = [...folders, ...keys];
+  const what = [folders.length > 0 && some(folders.length, "folder"),
+    keys.length > 0 && some(keys.length, "object")].filter(Boolean).join(" and ");
+  const progress = h("p", { class: "hint", role: "status" });
+  const stop = new AbortController();
+  let running;
+
+  const done = await ask({ title: `Delete ${what}?`, verb: "Delete", danger: true,
+    body: [folders.length > 0 &&
+      h("p", { class: "warn" }, "Everything in a folder is deleted, too."),
+    h("p", {}, "Deleted objects can be restored only if the bucket has versioning."),
+    h("ul", { class: "names" }, names.slice(0, NAMES_SHOWN).map((key) => h("li", {}, key)),
+      names.length > NAMES_SHOWN && h("li", {}, `and ${names.length - NAMES_SHOWN} more`)),
+    progress],
+    act: () => running = deleteAll(bucket, folders, keys, (n) => {
+      progress.textContent = `${some(n, "object")} deleted so far.`;
+    }, stop.signal) });
+  stop.abort(); // Cancel also stops a deletion that has begun
+  if (!running) return;
+  await running.catch(() => {}); // the dialog has shown the error
+  say(done ? `Deleted ${what}.` : "The deletion was stopped. Some objects may be gone.");
+  changed();
 }
 
-async function remove(bucket, keys) {
-  const folders = keys.filter((key) => key.endsWith("/")).length;
-  const what = [folders > 0 && some(folders, "folder"),
-    keys.length > folders && some(keys.length - folders, "object")].filter(Boolean)
-    .join(" and ");
-  if (await ask({ title: `Delete ${what}?`, verb: "Delete",
-    danger: true,
-    body: [folders > 0 && h("p", { class: "warn" }, "Everything in a folder is deleted, too."),
-    h("p", {}, "If the bucket has versioning they can be restored; otherwise they are ",
-      "gone."),
-    h("ul", { class: "names" }, keys.slice(0, 8).map((key) => h("li", {}, key)),
-      keys.length > 8 && h("li", {}, `and ${keys.length - 8} more`))],
-    act: () => deleteAll(bucket, keys) })) {
-    say(`${what} deleted`);
-    changed();
+// ---- parts of the page ----
+
+/**
+ * The table of one listing, with a bar of actions for the rows that are selected.
+ * @param {Place} place @param {Page} page
+ * @param {Set<unknown>} selected outlives the table when more rows are loaded
+ */
+function listing({ bucket, prefix, deleted }, { folders, objects }, selected) {
+  const box = (row) => h("input", { type: "checkbox", checked: selected.has(row),
+    "aria-label": `Select ${row.key ?? row}`, onchange: update });
+  const boxes = new Map([...folders, ...objects].map((row) => [row, box(row)]));
+  const chosen = (rows) => rows.filter((row) => boxes.get(row).checked);
+  const every = h("input", { type: "checkbox", "aria-label": "Select all", onchange: () => {
+    boxes.forEach((one) => { one.checked = every.checked; });
+    update();
+  } });
+  const label = h("span", {});
+  const actions = [
+    button("Download as ZIP", () => downloadArchive(bucket, prefix, chosen(folders),
+      chosen(objects)), "small"),
+    button("Delete", () => remove(bucket, chosen(folders), chosen(objects).map((o) => o.key)),
+      "small")];
+  const pick = (row) => deleted ? [] : [boxes.get(row)];
+  const link = (href, kind, key) => h("a", { class: "main", href }, icon(kind),
+    key.slice(prefix.length));
+
+  function update() {
+    boxes.forEach((one, row) => selected[one.checked ? "add" : "delete"](row));
+    const count = selected.size;
+    every.checked = count === boxes.size;
+    every.indeterminate = count > 0 && !every.checked;
+    label.textContent = count > 0 ? `${count} selected` : "Select all";
+    actions.forEach((action) => { action.disabled = count === 0; });
   }
+  update();
+  return [!deleted && h("div", { class: "selection" },
+    h("label", { class: "check" }, every, label), actions),
+  table("Objects", deleted ? [["Name"], ["Deleted", "side"]]
+    : [["Select", "pick"], ["Name"], ["Size", "number"], ["Modified", "side"]], [
+    ...folders.map((folder) => [...pick(folder),
+      link(pageOf(deleted ? "deleted" : "objects", bucket, folder), "folder", folder),
+      ...deleted ? [""] : ["", ""]]),
+    ...objects.map((o) => [...pick(o), o.key.endsWith("/") && o.size === 0 && !deleted
+      ? link(pageOf("objects", bucket, o.key), "folder", o.key)
+      : link(pageOf("object", bucket, o.key), "file", o.key),
+    ...deleted ? [] : [size(o.size)], time(o.modified)])])].filter(Boolean);
 }
+
+/** @param {Place} place */
+function uploadButtons(place) {
+  const picker = (label, more) => {
+    const input = h("input", { type: "file", multiple: true, class: "unseen", tabindex: "-1",
+      "aria-label": label, ...more, onchange: () => {
+        store(place, [...input.files].map((file) => [file.webkitRelativePath || file.name, file]));
+        input.value = ""; // so that the same file can be chosen again
+      } });
+    return input;
+  };
+  const files = picker("Files to upload");
+  const folder = picker("Folder to upload", { webkitdirectory: true });
+
+  return [files, folder, button("New folder", () => newFolder(place)),
+    button("Upload folder", () => folder.click()),
+    button("Upload files", () => files.click(), "primary")];
+}
+
+/** @param {Place} place @param {...HTMLElement} content */
+function dropZone(place, ...content) {
+  const zone = h("div", { class: "drop",
+    ondragover: (event) => {
+      event.preventDefault();
+      zone.classList.add("over");
+    },
+    ondragleave: () => zone.classList.remove("over"),
+    ondrop: (event) => {
+      event.preventDefault();
+      zone.classList.remove("over");
+      dropped(event.dataTransfer).then((files) => store(place, files)).catch(told);
+    } }, content);
+  return zone;
+}
+
+/** @param {Place} place @param {string} words @param {Page} page */
+const nothing = ({ prefix, deleted }, words, { next }) => next ? empty("Nothing found so far")
+  : words ? empty("No matches")
+    : deleted ? empty("No deleted objects", h("p", {},
+      "If the bucket has versioning, deleted objects appear here and can be restored."))
+      : empty(prefix ? "This folder is empty" : "No objects yet",
+        h("p", {}, "Drop files or folders here to upload them."));
 
 // ---- the page ----
+
+const PLACEHOLDERS = { contains: "Search all subfolders",
+  prefix: "Start of the name", expression: "size > 1MiB and age < 7d" };
 
 export const showDeleted = (place, signal) => show(place, signal, true);
 
 export async function show([bucket, prefix = ""], signal, deleted = false) {
-  const body = h("div", {});
-  const more = h("div", { class: "more" });
-  const picker = (label, more) => {
-    const input = h("input", { type: "file", multiple: true, class: "unseen",
-      tabindex: "-1", "aria-label": label, ...more,
-      onchange: () => store(bucket, prefix, input.files) });
-    return input;
-  };
-  const input = picker("Files to upload");
-  const folder = picker("Folder to upload", { webkitdirectory: true });
-  const find = h("input", { type: "search",
-    placeholder: deleted ? "Prefix" : "Prefix, or size > 1MiB",
-    "aria-label": "Find by prefix, or by an expression such as size > 1MiB" });
-  const chosen = new Set();
-  const away = button("", () => remove(bucket, [...chosen]));
-  let folders, objects, asked = 0;
-
-  const choose = (keys, on) => {
-    for (const key of keys) chosen[on ? "add" : "delete"](key);
-    away.textContent = `Delete ${chosen.size}`;
-    away.hidden = chosen.size === 0;
-  };
-  const box = (label, keys) => h("input", { type: "checkbox", "aria-label": label,
-    onchange: (event) => {
-      choose(keys, event.target.checked);
-      if (label === "All") draw();
-    }, checked: keys.length > 0 && keys.every((key) => chosen.has(key)) });
-  const draw = () => {
-    const rows = [
-      ...folders.map((folder) => [deleted ? "" : box(folder, [folder]), h("a", { class: "main",
-        href: pageOf(deleted ? "deleted" : "objects", bucket, folder) }, icon("folder"),
-      folder.slice(prefix.length)), "", ""]),
-      ...objects.map((o) => [deleted ? "" : box(o.key, [o.key]),
-        h("a", { href: pageOf("object", bucket, o.key), class: "main" }, icon("file"),
-          o.key.slice(prefix.length) || "(the folder itself)"),
-        deleted ? "" : size(o.size), time(o.modified)])];
-    body.replaceChildren(rows.length > 0
-      ? table("Objects", [[objects.length > 0 && !deleted
-        ? box("All", objects.map((o) => o.key)) : " ", "pick"], ["Name"],
-      ["Size", "number"], ["Modified", "side"]], rows)
-      : find.value ? empty("No matches")
-        : deleted ? empty("No deleted objects", h("p", {},
-          "In a bucket with versioning, deleted objects are listed here and can be restored."))
-          : empty("No objects yet", h("p", {}, "Drop files on this page, or "),
-            button("Choose files", () => input.click())));
-  };
+  const place = { bucket, prefix, deleted, signal };
+  const body = h("div", { class: "stack tight" });
+  const more = h("div", { class: "more", role: "status" });
+  const mode = choice("search", [["contains", "Name contains"], ["prefix", "Name starts with"],
+    ...deleted ? [] : [["expression", "Expression"]]], "contains", "Kind of search");
+  const find = h("input", { type: "search", "aria-label": "Search",
+    placeholder: PLACEHOLDERS.contains });
+  const selected = new Set();
+  let shown, timer, words = "", asked = new AbortController();
 
   async function look(after) {
-    const mine = ++asked;
-    const words = find.value;
-    const page = await (!deleted && isQuestion(words)
-      ? search(bucket, prefix, words, after, signal)
-      : list(bucket, prefix + words, after, signal, deleted));
+    clearTimeout(timer);
+    asked.abort();
+    const mine = asked = new AbortController();
+    const at = { ...place, signal: AbortSignal.any([signal, mine.signal]) };
+    if (!after) words = find.value;
+    const page = await (words ? SEARCHES[mode.value](at, words, after) : list(at, after));
     if (mine !== asked) return;
-    folders = [...(after ? folders : []), ...page.folders];
-    objects = [...(after ? objects : []), ...page.objects];
-    if (!after) choose([...chosen], false);
-    draw();
-    const count = folders.length + objects.length;
-    more.replaceChildren(h("span", { class: "hint" },
-      count > 0 && (page.next ? `The first ${count}. ` : some(count, "name"))),
-    page.next ? button("Show more", () => look(page.next).catch(complain)) : "");
+    const objects = page.objects.filter((o) => o.key !== prefix); // not the folder itself
+    shown = after ? { folders: [...shown.folders, ...page.folders],
+      objects: [...shown.objects, ...objects] } : { folders: page.folders, objects };
+    if (!after) selected.clear();
+    const count = shown.folders.length + shown.objects.length;
+    body.replaceChildren(...count > 0 ? listing(place, shown, selected)
+      : [nothing(place, words, page)]);
+    more.replaceChildren(hint(count > 0 && some(count, "item"), count > 0 && page.next && " so far"),
+      page.next ? button(words ? "Search further" : "Show more", () => again(page.next)) : "");
   }
-  const complain = (error) => signal.aborted || say(error.message, "bad");
+  const again = (after) => look(after).catch((error) => {
+    if (error.name === "AbortError") return;
+    if (!after) body.replaceChildren();
+    more.replaceChildren(h("p", { class: "wrong" }, error.message));
+  });
 
-  // A question is asked when it is whole: by Enter.
-  find.addEventListener("input", () => isQuestion(find.value) || look().catch(complain));
-  find.addEventListener("change", () => look().catch(complain));
+  find.addEventListener("input", () => {
+    clearTimeout(timer);
+    // An expression is sent with Enter, when it is complete.
+    if (mode.value !== "expression" || !find.value) timer = setTimeout(again, TYPING_MS);
+  });
+  find.addEventListener("keydown", (event) => event.key === "Enter" && again());
+  mode.addEventListener("change", () => {
+    find.placeholder = PLACEHOLDERS[mode.value];
+    if (find.value) again();
+  });
   await look();
-  const drop = h("section", { class: "drop",
-    ondragover: (event) => {
-      event.preventDefault();
-      drop.classList.add("over");
-    },
-    ondragleave: () => drop.classList.remove("over"),
-    ondrop: (event) => {
-      event.preventDefault();
-      drop.classList.remove("over");
-      store(bucket, prefix, event.dataTransfer.files);
-    } }, body, more);
-  const tools = deleted ? find
-    : [away, find, input, folder, button("New folder", () => newFolder(bucket, prefix)),
-      button("Upload folder", () => folder.click()),
-      button("Upload", () => input.click(), "primary")];
+  const tools = !deleted && uploadButtons(place);
 
   return {
     title: prefix ? `${bucket}/${prefix}` : bucket,
     content: [prefix ? [path(bucket, prefix), h("div", { class: "head" },
-      h("h1", {}, prefix.split("/").at(-2) || "(no name)"), tools)]
-      : tabs(bucket, deleted ? "Deleted" : "Objects", tools), drop],
+      h("h1", {}, deleted && "Deleted in ", prefix.split("/").at(-2) || "(no name)"), tools)]
+      : tabs(bucket, deleted ? "Deleted" : "Objects", tools),
+    h("div", { class: "search" }, mode, find),
+    deleted ? h("div", {}, body, more) : dropZone(place, body, more)],
   };
 }

@@ -2,9 +2,9 @@
 
 import { admin } from "./api.js";
 import { chart } from "./chart.js";
-import { card, facts, h, hint, live, notice, redraw } from "./dom.js";
+import { badge, card, facts, h, hint, live, notice, redraw } from "./dom.js";
 import { count, size, some, span } from "./format.js";
-import { drivesOf, judge, survival } from "./health.js";
+import { drivesOf, judge } from "./health.js";
 
 // ---- rates, from counts that only grow ----
 
@@ -62,43 +62,45 @@ function capacity(s) {
       "aria-label": `${Math.round(share * 100)}% used` }),
     hint(`${size(used)} used on `,
       h("a", { href: "#/servers" }, some(drives.length, "drive")),
-      `; ${size(sum("live_bytes"))} of that is live data with parity (${s.ec}).`));
+      `. Objects and their parity (${s.ec}) take ${size(sum("live_bytes"))} of that.`));
 }
 
 const contents = (s) =>
   card("Contents",
     h("p", { class: "big" }, count(s.catalogue.objects),
       h("small", {}, s.catalogue.objects === 1 ? " object" : " objects")),
-    hint("in ",
+    hint("Stored in ",
       h("a", { href: "#/buckets" }, some(s.catalogue.buckets, "bucket")),
       s.catalogue.uploads > 0 &&
-        `; ${some(s.catalogue.uploads, "upload")} not finished`, "."));
+        `; ${some(s.catalogue.uploads, "unfinished upload")}`, "."));
 
 function repair(s) {
   const l = s.cluster?.layout ?? {};
   const work = [
-    l.degraded + l.lost > 0 && ["Placement groups with missing shards",
-      `${count(l.degraded + l.lost)} of ${count(l.groups)}`],
-    l.moves_left > 0 && ["Shards to move",
-      `${some(l.moves_left, "slot")} left` +
-      (l.eta_s > 0 ? `, about ${span(l.eta_s)}` : "")],
-    s.object.repairs_waiting > 0 && ["Shards to rebuild on this server",
-      count(s.object.repairs_waiting)],
+    l.degraded + l.lost > 0 &&
+      `${count(l.degraded + l.lost)} of ${some(l.groups, "placement group")} are missing shards.`,
+    l.moves_left > 0 && `Rebalancing has ${some(l.moves_left, "move")} left${
+      l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`,
+    s.object.repairs_waiting > 0 &&
+      `This server has ${some(s.object.repairs_waiting, "shard")} to rebuild.`,
   ].filter(Boolean);
 
   return card("Repair",
-    work.length > 0 ? facts(work)
+    work.length > 0 ? work.map((words) => h("p", {}, words))
       : [h("p", { class: "big" }, "Nothing", h("small", {}, " to do")),
         hint(s.object.shards_repaired > 0
           ? `${some(s.object.shards_repaired, "shard")} rebuilt since this server started.`
           : "Lost and damaged shards are rebuilt automatically.")]);
 }
 
-const jobs = ({ jobs }) => jobs[0] && card("Background jobs",
-  facts(jobs.map((j) => [j.name, j.task
-    ? j.task + (j.total ? `, ${Math.floor(100 * j.done / j.total)}%` : "") +
-      (j.eta_s ? `, about ${span(j.eta_s)}` : "")
-    : `${j.state}: ${j.purpose}`])));
+// Only the jobs that have a task or are paused; `godwit job ls` lists all.
+function jobs(s) {
+  const shown = s.jobs.filter((j) => j.task || j.state === "paused");
+  return card("Background jobs", shown.length === 0 ? hint("No job is running on this server.")
+    : facts(shown.map((j) => [j.name, j.state === "paused" ? badge("warn", "Paused")
+      : j.task + (j.total ? `, ${Math.floor(100 * j.done / j.total)}% done` : "") +
+        (j.eta_s ? `, about ${span(j.eta_s)} left` : "")])));
+}
 
 const start = (s) => s.catalogue.buckets === 0 && s.ready &&
   card("First steps",
@@ -109,26 +111,25 @@ const parts = (s) => [
   judge(s).map((x, i) => notice(x, i === 0 ? "h1" : "h2")),
   start(s),
   h("div", { class: "tiles" }, capacity(s), contents(s), repair(s)),
-  jobs(s),
 ];
 
 export async function show(_, signal) {
   const top = h("div", { class: "stack" });
-  const foot = h("p", { class: "hint" });
+  const bottom = h("div", { class: "stack" });
 
   async function look() {
     const s = await admin("GET", "status", {}, { signal });
     redraw(top, parts(s).flat().filter(Boolean));
     plot(s.traffic, s.uptime_s);
-    foot.textContent = `The charts show the last 3 minutes of S3 requests to this server` +
-      `${s.cluster ? ` (${s.cluster.server})` : ""}. Godwit ${s.version}, up ` +
-      `${span(s.uptime_s)}. ${judge(s)[0].level === "good" ? "" : survival(s)}`;
+    redraw(bottom, [hint("The charts show S3 requests to this server while this page is open. " +
+      `It runs Godwit ${s.version} and has been up for ` +
+      `${span(s.uptime_s)}.`), jobs(s)]);
   }
 
   await live(look, signal);
   return {
     title: "Overview",
     content: [top, h("div", { class: "tiles" },
-      Object.values(charts).map((c) => c.node)), foot],
+      Object.values(charts).map((c) => c.node)), bottom],
   };
 }

@@ -1,95 +1,228 @@
-// Policies as text: checked as they are typed, and judged by the server.
+// IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
-import { button, h, hint, say } from "./dom.js";
+import { difference, editor, onlyIn, parseJson } from "./document.js";
+import { badge, card, choice, field, h, hint, table } from "./dom.js";
 
-// Who belongs to an account was made by the IAM API, and is changed by it.
+/** @typedef {Record<string, any>} Statement @typedef {Record<string, string>} Form */
+
+const S3 = "arn:aws:s3:::";
+const USER = "arn:aws:iam:::user/";
+const READ = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"];
+const LIST = ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation"];
+const WRITE = ["s3:PutObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"];
+const CHANGE = ["s3:PutObjectTagging", "s3:DeleteObject"];
+
+/** @type {Record<string, string[]>} What the form offers. */
+export const LEVELS = {
+  "Download objects": ["s3:GetObject"],
+  "List and download objects": [...READ, ...LIST],
+  "Upload objects": WRITE,
+  "List, download, upload and delete objects":
+    [...READ, ...LIST, ...WRITE, ...CHANGE],
+  "Do everything in S3": ["s3:*"],
+};
+// Other lists of actions that have a name, among them the levels without listing.
+const PHRASES = new Map([["*", "Do everything"], [String(LIST.slice(0, 2)), "List objects"],
+  [String(READ), "Download objects and versions"],
+  [String([...READ, ...WRITE, ...CHANGE]), "Download, upload and delete objects"]]);
+
+/** @param {unknown} value @returns {any[]} */
+const listOf = (value) => [value ?? []].flat();
+/** @param {Statement[]} Statement */
+export const policyOf = (Statement) =>
+  JSON.stringify({ Version: "2012-10-17", Statement }, null, 2);
+
+// ---- in words ----
+
+/** @param {Statement} s @param {string} name @param {(value: any) => string} words */
+const either = (s, name, words) => s[`Not${name}`]
+  ? `${name === "Principal" ? "anyone" : "everything"} except ${words(s[`Not${name}`])}`
+  : words(s[name]);
+/** @param {any} p @returns {string[]} */
+const principals = (p) => typeof p === "string" ? [p] : Object.values(p ?? {}).flatMap(listOf);
+/** @param {Statement} s */
+const levelOf = (s) => Object.keys(LEVELS)
+  .find((level) => String(LEVELS[level]) === String(listOf(s.Action)));
+
+/** @param {Statement} s */
+const who = (s) => either(s, "Principal", (p) => principals(p)
+  .map((name) => name === "*" ? "Anyone" : String(name).replace(USER, "")).join(", "));
+/** @param {Statement} s */
+const phraseOf = (s) => levelOf(s) ?? PHRASES.get(String(listOf(s.Action)));
+/** @param {Statement} s */
+const what = (s) => phraseOf(s) ?? either(s, "Action", (actions) => listOf(actions).join(", "));
+/** @param {Statement} s */
+const where = (s) => either(s, "Resource", (resources) => listOf(resources)
+  .filter((name, _, names) => !names.includes(`${name}/*`))
+  .map((name) => String(name).replace(S3, "").replace(/^\*(\/\*)?$/, "all buckets")).join(", ")) +
+  (s.Condition ? `, if ${Object.entries(s.Condition).flatMap(([test, keys]) =>
+    Object.entries(keys ?? {}).map(([key, value]) => `${key} ${test} ${value}`)).join(" and ")}` : "");
+/** @param {Statement} s */
+const describe = (s) => `${who(s) || "They"} may ${s.Effect === "Deny" ? "not " : ""}${
+  phraseOf(s)?.replace(/^./, (c) => c.toLowerCase()) ?? `use ${what(s)}`} (${where(s)}).`;
+
+const COLUMNS = [["Effect"], ["Actions", "long"], ["Resources", "long"]];
+/** @param {Statement} s */
+const cells = (s) => [badge(s.Effect === "Deny" ? "bad" : "good", s.Effect), what(s), where(s)];
+
+// The IAM API creates users and groups named ACCOUNT/NAME, or /NAME in root's account. In place
+// of a policy they have a record of several policies.
 export const isOfAccount = (name) => name.includes("/");
-export const ofAccount = (policy) => [
-  hint("Created with the IAM API. Use it for changes: aws iam …"),
-  h("pre", { tabindex: "0" }, JSON.stringify(JSON.parse(policy), (_, value) => {
-    try {
-      return JSON.parse(value); // documents stand in it as texts
-    } catch {
-      return value;
-    }
-  }, 2))];
 
-// What a policy comes down to, for a table; of whom the IAM API made, the names of
-// policies stand in its place.
-export function pretty(policy, none = "buckets that they create") {
+/**
+ * A summary for a table.
+ * @param {string} policy
+ * @param {string} none
+ */
+export function summary(policy, none) {
   if (!policy) return none;
   const { Statement, policies, attached } = JSON.parse(policy);
-  if (!Statement) {
-    return [...Object.keys(policies), ...Object.keys(attached)].join(", ") || "none";
-  }
-  return [Statement].flat().map((s) => `${s.Effect === "Deny" ? "not " : ""}${
-    [s.Action ?? s.NotAction].flat().join(", ")}`).join("; ");
+  return Statement ? listOf(Statement).map((s) =>
+    `${s.Effect === "Deny" ? "Denied: " : ""}${what(s)} (${where(s)})`).join("; ")
+    : [...Object.keys(policies ?? {}), ...Object.keys(attached ?? {})]
+      .map((name) => name.split("/").pop()).join(", ") || "None";
 }
 
-const where = (text, at) => {
-  const lines = text.slice(0, at).split("\n");
-  return `line ${lines.length}, column ${lines.at(-1).length + 1}`;
-};
+/**
+ * The policies of a user or group that the IAM API manages.
+ * @param {string} record
+ */
+export function managedPolicies(record) {
+  const { policies = {}, attached = {} } = JSON.parse(record);
+  const rows = [...Object.entries(policies).flatMap(([name, policy]) =>
+    listOf(JSON.parse(policy).Statement).map((s) => [name, ...cells(s)])),
+  ...Object.keys(attached).map((arn) => [arn.split("/").pop(), "", "Managed policy", arn])];
 
-function judge(text) {
-  if (text.trim() === "") return null;
-  try {
-    JSON.parse(text);
-    return null;
-  } catch (error) {
-    const at = /position (\d+)/.exec(error.message)?.[1];
-    return `Not valid JSON${at === undefined ? "" : ` at ${where(text, Number(at))}`}: ${
-      error.message.replace(/( in JSON)? at position.*/, "")}`;
-  }
+  return card("Permissions",
+    hint("The IAM API manages these policies. Change them with ", h("code", {}, "aws iam"), "."),
+    rows.length > 0 ? table("Policies", [["Policy"], ...COLUMNS], rows) : h("p", {}, "None."));
 }
 
-// A document of IAM that says one thing, and an example of such.
-export const iam = (Action, more) => ({ Version: "2012-10-17",
-  Statement: [{ Effect: "Allow", Action, Resource: "*", ...more }] });
-export const READS = iam(["s3:Get*", "s3:List*"]);
+// ---- the form ----
 
-// Does the policy @text let anyone in who has not signed in?
-export function opensToAll(text) {
+/**
+ * With a prefix, listing needs a statement of its own, because only listings have s3:prefix.
+ * @param {string} level a key of LEVELS @param {string[]} buckets @param {string} [prefix]
+ * @returns {Statement[]}
+ */
+export function statements(level, buckets, prefix = "") {
+  const lists = LEVELS[level].some((action) => action === "s3:*" || LIST.includes(action));
+  const Action = LEVELS[level].filter((action) => !prefix || !LIST.includes(action));
+  const objects = { Effect: "Allow", Action, Resource: buckets.flatMap((bucket) =>
+    [...lists && !prefix ? [S3 + bucket] : [], `${S3}${bucket}/${prefix}*`]) };
+
+  return !lists || !prefix ? [objects] : [objects, { Effect: "Allow", Action: LIST.slice(0, 2),
+    Resource: buckets.map((bucket) => S3 + bucket),
+    Condition: { StringLike: { "s3:prefix": `${prefix}*` } } }];
+}
+
+/** @param {string} words */
+export const namesIn = (words) => words.split(/[\s,]+/).filter(Boolean);
+
+/** @param {Form} form @param {Statement} [old] @param {string} [bucket] of a bucket policy */
+function build({ effect, users, level, buckets, prefix }, old, bucket) {
+  const names = namesIn(users ?? "");
+  const Principal = bucket && (names.includes("*") ? "*"
+    : { AWS: names.map((name) => name.startsWith("arn:") ? name : USER + name) });
+  return statements(level, bucket ? [bucket] : namesIn(buckets), prefix).map((s, i) =>
+    ({ Sid: i === 0 ? old?.Sid : undefined, ...s, Effect: effect, Principal }));
+}
+
+/**
+ * The values of the form for a statement.
+ * @param {Statement} s
+ * @returns {Form}
+ */
+function formOf(s) {
+  const paths = listOf(s.Resource).map((name) => /^arn:aws:s3:::([^/]+)\/(.*)\*$/.exec(name));
+  return { effect: s.Effect, level: levelOf(s) ?? "",
+    users: principals(s.Principal).map((name) => name.replace(USER, "")).join(", "),
+    buckets: paths.flatMap((path) => path ? [path[1]] : []).join(", "),
+    prefix: paths.find(Boolean)?.[2] ?? "" };
+}
+
+/**
+ * Whether the form can show `s` without losing a part.
+ * @param {Statement} s
+ * @param {string} [bucket]
+ */
+function fitsForm(s, bucket) {
   try {
-    return [JSON.parse(text).Statement].flat().some((s) => s.Effect === "Allow" &&
-      !s.Condition && [s.Principal?.AWS ?? s.Principal].flat().includes("*"));
+    return build(formOf(s), s, bucket).map(describe).join() === describe(s);
   } catch {
-    return false; // the server says what is wrong with it
+    return false;
   }
 }
 
-// A form for @text, "" for none; @example to begin with. @save gets the new text, "" to
-// remove it, and may refuse by throwing.
-export function policyForm(text, example, words, save) {
-  const format = (value) => JSON.stringify(value, null, 2);
-  const shown = text ? format(JSON.parse(text)) : "";
-  const area = h("textarea", { "aria-label": "Policy", value: shown });
-  const wrong = h("p", { class: "wrong", role: "alert" });
-  const go = h("button", { class: "primary" }, "Save");
-  const look = () => {
-    wrong.textContent = judge(area.value) ?? "";
-    go.disabled = wrong.textContent !== "" || area.value === shown;
-  };
-  const begin = shown === "" && button("Insert an example", () => {
-    area.value = format(example);
-    area.dispatchEvent(new Event("input"));
-    area.focus();
-  }, "small");
-  const form = h("form", { class: "stack tight" }, area, wrong,
-    h("div", { class: "actions" }, hint(words), begin, go));
-
-  area.addEventListener("input", look);
-  look();
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    go.disabled = true;
-    try {
-      await save(area.value.trim());
-      say("Saved");
-    } catch (error) {
-      wrong.textContent = error.message; // and nothing has changed
-      go.disabled = false;
-    }
-  });
-  return form;
+/** @param {Statement} [old] @param {string} [bucket] */
+function fields(old, bucket) {
+  if (old && !fitsForm(old, bucket)) return null;
+  const now = formOf(old ?? { Action: LEVELS["List and download objects"] });
+  return [
+    field("Effect", choice("effect", ["Allow", "Deny"], now.effect)),
+    bucket && field("Users", h("input", { name: "users", required: true, value: now.users }),
+      "User names or ARNs, separated by commas. * means anyone, even without signing in."),
+    field("Actions", choice("level", Object.keys(LEVELS), now.level)),
+    !bucket && field("Buckets", h("input", { name: "buckets", required: true,
+      value: now.buckets }), "Separate the names with commas. * means all buckets."),
+    field("Prefix", h("input", { name: "prefix", value: now.prefix }),
+      "Optional: limits the permission to names that start with it, such as reports/.")];
 }
+
+// ---- editors ----
+
+/**
+ * Keeps the other members of the policy, such as its Version, on which its meaning depends.
+ * @param {string} current
+ */
+const jsonOf = (current) => ({
+  noun: "permission", syntax: /** @type {"JSON"} */ ("JSON"),
+  read: (/** @type {string} */ document) => /** @type {Statement[]} */ (
+    document ? listOf(parseJson(document)?.Statement).filter(Boolean) : []),
+  write: (/** @type {Statement[]} */ Statement) => Statement.length === 0 ? "" : current
+    ? JSON.stringify({ ...JSON.parse(current), Statement }, null, 2) : policyOf(Statement),
+});
+
+/**
+ * A condition may still admit anyone, so it is no reason to stay silent.
+ * @param {Statement} s
+ */
+const isPublic = (s) => s.Effect === "Allow" &&
+  (s.NotPrincipal !== undefined || principals(s.Principal).includes("*"));
+
+/**
+ * @param {string} bucket
+ * @param {string} current
+ * @param {(policy: string) => Promise<unknown>} save
+ */
+export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(current), save,
+  title: "Bucket policy",
+  about: "The bucket policy gives other users or the public access to this bucket.",
+  columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
+  fields: (old) => fields(old, bucket), build: (form, old) => build(form, old, bucket),
+  review: (rules, before) => {
+    const denials = onlyIn(before, rules, describe).filter((s) => s.Effect === "Deny");
+    const opened = (denials.length > 0 ? rules : onlyIn(rules, before, describe)).filter(isPublic);
+    const body = difference(rules, before, describe);
+    return opened.length === 0 ? { body } : { title: "Make this bucket public?",
+      verb: "Make it public", danger: true, body: [h("p", { class: "warn" },
+        "Anyone who can reach this server will have access without signing in",
+        opened.every((s) => s.Condition) ? " if they meet the policy's conditions." : "."), body] };
+  },
+}, current);
+
+/**
+ * The policy of a user or a group.
+ * @param {string} current
+ * @param {string} about
+ * @param {(policy: string) => Promise<unknown>} save
+ * @param {string} [fallback] what applies only while there is no policy
+ */
+export const identityPolicy = (current, about, save, fallback) => editor({ ...jsonOf(current),
+  save, title: "Permissions", about, columns: COLUMNS, cells,
+  fields: (old) => fields(old), build: (form, old) => build(form, old),
+  review: (rules, before) => ({ body: [difference(rules, before, describe),
+    fallback && (rules.length === 0) !== (before.length === 0) && h("p", { class: "warn" },
+      rules.length === 0 ? `Without a policy, they can ${fallback}.`
+        : `With a policy, they can no longer ${fallback}, unless the policy allows it.`)] }),
+}, current);

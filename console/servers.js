@@ -1,41 +1,96 @@
-// Servers and drives: where they stand, how full they are, and what to do with
-// them. Server names and zones are whatever somebody gave them.
+// Servers and drives: their state, how full they are, and what the cluster survives without
+// each of them.
 
-import { admin } from "./api.js";
-import { ask, badge, button, changed, command, h, head, hint, live, notice, redraw, say,
-  small, table, told } from "./dom.js";
-import { size, some, span, time } from "./format.js";
-import { drivesOf, judge } from "./health.js";
+import { admin, adminMaybe } from "./api.js";
+import { ask, badge, button, changed, check, command, facts, h, head, hint, live, notice, redraw,
+  say, small, table, told } from "./dom.js";
+import { count, size, some, span, time } from "./format.js";
+import { drivesOf, judge, silent, spareVoters } from "./health.js";
 
-const LEVELS = { up: "good", draining: "warn", full: "warn", removed: "off" };
+const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
+const STATES = { silent: "down", awaited: "starting" };
+const VOTERS_SAFE = 3; // the fewest that survive the loss of one
 
-// ---- acting ----
+/** @typedef {{ kind: "server" | "drive", id: number, name: string }} Part */
 
-async function act(kind, id, action, done) {
-  await admin("POST", kind === "server" ? "servers" : "drives",
-    { [kind]: id, action });
+/** @param {Part} part @param {string} action @param {object} [more] */
+const post = ({ kind, id }, action, more) =>
+  admin("POST", `${kind}s`, { [kind]: id, action, ...more });
+
+// ---- what the cluster survives ----
+
+/** @param {{ drives: number, servers: number, zones: number, lost: number }} f */
+const survives = (f) => f.lost > 0 ? h("b", { class: "wrong" }, "Some objects cannot be read.")
+  : f.drives === 0 ? h("b", { class: "warn" }, "All objects can be read, but one more failed " +
+    "drive can lose data.")
+    : `The data survives the loss of any ${[[f.drives, "drive"], [f.servers, "server"],
+      [f.zones, "zone"]].filter(([n]) => n > 0).map(([n, what]) => some(n, what)).join(" or ")}${
+      f.servers === 0 ? ", but not of a whole server" : ""}.`;
+
+/** @param {Part} part @param {boolean} isDown */
+async function forecast(part, isDown) {
+  const [f, s] = await Promise.all([post(part, "forecast"), admin("GET", "status")]);
+  const isServer = part.kind === "server";
+  const voters = s.cluster.servers.filter((x) => x.roles.includes("meta") && x.state === "in");
+  const others = voters.filter((x) => x.id !== part.id).length;
+
+  return facts([["Now", survives(f.now)],
+    !isDown && [isServer ? "If it stops" : "If it fails", [survives(f.stopped),
+      isServer && spareVoters(s, part.id) < 0 && h("b", { class: "wrong" },
+        " The cluster loses its quorum and cannot serve requests.")]],
+    [isDown ? "After rebuilding" : "After draining", [f.homeless > 0 ? [h("b", { class: "warn" },
+      "The other drives cannot take all of its shards. Add a drive or a server first. "),
+    isDown && survives(f.moved)] : survives(f.moved),
+    isServer && others < VOTERS_SAFE && others < voters.length && h("b", { class: "warn" },
+      others === 0 ? " No other server can hold the catalogue."
+        : ` With only ${some(others, "voting server")}, one failure stops the cluster.`)]]]);
+}
+
+// ---- actions ----
+
+/** @param {Part} part @param {string} action @param {string} done @param {object} [more] */
+async function act(part, action, done, more) {
+  await post(part, action, more);
+  return done;
+}
+
+/** @param {string | null} done */
+function report(done) {
+  if (!done) return;
   say(done);
   changed();
 }
 
-const drain = (kind, id, name) => ask({
-  title: `Drain ${name}?`, verb: "Drain",
-  body: h("p", {}, "Its data moves to other drives, at full redundancy, while ",
-    "reads and writes go on. Then it can be removed. You can cancel this at any time."),
-  act: () => act(kind, id, "drain", `${name} is draining`),
-});
+/** @param {Part} part */
+const impact = async (part) => ask({ title: `What happens without ${part.name}?`,
+  body: await forecast(part, false) });
 
-const remove = (kind, id, name) => ask({
-  title: `Remove ${name}?`, verb: "Remove", danger: true,
-  body: [h("p", {}, "This is refused while it holds data. If it is lost for good, run:"),
-    command(`godwit ${kind === "server" ? "node" : "drive"} remove ${id} --force`)],
-  act: () => act(kind, id, "remove", `${name} was removed`),
-});
+/** @param {Part} part */
+const drain = async (part) => ask({ title: `Drain ${part.name}?`, verb: "Drain",
+  body: [h("p", {}, "Its data moves to other drives while reads and writes continue. When it ",
+    "is empty, you can remove it. You can cancel at any time."), await forecast(part, false)],
+  act: () => act(part, "drain", `Started to drain ${part.name}.`) }).then(report);
 
-const actions = (kind, id, name, draining) => draining
-  ? [small("Cancel draining", name, () => act(kind, id, "resume", `${name} is in use again`)
-    .catch(told)), small("Remove", name, () => remove(kind, id, name))]
-  : small("Drain…", name, () => drain(kind, id, name));
+/** @param {Part} part @param {boolean} isDown */
+async function remove(part, isDown) {
+  const lost = check("force", "It is lost for good. Rebuild its data on the other drives.");
+  report(await ask({ title: `Remove ${part.name}?`, verb: "Remove", danger: true,
+    body: [h("p", {}, "This cannot be undone. ", isDown
+      ? "The cluster refuses the removal if objects would be lost." : "It must be empty first."),
+    await forecast(part, isDown), isDown && lost],
+    act: ({ force }) => act(part, "remove", `Removed ${part.name}.`, force && { force: true }) }));
+}
+
+/** @param {Part} part @param {boolean} isDraining @param {boolean} isDown */
+function actions(part, isDraining, isDown) {
+  const action = (label, run) => small(label, part.name, () => run().catch(told));
+  return [
+    !isDown && !isDraining && [action("Check impact", () => impact(part)),
+      action("Drain…", () => drain(part))],
+    isDraining && action("Cancel draining", () =>
+      act(part, "resume", `Stopped draining ${part.name}.`).then(report)),
+    (isDown || isDraining) && action("Remove…", () => remove(part, isDown))];
+}
 
 // ---- growing ----
 
@@ -46,7 +101,7 @@ async function addServer(s) {
 
   await ask({ title: "Add a server", body: [
     h("p", {}, "Run this on the new machine. HOST is the address at which the other servers ",
-      "reach it. A zone is what can fail together: a rack, a room, a site."),
+      "reach it. A zone is a group of servers that can fail together, such as a rack."),
     command("godwit server --data /srv/godwit --listen HOST:9000 " +
       `--cluster HOST:9100 --zone ZONE --join ${here.address} --token ${token}`),
     hint("The token is shown only now, and is valid for one server ",
@@ -58,7 +113,7 @@ async function addServer(s) {
 const addDrive = () => ask({ title: "Add a drive", body: [
   h("p", {}, "Restart its server with one more --drive option at the end of the list:"),
   command("godwit server … --drive /mnt/new"),
-  hint("Keep the order of the others. Data moves to the new drive automatically."),
+  hint("Keep the other drives in their order. Data moves to the new drive automatically."),
 ] });
 
 // ---- the map ----
@@ -70,57 +125,57 @@ const drive = (d) => h("li", { class: `drive ${LEVELS[d.state] ?? "bad"}` },
   h("progress", { max: 1, value: fullness(d).toFixed(3),
     class: fullness(d) > 0.85 ? "full" : "",
     "aria-label": `Drive ${d.id}: ${d.state}, ${Math.round(100 * fullness(d))}% full` }),
-  h("small", {}, d.state === "up" ? size(d.used_bytes) : d.state));
+  h("small", {}, d.state === "up" ? size(d.used_bytes) : STATES[d.state] ?? d.state));
 
-function server(x, drives, leader) {
-  const state = !x.heard ? badge("bad", "does not answer")
+function server(x, s) {
+  const isDown = silent(s).includes(x);
+  const state = isDown ? badge("bad", "down") : x.awaited ? badge("warn", "starting")
     : x.state === "draining" ? badge("warn", "draining") : badge("good", "up");
 
-  return h("article", { class: "card" },
-    h("div", { class: "head" }, h("h3", {}, x.name), state,
-      x.heard ? actions("server", x.id, x.name, x.state === "draining")
-        : small("Remove", x.name, () => remove("server", x.id, x.name))),
-    hint(`${x.id} · ${x.address} · `,
-      x.id === leader ? "leads the catalogue"
-        : x.catalogue === "votes" ? "votes on the catalogue" : "keeps a copy"),
-    h("ul", { class: "drives" }, drives.map(drive)));
+  return h("article", { class: isDown ? "card down" : "card" },
+    h("div", { class: "head" }, h("h3", {}, x.name), state),
+    hint(`Server ${x.id} · ${x.address} · `, x.id === s.catalogue.leader ? "leader"
+      : x.catalogue === "votes" ? "voter" : "non-voter"),
+    h("ul", { class: "drives" }, s.cluster.drives.filter((d) => d.server === x.id).map(drive)),
+    h("div", { class: "actions" },
+      actions({ kind: "server", id: x.id, name: x.name }, x.state === "draining", isDown)));
 }
 
 const map = (s) => [...new Set(s.cluster.servers.map((x) => x.zone))].sort()
   .map((zone) => h("section", { class: "zone", "aria-label": `Zone ${zone}` },
-    h("h2", {}, zone),
-    s.cluster.servers.filter((x) => x.zone === zone).map((x) => server(x,
-      s.cluster.drives.filter((d) => d.server === x.id), s.catalogue.leader))));
+    h("h2", {}, `Zone ${zone}`),
+    s.cluster.servers.filter((x) => x.zone === zone).map((x) => server(x, s))));
 
 function drives(s) {
   const names = new Map(s.cluster?.servers.map((x) => [x.id, x.name]));
   const paths = new Map(s.drives.map((d) => [d.id, d.path]));
-  const columns = [["Drive", "number"], ["Where", "long"], ["State"], ["Used", "number"],
+  const columns = [["Drive"], ["Location", "long"], ["State"], ["Used", "number"],
     ["Free", "number"], ["Shards", "number"], ["", "do"]];
 
-  return table("Drives", columns, drivesOf(s).map((d) => [
-    d.id, [names.get(d.server), paths.has(d.id) && h("small", {}, ` ${paths.get(d.id)}`)],
-    [badge(LEVELS[d.state] ?? "bad", d.state), d.reason && h("small", {}, ` ${d.reason}`)],
-    size(d.used_bytes), size(d.free_bytes), d.shards,
-    s.cluster ? actions("drive", d.id, `drive ${d.id}`, d.state === "draining") : ""]));
+  return table("Drives", columns, drivesOf(s).map((d) => [h("b", {}, `Drive\u00a0${d.id}`),
+    [names.get(d.server), paths.has(d.id) && h("small", {}, ` ${paths.get(d.id)}`)],
+    [badge(LEVELS[d.state] ?? "bad", STATES[d.state] ?? d.state),
+      d.reason && d.state !== "silent" && h("small", {}, ` ${d.reason}`)],
+    ...d.state === "silent" ? ["", "", ""]
+      : [size(d.used_bytes), size(d.free_bytes), count(d.shards)],
+    s.cluster && d.state !== "silent" && actions({ kind: "drive", id: d.id,
+      name: `drive ${d.id}` }, d.draining, d.state === "failed")]));
 }
 
-function moving({ layout: l }) {
-  if (!l.moves_left) return hint(`The store ${l.survives}.`);
-  const whole = l.moves_left + l.moves_made;
-  return h("div", { class: "card" }, h("p", {}, `Data is moving to other drives: ${
-    some(l.moves_left, "slot")} left${l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`),
-  h("progress", { max: whole, value: l.moves_made, "aria-label": "Moved" }));
-}
+const moving = ({ layout: l }) => l.moves_left > 0 && h("div", { class: "card" },
+  h("p", {}, `Data is moving to other drives: ${some(l.moves_left, "move")} left${
+    l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`),
+  h("progress", { max: l.moves_left + l.moves_made, value: l.moves_made, "aria-label": "Moved" }));
 
 // ---- tokens ----
 
 async function tokens(signal) {
-  const { tokens: list } = await admin("GET", "tokens", {}, { signal })
-    .catch(() => ({ tokens: [] })); // without a majority; the rest is shown
+  // This fails without a quorum, when the rest of the page matters most.
+  const list = (await adminMaybe("AdminTokens", "tokens", {}, signal).catch(() => null))
+    ?.tokens.filter((t) => t.uses > 0) ?? [];
   if (list.length === 0) return null;
-  return [h("h2", {}, "Tokens for new servers"), table("Tokens",
-    [["Token"], ["For"], ["Expires", "when"], ["Uses left", "number"], ["", "do"]],
+  return [h("h2", {}, "Join tokens"), table("Tokens",
+    [["Token"], ["Note"], ["Expires", "when"], ["Uses left", "number"], ["", "do"]],
     list.map((t) => [h("code", {}, t.id), t.note, time(t.expires_ms), t.uses,
       small("Revoke", t.id, () => admin("DELETE", "tokens", { id: t.id })
         .then(changed, told))]))];
@@ -128,8 +183,8 @@ async function tokens(signal) {
 
 // ---- the page ----
 
-const alone = () => h("div", { class: "card" }, h("h2", {}, "One server"),
-  h("p", {}, "This store has one server. More can join once it has an address for them:"),
+const alone = () => h("div", { class: "card" }, h("h2", {}, "Single server"),
+  h("p", {}, "To let other servers join, restart this one with a cluster address:"),
   command("godwit server … --cluster HOST:9100"));
 
 export async function show(_, signal) {
@@ -138,9 +193,8 @@ export async function show(_, signal) {
 
   async function look() {
     s = await admin("GET", "status", {}, { signal });
-    const found = judge(s)[0];
     redraw(body, [
-      found.level !== "good" && notice(found),
+      ...judge(s).map((found) => notice(found)),
       s.cluster ? moving(s.cluster) : alone(),
       s.cluster && h("div", { class: "zones" }, map(s)),
       drives(s),

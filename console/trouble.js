@@ -4,15 +4,16 @@ const known = {
   AccessDenied: ["You do not have permission to do this.",
     "Ask an administrator for a policy that allows it."],
   InvalidClientTokenId: ["This access key does not exist.",
-    "Check it for spaces, or look into DIR/credentials on the server."],
+    "Check that you copied all of it."],
   SignatureDoesNotMatch: ["The secret key is wrong.",
     "Type it again."],
-  Unreachable: ["This server does not answer.",
+  Unreachable: ["This server does not respond.",
     "Check that it is running and that this machine can reach it. In a cluster, " +
     "every other server has this console, too."],
+  InvalidBucketName: ["This is not a valid bucket name.", ""],
   NoSuchBucket: ["This bucket does not exist.", "It may have been deleted."],
   SlowDown: ["The server is overloaded.", "Try again soon."],
-  ServiceUnavailable: ["The cluster cannot answer now.",
+  ServiceUnavailable: ["The cluster is unavailable.",
     "A majority of the voting servers must be running. The overview shows which are " +
     "down."],
 };
@@ -27,8 +28,8 @@ const sentence = (text) => text.replace(/\.?$/, ".");
 export function trouble(error) {
   const [title, advice] = known[error.code] ?? [sentence(error.message), ""];
   const said = known[error.code] && error.status > 0 &&
-    sentence(`The server says: ${error.message}`);
-  const request = error.request && `Request ${error.request}.`;
+    sentence(`The server reports: ${error.message}`);
+  const request = error.request && `Request ID: ${error.request}.`;
 
-  return { title, advice: [said, advice, request].filter(Boolean).join(" ") };
+  return { title, advice: [advice, said, request].filter(Boolean).join(" ") };
 }

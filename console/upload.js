@@ -1,15 +1,15 @@
-// Uploads, which go on while other pages are looked at. What is larger than a
-// part goes in parts, and where it stopped when the same file is chosen again.
+// Uploads, which continue while the user visits other pages. A large file is sent in parts,
+// and resumes where it stopped if the user chooses it again.
 
 import { all, failed, pathOf, prepare, s3, text, xml, xmlText, ApiError }
   from "./api.js";
-import { button, h, say } from "./dom.js";
-import { size } from "./format.js";
+import { say, transfer } from "./dom.js";
+import { size, some } from "./format.js";
 
 const MIB = 1 << 20;
 const PART = 8 * MIB;
 const PARTS_MAX = 9000;
-const AT_ONCE = 3;
+const AT_ONCE = 3; // files, and parts of one file
 const WAIT_MAX_MS = 30000;
 
 // ---- one request with a body, and how far it is ----
@@ -36,7 +36,10 @@ function put(path, options, blob, onprogress, signal) {
           request.responseText));
       }
     };
-    signal.addEventListener("abort", () => request.abort(), { once: true });
+    const abort = () => request.abort();
+    signal.throwIfAborted();
+    signal.addEventListener("abort", abort);
+    request.onloadend = () => signal.removeEventListener("abort", abort);
     request.send(blob);
   });
 }
@@ -58,8 +61,8 @@ async function patiently(task, send) {
       return result;
     } catch (error) {
       if (!(error.status === 0 || error.status === 503)) throw error;
-      task.tell("waits for the server");
-      await pause(wait, task.stop.signal);
+      task.tell("Waiting for the server…");
+      await pause(wait, task.signal);
     }
   }
 }
@@ -107,7 +110,7 @@ async function begin(task) {
 }
 
 async function inParts(task) {
-  const { file, stop } = task;
+  const { file, signal } = task;
   const upload = await patiently(task,
     async () => (await findBegun(task)) ?? begin(task));
   const count = Math.ceil(file.size / upload.part);
@@ -128,7 +131,7 @@ async function inParts(task) {
         put(pathOf(task.bucket, task.key), { query }, blob, (n) => {
           sent[i] = n;
           tell();
-        }, stop.signal)));
+        }, signal)));
     }
   };
   task.abandon = () => {
@@ -148,44 +151,76 @@ async function inParts(task) {
 
 const whole = (task) => patiently(task, () =>
   put(pathOf(task.bucket, task.key), { headers: { "content-type": task.type } },
-    task.file, task.progress, task.stop.signal));
+    task.file, task.progress, task.signal));
 
-// ---- the list of what is under way ----
+// ---- many files ----
 
-const list = h("ul", {});
-const panel = h("section", { class: "uploads", "aria-label": "Uploads" }, list);
-let running = 0;
+/**
+ * Uploads files, a few at a time, and reports the result in one message.
+ * @param {string} bucket @param {string} prefix @param {[string, File][]} files with their paths
+ * @returns {Promise<number>} how many were stored
+ */
+export async function upload(bucket, prefix, files) {
+  if (files.length === 0) return 0;
+  const what = files.length === 1 ? files[0][0] : some(files.length, "file");
+  const job = transfer(`Uploading ${what}`);
+  const total = files.reduce((sum, [, file]) => sum + file.size, 0);
+  const [queue, errors] = [files.values(), []];
+  let sent = 0, stored = 0;
+  const tell = (words) => job.progress(sent / (total || 1),
+    words || `${size(sent)} of ${size(total)}`);
 
-addEventListener("beforeunload", (event) => {
-  if (running > 0) event.preventDefault();
-});
-
-export async function upload(bucket, key, file) {
-  const bar = h("progress", { max: file.size || 1, value: 0, "aria-label": key });
-  const state = h("small", {}, size(file.size));
-  const task = {
-    bucket, key, file, stop: new AbortController(),
-    type: file.type || "application/octet-stream",
-    progress: (n) => { bar.value = n; },
-    tell: (what) => { state.textContent = what || size(file.size); },
+  const worker = async () => {
+    for (const [name, file] of queue) {
+      if (job.signal.aborted) return;
+      let mine = 0;
+      const task = { bucket, key: prefix + name, file, signal: job.signal, tell,
+        type: file.type || "application/octet-stream",
+        progress: (bytes) => {
+          sent += bytes - mine;
+          mine = bytes;
+          tell();
+        } };
+      try {
+        await (file.size > PART ? inParts(task) : whole(task));
+        stored++;
+      } catch (error) {
+        if (error.name === "AbortError") await task.abandon?.().catch(() => {});
+        else errors.push(`${name}: ${error.message}`);
+      }
+    }
   };
-  const row = h("li", {}, h("span", { class: "name" }, key), state, bar,
-    button("Stop", () => task.stop.abort(), "small"));
+  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  job.end();
+  if (errors.length > 0) {
+    say(`${errors.length} of ${some(files.length, "file")} could not be uploaded. ${errors[0]}`,
+      "bad");
+  } else {
+    say(stored === files.length ? `Uploaded ${what}.`
+      : `The upload was stopped after ${some(stored, "file")}.`);
+  }
+  return stored;
+}
 
-  list.append(row);
-  document.body.append(panel);
-  running++;
-  try {
-    await (file.size > PART ? inParts(task) : whole(task));
-    say(`${key} is stored`);
-    return true;
-  } catch (error) {
-    if (error.name === "AbortError") await task.abandon?.().catch(() => {});
-    else say(`${key}: ${error.message}`, "bad");
-    return false;
-  } finally {
-    running--;
-    row.remove();
-    if (list.children.length === 0) panel.remove();
+/** @param {FileSystemEntry} entry @returns {Promise<[string, File][]>} */
+async function filesOf(entry) {
+  if (entry.isFile) {
+    return [[entry.fullPath.slice(1), await new Promise((...then) => entry.file(...then))]];
+  }
+  const [reader, found] = [entry.createReader(), []];
+  for (;;) { // a folder is read in batches
+    const batch = await new Promise((...then) => reader.readEntries(...then));
+    if (batch.length === 0) return found.flat();
+    found.push(...await Promise.all(batch.map(filesOf)));
   }
 }
+
+/**
+ * The dropped files, and those in dropped folders.
+ * @param {DataTransfer} data
+ */
+export const dropped = async (data) => (await Promise.all([...data.items]
+  .filter((item) => item.kind === "file").map((item) => {
+    const [entry, file] = [item.webkitGetAsEntry(), item.getAsFile()];
+    return entry ? filesOf(entry) : [[file.name, file]];
+  }))).flat();

@@ -1,13 +1,15 @@
-/* GET /-/console: the web page by which people see and run a cluster. Its files
- * stand in console/; the Makefile packs each by gzip, and the assembler puts
- * them into the program. They hold no secret, so they need no signature: what
- * the page then asks for is signed by whoever signed in.
+/* GET /-/console: the web console. The Makefile compresses each file of
+ * console/ with gzip, and the assembler embeds it in the program. The files
+ * hold no secret, so they need no signature; the requests that the console
+ * makes for a user are signed.
  */
 #include <stdint.h>
 #include <string.h>
 
 #include "base/text.h"
 #include "crypto/digest.h"
+#include "gateway/access/s3_auth.h"
+#include "gateway/admin/console_user.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 
@@ -19,6 +21,7 @@
     X(console_style, "style.css", "text/css; charset=utf-8")   \
     X(console_icon, "icon.svg", "image/svg+xml")               \
     CONSOLE_SCRIPT(X, api)                                     \
+    CONSOLE_SCRIPT(X, archive)                                 \
     CONSOLE_SCRIPT(X, audit)                                   \
     CONSOLE_SCRIPT(X, bucket)                                  \
     CONSOLE_SCRIPT(X, buckets)                                 \
@@ -27,26 +30,31 @@
     CONSOLE_SCRIPT(X, chart)                                   \
     CONSOLE_SCRIPT(X, demands)                                 \
     CONSOLE_SCRIPT(X, devices)                                 \
+    CONSOLE_SCRIPT(X, document)                                \
     CONSOLE_SCRIPT(X, dom)                                     \
+    CONSOLE_SCRIPT(X, encryption)                              \
     CONSOLE_SCRIPT(X, erasures)                                \
     CONSOLE_SCRIPT(X, events)                                  \
     CONSOLE_SCRIPT(X, format)                                  \
     CONSOLE_SCRIPT(X, groups)                                  \
     CONSOLE_SCRIPT(X, health)                                  \
     CONSOLE_SCRIPT(X, keys)                                    \
+    CONSOLE_SCRIPT(X, listing)                                 \
     CONSOLE_SCRIPT(X, main)                                    \
     CONSOLE_SCRIPT(X, notify)                                  \
     CONSOLE_SCRIPT(X, object)                                  \
     CONSOLE_SCRIPT(X, objects)                                 \
     CONSOLE_SCRIPT(X, overview)                                \
     CONSOLE_SCRIPT(X, policy)                                  \
+    CONSOLE_SCRIPT(X, preview)                                 \
     CONSOLE_SCRIPT(X, rules)                                   \
     CONSOLE_SCRIPT(X, servers)                                 \
     CONSOLE_SCRIPT(X, sha256)                                  \
     CONSOLE_SCRIPT(X, sign)                                    \
     CONSOLE_SCRIPT(X, trouble)                                 \
     CONSOLE_SCRIPT(X, upload)                                  \
-    CONSOLE_SCRIPT(X, users)
+    CONSOLE_SCRIPT(X, users)                                   \
+    CONSOLE_SCRIPT(X, zip)
 #define CONSOLE_SCRIPT(X, name) \
     X(console_##name, #name ".js", "text/javascript; charset=utf-8")
 
@@ -66,11 +74,12 @@ static const struct file {
 #undef X
 };
 
-/* Nothing from elsewhere, nothing inline, in nobody's frame; text becomes HTML
- * in no way at all. */
+/* The page loads nothing from other hosts, runs no inline script, cannot be
+ * framed, and cannot turn text into HTML. Its only frames are PDF previews. */
 static const char security_policy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; "
-    "img-src 'self' blob:; media-src 'self'; connect-src 'self'; "
+    "img-src 'self' blob:; media-src 'self'; frame-src blob:; "
+    "connect-src 'self'; "
     "frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
     "require-trusted-types-for 'script'; trusted-types godwit-xml";
 
@@ -90,7 +99,7 @@ static const struct file *find_file(const char *path)
     return NULL;
 }
 
-void admin_console(struct request *r)
+static void serve_file(struct request *r)
 {
     const struct file *f = find_file(r->path);
     const char *known = request_header(r, "if-none-match");
@@ -123,4 +132,24 @@ void admin_console(struct request *r)
     reply_header(r, "Cross-Origin-Opener-Policy", "same-origin");
     reply_header(r, "Cross-Origin-Resource-Policy", "same-origin");
     request_done(r);
+}
+
+static void serve_signed(struct request *r, void (*handler)(struct request *r))
+{
+    if (s3_authenticate(r)) {
+        request_in_worker(r, handler);
+    } else {
+        request_done(r);
+    }
+}
+
+void admin_console(struct request *r)
+{
+    if (strcmp(r->path, CONSOLE_PATH "/permissions") == 0) {
+        serve_signed(r, console_show_permissions);
+    } else if (strcmp(r->path, CONSOLE_PATH "/buckets") == 0) {
+        serve_signed(r, console_show_buckets);
+    } else {
+        serve_file(r);
+    }
 }

@@ -16,16 +16,16 @@ pytestmark = pytest.mark.skipif(
 
 BEGIN = {"overview": "Create the first one", "buckets": "No buckets yet",
          "servers": "Add a server", "devices": "No devices yet", "users": "No users besides root",
-         "keys": "Root key", "events": "No targets yet", "erasures": "No erasures yet",
+         "encryption": "Root key", "events": "No targets yet", "erasures": "No erasures yet",
          "audit": "Verify"}
 FILLED = {"overview": "1 object", "buckets": "desk", "objects/desk": "a.txt",
           "object/desk/a.txt": "text", "bucket/desk": "Bucket policy",
-          "policy/desk": "Rules", "calendar/desk": "Not protected",
+          "policy/desk": "Data policy", "calendar/desk": "Not protected",
           "deleted/desk": "No deleted objects",
-          "servers": "votes on the catalogue", "devices": "dev7",
+          "servers": "voter", "devices": "dev7",
           "devices/dev7": "Not delivered yet", "users": "bob", "users/bob": "Access key",
-          "groups/team": "No members", "keys": "Root key", "events": "hook",
-          "erasures": "gone.txt", "audit": "BUCKET_CREATE"}
+          "groups/team": "No members", "encryption": "Root key", "events": "hook",
+          "erasures": "gone.txt", "keys": "bob", "audit": "BUCKET_CREATE"}
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +60,7 @@ def look_at(page, pages, name, axe, rules=None):
     """Each says these words, and is for everybody."""
     for place, words in pages.items():
         assert page.look_at(place, name, axe, rules) == [], place
-        assert words in page.text("main"), place
+        page.sees(words, "main")
 
 
 def test_a_new_cluster_says_how_to_begin(page, axe):
@@ -87,23 +87,51 @@ def test_a_cluster_at_work(cluster, page, axe):
     page.colours("light")
 
 
+def test_what_the_cluster_survives_is_told_before_a_step(cluster, page, axe):
+    """Three servers with 4+2 hold two shards each of every chunk."""
+    def told(label, words):
+        """A dialog is not updated, so ask again if a drive was slow to answer."""
+        page.run("document.querySelector('dialog')?.close()")
+        page.settled()
+        page.press(label)
+        return words in page.find("dialog").get_property("innerText")
+    name = cluster.members[0].status()["cluster"]["servers"][1]["name"]
+    page.go("#/servers")
+    page.until(lambda: told(
+        f"Drain\u2026 {name}",
+        "Now\nThe data survives the loss of any 2 drives or 1 server or 1 zone.\n"
+        "If it stops\nAll objects can be read, but one more failed drive can lose data.\n"
+        "After draining\nThe data survives the loss of any 2 drives, but not of a whole "
+        "server. With only 2 voting servers, one failure stops the cluster."), "the forecast")
+    assert not axe or page.judge_by(axe) == []
+    page.until(lambda: told("Check impact drive 0", "If it fails\nThe data survives the loss "
+                            "of any 1 drive, but not"), "the forecast of a drive")
+    page.press("Close")
+    status = cluster.members[0].status()["cluster"]
+    assert not any(d["draining"] for d in status["drives"])
+    assert {s["state"] for s in status["servers"]} == {"in"}
+
+
 def test_a_server_goes_and_all_pages_go_on(cluster, page, axe):
     gone = cluster.members[2]
     page.go("#/servers")
     gone.kill9()
-    page.sees("does not answer", ".zones")  # unasked
-    look_at(page, {**FILLED, "overview": "1 server does not answer."}, "gone", axe)
+    page.sees("down", ".zones")  # unasked
+    look_at(page, FILLED, "gone", None)  # only the next two look different
+    look_at(page, {"overview": " is down.", "servers": " is down."}, "gone", axe)
     page.go("#/overview")
+    page.sees(" is down.", "h1")
+    page.sees("If a voting server stops now, the cluster loses its quorum.", ".health")
     gone.start()
-    page.sees("All is well.")
+    page.sees("The store is healthy.")
 
 
 def test_without_a_majority_pages_say_what_to_do(cluster, browser, axe):
     for gone in cluster.members[1:]:
         gone.kill9()
     browser.go("#/overview")
-    browser.sees("Nothing can be written.")
-    look_at(browser, {"overview": "Start ", "servers": "does not answer",
+    browser.sees("The cluster has lost its quorum.")
+    look_at(browser, {"overview": "Start ", "servers": "lost its quorum",
                       "buckets": "A majority of the voting servers must be running",
                       "object/desk/a.txt": "The overview shows which are down"},
             "majority", axe)
@@ -111,21 +139,22 @@ def test_without_a_majority_pages_say_what_to_do(cluster, browser, axe):
     for gone in cluster.members[1:]:
         gone.spawn()
     browser.go("#/overview")
-    browser.sees("All is well.")
+    browser.sees("The store is healthy.")
 
 
 @pytest.mark.parametrize("place", ["overview", "servers", "events", "erasures"])
 def test_who_does_not_answer_any_more_is_told_and_found_again(cluster, browser, axe, place):
     """Frozen, which is worse than gone: connections stand."""
     browser.go(f"#/{place}")
-    browser.run("const t = AbortSignal.timeout; AbortSignal.timeout = () => "
-                "t.call(AbortSignal, 300)")
+    browser.run("window.patience = AbortSignal.timeout; AbortSignal.timeout = () => "
+                "patience.call(AbortSignal, 300)")
     cluster.members[0].freeze()
     try:
-        browser.sees("This server does not answer.")
-        assert "All is well" not in browser.text()
+        browser.sees("This server does not respond.")
+        assert "The store is healthy" not in browser.text()
         browser.picture(f"frozen-{place}")
         assert not axe or browser.judge_by(axe) == []
     finally:
+        browser.run("AbortSignal.timeout = patience")  # a busy server needs more
         cluster.members[0].go_on()
-    browser.until(lambda: "does not answer" not in browser.text())
+    browser.until(lambda: "does not respond" not in browser.text())

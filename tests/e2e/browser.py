@@ -14,7 +14,7 @@ from selenium.common.exceptions import TimeoutException, WebDriverException
 from selenium.webdriver.chrome.options import Options
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import WebDriverWait
+from selenium.webdriver.support.ui import Select, WebDriverWait
 
 import server as server_module
 
@@ -24,7 +24,7 @@ FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run",
 BUILD = os.path.dirname(os.path.abspath(server_module.GODWIT))
 PICTURES = os.path.join(BUILD, "console")
 CLONE_NEWNET = 0x40000000
-SIZES = {"desktop": (1280, 860), "phone": (390, 800)}
+SIZES = {"desktop": (1440, 900), "phone": (390, 800)}
 
 
 @contextlib.contextmanager
@@ -109,7 +109,7 @@ class Browser:
             self.run(axe)
         return self.driver.execute_async_script("""
             const [rules, done] = arguments;
-            axe.run(document, {resultTypes: ["violations"],
+            axe.run(document, {resultTypes: ["violations"], iframes: false,
                                ...(rules && {runOnly: rules})}).then((result) =>
                 done(result.violations.map((v) =>
                     [v.help, v.nodes.map((n) => n.target.join(" "))])));""", rules)
@@ -134,10 +134,10 @@ class Browser:
         again."""
         def pressed():
             found = self.run("""
-                const root = document.querySelector("dialog[open]") ?? document;
+                const root = [...document.querySelectorAll("dialog[open]")].pop() ?? document;
                 return [...root.querySelectorAll(arguments[1])].find((x) =>
                     (x.ariaLabel ?? x.innerText.trim()) === arguments[0] &&
-                    !x.disabled)""", label, css)
+                    !x.disabled && !x.ariaDisabled)""", label, css)
             if found:
                 found.click()
             return found
@@ -148,6 +148,22 @@ class Browser:
             field = self.find(f"[name={name}]")
             field.clear()
             field.send_keys(value)
+
+    def choose(self, **fields):
+        """Pick options of lists by their text."""
+        for name, words in fields.items():
+            Select(self.find(f"select[name={name}]")).select_by_visible_text(words)
+
+    def save(self):
+        """Send a form to its review, and accept that."""
+        self.press("Review")
+        self.press("Save")
+        self.settled()
+
+    def settled(self):
+        """Wait until dialogs have closed and the page is drawn."""
+        self.until(lambda: self.run(
+            "return !document.querySelector('dialog, main[aria-busy]')"), "the page")
 
     def sign_in(self, access, secret):
         self.driver.get(f"{self.base}/-/console")
@@ -169,11 +185,17 @@ class Browser:
         wider than the window, nor ask another host."""
         self.go(f"#/{place}")
         self.picture(f"{name}-{place.replace('/', '-')}")
-        assert self.run("return document.documentElement.scrollWidth"
-                        " <= innerWidth"), f"{place} is too wide"
+        assert self.too_wide() == [], place
         assert self.run("""return performance.getEntriesByType("resource")
             .filter((r) => new URL(r.name).origin !== origin)""") == []
         return self.judge_by(axe, rules) if axe else []
+
+    def too_wide(self):
+        """The parts of the page that hide some of their content sideways."""
+        return self.run("""
+            return [...document.querySelectorAll("html, main, .scroll, .tabs, dialog")]
+                .filter((e) => e.scrollWidth > e.clientWidth)
+                .map((e) => e.ariaLabel ?? e.tagName)""")
 
     def picture(self, name):
         os.makedirs(PICTURES, exist_ok=True)

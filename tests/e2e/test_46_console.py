@@ -15,7 +15,8 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from datetime import datetime
+import zipfile
+from datetime import datetime, timedelta
 
 import boto3
 import pytest
@@ -29,6 +30,13 @@ from server import Server, free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 FILES = os.path.join(HERE, "../../console")
+FILM = (  # WebM: one black frame of 16 by 16 pixels
+    "GkXfo59ChoEBQveBAULygQRC84EIQoKEd2VibUKHgQRChYECGFOAZwEAAAAAAAFFEU2bdLlNu4tTq4QVSalm"
+    "U6yBbk27i1OrhBZUrmtTrIGTTbuLU6uEH0O2dVOsgdRNu4xTq4QcU7trU6yCATPsrgAAAAAAAAAAAAAAAAAA"
+    "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAVSalmoCrXsYMPQkBEiYQ/gAAATYCGQ2hyb21lV0GG"
+    "Q2hyb21lFlSua7yuuteBAXPFh+dZKbGJUg+DgQFV7oEBhoVWX1ZQOOCdsIEQuoEQU8CBAVWwkFWxgQFVuYEC"
+    "VbqBDVW7gQEfQ7Z1AQAAAAAAAFPngQCgzqGjgQAAABACAJ0BKhAAEAAABwiFhYiZhIgBJBAAYGsA/v+6/0B1"
+    "oaampO6BAaWfEAIAnQEqEAAQAAAHCIWFiJmEiAEkEABgawD+/7qDABxTu2uNu4uzgQC3hveBAfGB1A==")
 
 
 @pytest.fixture(scope="module")
@@ -71,6 +79,27 @@ def get(store, path, **headers):
         return error
 
 
+def put_many(s3, bucket, keys):
+    """Store empty objects with one request."""
+    tar = io.BytesIO()
+    with tarfile.open(fileobj=tar, mode="w") as t:
+        for key in keys:
+            t.addfile(tarfile.TarInfo(key))
+    s3.put_object(Bucket=bucket, Key="x.tar", Body=tar.getvalue(),
+                  Metadata={"snowball-auto-extract": "true"})
+
+
+def names_shown(page):
+    return page.run("return [...document.querySelectorAll('a.main')]"
+                    ".map((a) => a.textContent)")
+
+
+def type_document(page, text):
+    """The field is hidden, because drawing megabytes of text takes seconds."""
+    page.run("Object.assign(arguments[0], {hidden: true, value: arguments[1]})",
+             page.find("dialog textarea"), text)
+
+
 # ---- the files ----
 
 def test_every_file_is_served_packed_and_small(store):
@@ -86,7 +115,7 @@ def test_every_file_is_served_packed_and_small(store):
         again = get(store, f"/-/console/{name}",
                     **{"If-None-Match": reply.headers["ETag"]})
         assert again.status == 304
-    assert total < 250 << 10
+    assert total <= 250_000
     for path in "/-/console/../control", "/-/console/x", "/-/consoles":
         assert get(store, path).status == 404
 
@@ -124,9 +153,9 @@ def test_only_keys_that_end_are_kept(store, browser):
 
 # ---- pages ----
 
-def test_overview_says_that_all_is_well(page):
+def test_overview_says_that_the_store_is_healthy(page):
     page.go("#/overview")
-    page.sees("All is well.", "h1")
+    page.sees("The store is healthy.", "h1")
     page.sees("Response time")
 
 
@@ -190,7 +219,7 @@ def test_an_object_is_tagged_shared_and_deleted(page, store):
     page.press("Close")
     page.press("Delete")
     page.press("Delete")
-    page.sees("No objects yet")
+    page.sees("This folder is empty")
     assert "Contents" not in s3.list_objects_v2(Bucket="desk")
 
 
@@ -249,7 +278,7 @@ def test_by_keyboard_alone(page, store):
     assert focus() == "Skip to content"
     press(Keys.ENTER)
     assert focus() == "main"
-    press(Keys.TAB)
+    press(Keys.TAB, Keys.TAB)
     assert focus() == "Create bucket"
     press(Keys.ENTER)
     assert focus() == "name"
@@ -258,6 +287,7 @@ def test_by_keyboard_alone(page, store):
     page.until(lambda: focus() == "main")
     press("/", "abc")
     assert page.run("return document.activeElement.value") == "abc"
+    page.sees("No matches")
     page.go("#/buckets")
     page.press("Delete by-key")
     press(Keys.ESCAPE)
@@ -267,149 +297,253 @@ def test_by_keyboard_alone(page, store):
 def test_objects_are_found_chosen_and_deleted(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="heap")
+    put_many(s3, "heap", [f"logs/{i}" for i in range(1000)])  # a page without a match
+    s3.put_object(Bucket="heap", Key="year=2026/May Report*.txt", Body=b"")
     for i in range(4):
         s3.put_object(Bucket="heap", Key=f"{'ab'[i % 2]}{i}", Body=bytes(i * 1000))
     page.go("#/objects/heap")
     find = page.find("input[type=search]")
-    find.send_keys("a")
-    page.until(lambda: "b1" not in page.text("table"))
-    find.clear()
-    find.send_keys("size > 1500\n")
-    page.until(lambda: "b3" in page.text("table") and "a0" not in page.text("table"))
-    page.press("All", "input")
-    page.press("Delete 2")
+    for kind, words, found in (
+            ("Name contains", "=2026/may report*", ["year=2026/May Report*.txt"]),
+            ("Name starts with", "a", ["a0", "a2"]),
+            ("Expression", "size > 1500", ["a2", "b3"])):
+        find.clear()
+        page.choose(search=kind)
+        find.send_keys(words + "\n")
+        page.until(lambda: names_shown(page) == found, words)
+    page.press("Select all", "input")
     page.press("Delete")
-    page.sees("2 objects deleted")
-    left = s3.list_objects_v2(Bucket="heap")["Contents"]
+    page.press("Delete")
+    page.sees("Deleted 2 objects.")
+    left = s3.list_objects_v2(Bucket="heap", Delimiter="/")["Contents"]
     assert [o["Key"] for o in left] == ["a0", "b1"]
+
+
+def test_a_folder_is_uploaded_and_comes_back_as_an_archive(page, store, tmp):
+    s3 = store.client()
+    s3.create_bucket(Bucket="trips")
+    files = {"trip/a.txt": b"one", "trip/day 2/\u00e4.bin": os.urandom(70000), "trip/none": b""}
+    for name, content in files.items():
+        os.makedirs(os.path.dirname(f"{tmp}/{name}"), exist_ok=True)
+        with open(f"{tmp}/{name}", "wb") as file:
+            file.write(content)
+    packed = gzip.compress(b"stays packed")
+    s3.put_object(Bucket="trips", Key="a.gz", Body=packed, ContentEncoding="gzip")
+    s3.put_object(Bucket="trips", Key="..\\up", Body=b"stays inside")
+    page.go("#/objects/trips")
+    page.find("input[webkitdirectory]").send_keys(f"{tmp}/trip")
+    page.sees("Uploaded 3 files.")
+    page.sees("trip/", "table")
+    page.driver.execute_cdp_cmd("Browser.setDownloadBehavior",
+                                {"behavior": "allow", "downloadPath": tmp})
+    page.press("Select all", "input")
+    page.press("Download as ZIP")
+    page.until(lambda: zipfile.is_zipfile(f"{tmp}/trips.zip"), "the archive")
+    with zipfile.ZipFile(f"{tmp}/trips.zip") as archive:  # it checks each CRC
+        assert {name: archive.read(name) for name in archive.namelist()} == {
+            **files, "a.gz": packed, ".._up": b"stays inside"}
+    s3.delete_object(Bucket="trips", Key="a.gz")
+    page.press("Download as ZIP")
+    page.sees("No archive was created. a.gz: ")
+    page.heard_refusal(404)
+    for size in "phone", "desktop":  # the message has room of its own
+        page.resize(size)
+        assert page.run("""
+            const box = (css) => document.querySelector(css).getBoundingClientRect();
+            return box("main").bottom <= box(".message").top + 0.5 &&
+                box(".message.bad").bottom <= innerHeight + 0.5""")
+    page.press("Dismiss")
+
+
+def test_a_dropped_folder_is_uploaded(page, store, tmp):
+    s3 = store.client()
+    s3.create_bucket(Bucket="drops")
+    os.makedirs(f"{tmp}/top/inner")
+    with open(f"{tmp}/top/inner/a", "w") as file:
+        file.write("dropped")
+    page.go("#/objects/drops")
+    at = page.find(".drop").rect
+    for step in "dragEnter", "dragOver", "drop":
+        page.driver.execute_cdp_cmd("Input.dispatchDragEvent", {
+            "type": step, "x": at["x"] + 50, "y": at["y"] + 50,
+            "data": {"items": [], "files": [f"{tmp}/top"], "dragOperationsMask": 1}})
+    page.sees("Uploaded top/inner/a.")
+    assert s3.get_object(Bucket="drops", Key="top/inner/a")["Body"].read() == b"dropped"
 
 
 def test_folders_are_made_and_deleted_with_what_is_in_them(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="shelf")
-    for i in range(201):  # more than a page
-        s3.put_object(Bucket="shelf", Key=f"old/{i}", Body=b"")
+    put_many(s3, "shelf", [f"old/{i}" for i in range(1001)])  # more than a page
     s3.put_object(Bucket="shelf", Key="old-letter", Body=b"")
     page.go("#/objects/shelf")
     page.press("New folder")
     page.fill(name="/new year/")
     page.press("Create")
     page.sees("new year", "h1")
+    page.sees("This folder is empty")
     page.go("#/objects/shelf")
-    page.press("old/", "input")
-    page.press("Delete 1")
+    page.press("Select old/", "input")
+    page.press("Delete")
     page.sees("Everything in a folder is deleted", "dialog")
     page.press("Delete")
-    page.sees("1 folder deleted")
+    page.sees("Deleted 1 folder.")
     left = s3.list_objects_v2(Bucket="shelf")["Contents"]
     assert [o["Key"] for o in left] == ["new year/", "old-letter"]
 
 
-def test_json_and_sound_are_shown(page, store):
+def test_json_sound_video_and_pdf_are_shown(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="media")
     wave = (b"RIFF\x2c\0\0\0WAVEfmt \x10\0\0\0\1\0\1\0\x40\x1f\0\0\x40\x1f\0\0"
             b"\1\0\x08\0data\x08\0\0\0" + b"\x80" * 8)
-    s3.put_object(Bucket="media", Key="a.wav", Body=wave, ContentType="audio/wav")
-    s3.put_object(Bucket="media", Key="a.json", Body=b'{"a":[1,2],"b":"c d"}')
-    s3.put_object(Bucket="media", Key="b.json", Body=b'{"a":12345678901234567890}')
-    page.go("#/object/media/a.wav")
-    page.until(lambda: page.run("return document.querySelector('audio').readyState") > 0)
+    s3.put_object(Bucket="media", Key="sound", Body=wave)
+    s3.put_object(Bucket="media", Key="film", Body=base64.b64decode(FILM))
+    s3.put_object(Bucket="media", Key="a.json", Body=b'{"a":[12345678901234567890,{}],"b":"c, d"}')
+    s3.put_object(Bucket="media", Key="paper", ContentType="text/html",
+                  Body=b"%PDF-1.4\n<script>parent.hurt=1</script>")
+    for key, tag in ("sound", "audio"), ("film", "video"):
+        page.go(f"#/object/media/{key}")
+        page.until(lambda: page.run(f"return document.querySelector('{tag}').readyState"), tag)
     page.go("#/object/media/a.json")
-    page.sees('{\n  "a": [\n    1,\n', "pre")
-    page.go("#/object/media/b.json")
-    page.sees('{"a":12345678901234567890}', "pre")
+    page.sees('{\n  "a": [\n    12345678901234567890,\n    {}\n  ],\n  "b": "c, d"\n}', "pre")
+    page.go("#/object/media/paper")
+    page.until(lambda: page.run("return document.querySelector('iframe').contentDocument"
+                                "?.contentType") == "application/pdf", "the PDF viewer")
+    assert page.run("return window.hurt") is None
+    page.go("#/buckets")
 
 
-def test_lifecycle_and_cross_origin_rules_have_forms(page, store):
+def test_lifecycle_rules_have_a_form_and_show_what_they_delete(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="forms")
-    s3.put_bucket_lifecycle_configuration(Bucket="forms", LifecycleConfiguration={
-        "Rules": [{"ID": "theirs", "Status": "Enabled", "Filter": {"And": {
-            "Prefix": "b/", "ObjectSizeGreaterThan": 5}}, "Expiration": {"Days": 9}}]})
+    theirs = {"ID": "theirs", "Status": "Enabled", "Filter": {"And": {
+        "Prefix": "b/", "ObjectSizeGreaterThan": 5}}, "Expiration": {"Days": 9}}
+    s3.put_bucket_lifecycle_configuration(Bucket="forms",
+                                          LifecycleConfiguration={"Rules": [theirs]})
+    for key in "tmp/a", "tmp/b", "other":
+        s3.put_object(Bucket="forms", Key=key, Body=bytes(1024))
+
+    def rules():
+        return s3.get_bucket_lifecycle_configuration(Bucket="forms")["Rules"]
     page.go("#/bucket/forms")
-    page.sees("b/")
-    page.fill(below="tmp/", days="30", uploads="7")
-    page.press("Add rule")
-    page.sees("tmp/", "table")
-    theirs, ours = s3.get_bucket_lifecycle_configuration(Bucket="forms")["Rules"]
-    assert theirs["ID"] == "theirs"
-    assert theirs["Filter"]["And"]["ObjectSizeGreaterThan"] == 5
+    page.press("Add lifecycle rule")
+    page.press("Review")
+    page.sees("at least one field", "dialog")
+    page.fill(prefix="tmp/", days="30", uploads="7")
+    page.press("Review")
+    page.sees("Prefix tmp/: nothing is old enough")
+    page.press("Cancel")
+    assert rules() == [theirs]
+    page.save()
+    page.press("Edit lifecycle rule 1")
+    page.fill(days="10")
+    page.save()
+    changed, ours = rules()
+    assert changed == {**theirs, "Expiration": {"Days": 10}}
     assert ours["Filter"] == {"Prefix": "tmp/"} and ours["Expiration"] == {"Days": 30}
     assert ours["AbortIncompleteMultipartUpload"] == {"DaysAfterInitiation": 7}
-    for i in 2, 1:
-        page.press(f"Remove Lifecycle rules {i}")
-        page.until(lambda: f"Lifecycle rules {i}" not in page.run(
-            "return [...document.querySelectorAll('[aria-label]')]"
-            ".map((e) => e.ariaLabel).join('|')"))
-    page.fill(origins="https://a.example https://b.example")
-    page.find("[name=origins]").submit()
-    page.sees("https://b.example", "table")
-    rule, = s3.get_bucket_cors(Bucket="forms")["CORSRules"]
+    page.press("Edit as XML (Lifecycle rules)")
+    document = page.find("dialog textarea").get_property("value")
+    type_document(page, document[:-1])
+    page.press("Review")
+    page.sees("This is not valid XML", "dialog")
+    page.complaints()  # Chromium's own error page has inline styles
+    past = (datetime.now() - timedelta(days=2)).strftime("%Y-%m-%dT00:00:00Z")
+    type_document(page, document.replace("<Days>30</Days>", f"<Date>{past}</Date>"))
+    page.press("Review")
+    page.sees("up to 2 objects (2.0 KiB) will be deleted")
+    page.press("Cancel")
+    page.press("Cancel")
+    page.press("Remove lifecycle rule 2")
+    page.press("Save")
+    page.settled()
+    assert rules() == [changed]
+
+
+def test_cors_tags_and_default_retention_have_forms(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="forms2", ObjectLockEnabledForBucket=True)
+    page.go("#/bucket/forms2")
+    page.press("Add CORS rule")
+    page.fill(origins="https://a.example, https://b.example")
+    page.save()
+    rule, = s3.get_bucket_cors(Bucket="forms2")["CORSRules"]
     assert rule["AllowedOrigins"] == ["https://a.example", "https://b.example"]
     assert rule["AllowedMethods"] == ["GET", "HEAD"]
+    page.press("Add tag")
+    page.fill(key="team", value="a b")
+    page.save()
+    assert s3.get_bucket_tagging(Bucket="forms2")["TagSet"] == [{"Key": "team", "Value": "a b"}]
+    page.press("Edit Object Lock")
+    page.fill(period="2")
+    page.choose(unit="Years")
+    page.press("Save")
+    page.sees("retained for 2 years in governance mode")
 
 
-def test_a_policy_is_checked_before_it_counts(page, store):
+def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="rules")
+    s3.put_object(Bucket="rules", Key="pub/a", Body=b"")
     page.go("#/bucket/rules")
-    page.press("Insert an example")
-    area = page.find("textarea[aria-label=Policy]")
-    good = area.get_property("value")
-    area.send_keys("x")
-    page.sees("Not valid JSON")
-    area.clear()
-    area.send_keys(good.replace("Allow", "Perhaps"))
-    page.press("Save", "form.stack button")
-    page.sees("Effect", ".wrong")
-    page.heard_refusal(400)
-    page.go("#/bucket/rules")
-    page.press("Insert an example")
-    page.press("Save", "form.stack button")
-    page.sees("Open this bucket to everybody?", "dialog")
+    page.press("Add permission")
+    page.fill(users="*", prefix="pub/")
+    page.choose(level="Download objects")
+    page.press("Review")
+    page.sees("Make this bucket public?")
     page.press("Cancel")
-    page.sees("Nothing was changed", "form.stack .wrong")
-    page.press("Save", "form.stack button")
-    page.press("Open it")
-    page.sees("Saved")
-    assert "s3:GetObject" in s3.get_bucket_policy(Bucket="rules")["Policy"]
-
-
-def test_what_is_too_large_is_refused_and_told(page, store):
-    store.client().create_bucket(Bucket="huge")
-    page.go("#/bucket/huge")
-    for size, why in (30 << 10, "over 20480 bytes"), (5 << 20, "too large"):
-        page.run("""
-            const area = document.querySelector("textarea[aria-label=Policy]");
-            area.value = JSON.stringify({Statement: "x".repeat(arguments[0])});
-            area.dispatchEvent(new Event("input"));""", size)
-        page.press("Save", "form.stack button")
-        page.sees(why, "form.stack .wrong")
+    assert get(store, "/rules/pub/a").status == 403
+    page.press("Review")
+    page.press("Make it public")
+    page.sees("This bucket is public.")
+    assert get(store, "/rules/pub/a").status == 200
+    assert get(store, "/rules/other").status == 403
+    page.press("Edit as JSON (Bucket policy)")
+    policy = json.loads(page.find("dialog textarea").get_property("value"))
+    old, = policy["Statement"]
+    for more in ({"Action": "s3:PutObject"},
+                 {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}):
+        type_document(page, json.dumps({**policy, "Statement": [old, {**old, **more}]}))
+        page.press("Review")
+        page.sees("Make this bucket public?")
+        page.press("Cancel")
+    type_document(page, "{")
+    page.press("Review")
+    page.sees("This is not valid JSON")
+    for text, why in ((json.dumps({"Statement": [{**old, "Effect": "Perhaps"}]}), "Effect"),
+                      (json.dumps({"Id": "x" * (30 << 10)}), "over 20480 bytes"),
+                      (json.dumps({"Id": "x" * (5 << 20)}), "too large")):
+        type_document(page, text)
+        page.press("Review")
+        page.press("Save")
+        page.sees(why, "dialog ~ dialog .wrong")
         page.heard_refusal(400)
+        page.press("Cancel")
+    page.press("Cancel")
+    assert json.loads(s3.get_bucket_policy(Bucket="rules")["Policy"]) == policy
+    page.go("#/buckets")
+    page.find("input[type=search]").send_keys("rules")
+    page.sees("Public", "table")
 
 
-def test_what_a_bucket_demands_is_shown_before_it_holds(page, store):
-    if store.raw().request("GET", path="/-/policy").status == 404:
-        pytest.skip("this server has no /-/policy")
-    store.client().create_bucket(Bucket="kept")
+def test_a_data_policy_shows_its_effect_before_it_is_saved(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="kept")
+    s3.put_object(Bucket="kept", Key="a", Body=b"")
     page.go("#/policy/kept")
-    page.press("Insert an example")
-    page.press("Check")
-    page.sees("Versions checked")
-    least = page.find("input[placeholder^='30d']")
-    least.clear()
-    least.send_keys("45d\t")
-    page.press("Save", "form.stack button")
-    page.sees("enabled permanently", "dialog")
-    page.press("Apply")
-    policy = page.until(lambda: json.loads(store.raw().request(
-        "GET", path="/-/policy", query={"bucket": "kept"}).body)["policy"], "the policy")
-    assert policy["rules"] == [
+    page.press("Add rule")
+    page.fill(**{"name": "keep", "'retention.minimum'": "45d", "'retention.maximum'": "1y"})
+    page.press("Review")
+    page.sees("enabled permanently")
+    page.sees("Protected from deletion\n1")
+    page.press("Save")
+    page.settled()
+    reply = store.raw().request("GET", path="/-/policy", query={"bucket": "kept"})
+    assert json.loads(reply.body)["policy"]["rules"] == [
         {"name": "keep", "retention": {"minimum": "45d", "maximum": "1y"}}]
-    store.client().put_object(Bucket="kept", Key="a", Body=b"")
     page.go("#/policy/kept/a")
-    page.sees("by \u201ckeep\u201d", "table")
+    page.sees("by rule \u201ckeep\u201d")
 
 
 def test_a_calendar_says_when_what_may_go(page, store):
@@ -423,44 +557,64 @@ def test_a_calendar_says_when_what_may_go(page, store):
     s3.put_object(Bucket="diary", Key="kept", Body=bytes(2048),
                   ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=until)
     page.go("#/calendar/diary")
-    page.sees("All 3 versions.")
+    page.sees("Checked 3 versions.")
     page.sees(f"May {until.year}", "caption")
     page.find(".month button").click()
     page.sees(f"17 May {until.year}", "h2")
-    page.sees("kept", "[role=region]")
+    page.sees("kept", ".scroll")
     page.press("Show legal hold")
-    page.until(lambda: "held" in page.text("[role=region]"))
-    tar = io.BytesIO()
-    with tarfile.open(fileobj=tar, mode="w") as t:
-        for i in range(10100):
-            t.addfile(tarfile.TarInfo(f"many/{i}"))
-    s3.put_object(Bucket="diary", Key="x.tar", Body=tar.getvalue(),
-                  Metadata={"snowball-auto-extract": "true"})
+    page.until(lambda: "held" in page.text(".scroll"))
+    put_many(s3, "diary", [f"many/{i}" for i in range(10100)])
     page.go("#/calendar/diary/many%2F")
-    page.sees("First 9,")
+    page.sees("Checked the first 9,")
     page.press("Continue")
-    page.sees("All 10,100 versions.")
+    page.sees("Checked 10,100 versions.")
+    page.go("#/objects/diary")
+    page.press("Select many/", "input")
+    page.press("Download as ZIP")
+    page.sees("too much for one archive", "dialog")
+    page.sees("godwit cp -r 's3://diary/many/' .", "dialog")
+    page.press("Close")
 
 
-def test_a_user_gets_keys_that_work(page, store):
+def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, store):
+    s3 = store.client()
+    for bucket in "ada-1", "ada-2", "not-ada":
+        s3.create_bucket(Bucket=bucket)
+    s3.put_object(Bucket="not-ada", Key="shared/note", Body=b"")
     page.go("#/users")
-    page.sees("No users besides root")
     page.press("Create user")
     page.fill(name="ada")
+    page.choose(may="List and download objects")
+    page.fill(buckets="ada-1, ada-2")
     page.press("Create")
-    page.sees("shown only now")
+    page.sees("It is not shown again.")
     access, secret = [c.text for c in
                       page.driver.find_elements("css selector", "dialog code")]
     page.press("Close")
-    assert store.client(access, secret).list_buckets()["Buckets"] == []
-    page.sees("Policy")
     page.sees(access, "table")
+    page.go("#/keys")
+    page.sees(f"{access}\tada", "table")
+    page.go("#/bucket/not-ada")
+    page.press("Add permission")
+    page.fill(users="ada", prefix="shared/")
+    page.save()
     page.run("sessionStorage.clear()")
     page.driver.get("about:blank")
-    page.sign_in(access, secret)  # who may not see the cluster sees his buckets
-    page.sees("No buckets yet")
-    page.heard_refusal(403)
-    page.run("sessionStorage.clear()")
+    try:
+        page.sign_in(access, secret)
+        page.until(lambda: names_shown(page) == ["ada-1", "ada-2"], "two buckets")
+        assert page.text("nav#menu").split() == ["Buckets"]
+        page.press("Open by name")
+        page.fill(name="not-ada/shared")
+        page.press("Open")
+        page.until(lambda: names_shown(page) == ["note"], "the shared folder")
+        assert page.complaints() == []
+        page.go("#/objects/not-ada")
+        page.sees("You do not have permission")
+        page.heard_refusal(403)
+    finally:
+        page.run("sessionStorage.clear()")
 
 
 def test_a_group_gives_its_members_a_policy(page, store):
@@ -470,22 +624,24 @@ def test_a_group_gives_its_members_a_policy(page, store):
     page.fill(name="readers")
     page.press("Create")
     page.sees("No members")
-    page.find("select[name=user]").send_keys("eve")
-    page.press("Add")
+    page.choose(user="eve")
+    page.press("Add member")
     page.press("Remove eve")
     page.sees("No members")
-    page.find("select[name=user]").send_keys("eve")
-    page.press("Add")
-    page.press("eve")
-    page.go("#/groups/readers")
-    page.press("Insert an example")
-    page.press("Save", "form.stack button")
-    page.sees("Saved")
+    page.choose(user="eve")
+    page.press("Add member")
+    page.sees("eve", "table")
+    page.press("Add permission")
+    page.fill(buckets="*")
+    page.save()
     shown = store.cli("group", "show", "readers").stdout
-    assert b"eve" in shown and b"s3:List*" in shown
-    page.press("Remove")
-    page.press("Remove")
-    page.sees("Users and access keys")
+    assert b"eve" in shown and b"s3:ListBucket" in shown
+    page.go("#/users")
+    assert {"eve", "readers"} <= set(names_shown(page))
+    page.go("#/groups/readers")
+    page.press("Delete group")
+    page.press("Delete")
+    page.sees("Users and groups", "h1")
 
 
 def test_whom_the_iam_api_made_is_shown(page, store):
@@ -498,21 +654,23 @@ def test_whom_the_iam_api_made_is_shown(page, store):
         {"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}))
     page.go("#/users")
-    page.press("/robot")
-    page.sees("s3:GetObject", "pre")
+    page.sees("robot\tUser\tlook\t\tIAM API, account root", "table")
+    page.press("robot")
+    page.sees("Download objects")
     iam.delete_user_policy(UserName="robot", PolicyName="look")
     iam.delete_user(UserName="robot")
 
 
 def test_a_master_key_is_made_rotated_and_disabled(page, store):
-    page.go("#/keys")
-    page.sees("in use")
-    page.press("Create key")
+    page.go("#/encryption")
+    page.sees("Enabled")
+    page.press("Create master key")
     page.fill(name="clinic")
     page.press("Create")
     for what in "Rotate", "Disable":
         page.press(f"{what} clinic")
         page.press(what)
+        page.settled()
     page.press("Enable clinic")
     page.press("Disable clinic")
     page.press("Cancel")
@@ -532,9 +690,10 @@ def test_a_bucket_tells_a_target(page, store):
     page.sees("shown only now", "dialog")
     page.press("Close")
     page.go("#/bucket/loud")
+    page.press("Add notification")
     page.fill(prefix="in/", suffix=".jpg")
     page.press("Add")
-    page.sees("in/\u2026.jpg", "table")
+    page.sees(".jpg", "table")
     rule, = s3.get_bucket_notification_configuration(Bucket="loud")["QueueConfigurations"]
     assert rule["QueueArn"].endswith(":hook") and rule["Events"] == ["s3:ObjectCreated:*"]
     page.go("#/events")
@@ -545,7 +704,8 @@ def test_a_bucket_tells_a_target(page, store):
     page.heard_refusal(412)
     page.press("Cancel")
     page.go("#/bucket/loud")
-    page.press("Remove rule 1")
+    page.press("Remove notification 1")
+    page.press("Remove")
     page.until(lambda: "in/" not in page.text())
     page.go("#/events")
     page.press("Remove hook")
@@ -649,9 +809,9 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
 
     silent = {"servers": [{"id": 2, "name": "b", "heard": False}], "drives": [],
               "layout": {}}
-    assert judge()[0].startswith("All is well.")
+    assert judge()[0].startswith("The store is healthy.")
     assert "Start b." in judge(catalogue={"leader": 0}, cluster=silent)[0]
-    assert judge(cluster=silent)[0].startswith("1 server does not answer. b:")
+    assert judge(cluster=silent)[0].startswith("Server b is down.")
     assert judge(ready=False)[0].startswith("This server is starting.")
     assert judge(ready=False, cluster={**silent, "starting": True},
                  catalogue={"leader": 0, "leaderless_ms": 9000})[0].startswith(
@@ -660,7 +820,9 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
     assert "cannot be read" in judge(cluster={**silent, "layout": {"lost": 3}})[0]
     failed = {"id": 4, "state": "failed", "reason": "I/O error"}
     assert judge(cluster=None, drives=[failed])[0] == (
-        "1 drive has a problem. Drive 4: I/O error.")
+        "1 drive has a problem. Drive 4: I/O error. If a drive fails now, data can be lost.")
+    six = [failed] + [{"id": i, "state": "up"} for i in range(5)]
+    assert judge(cluster=None, drives=six)[0].endswith("the loss of any 1 drive.")
 
 
 def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):
@@ -673,16 +835,16 @@ def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):
     page.heard_refusal(400)
     page.fill(**dict(zip(("access", "secret"), store.credentials)))
     page.press("Sign in")
-    page.sees("Users and access keys")
+    page.sees("Users and groups")
 
 
 def test_a_server_that_went_is_told_and_found_again(page, store):
     store.kill9()
     page.go("#/overview")
-    page.sees("This server does not answer.")
+    page.sees("This server does not respond.")
     store.start()
     page.press("Try again")
-    page.sees("All is well.")
+    page.sees("The store is healthy.")
     page.complaints()  # of connections
 
 
@@ -706,10 +868,10 @@ def test_an_answer_that_does_not_end_is_told_and_asked_for_again(page):
             window.fetch = asked;
         };""")
     page.go("#/events")
-    page.sees("This server does not answer.")
+    page.sees("This server does not respond.")
     page.run("restore()")
     page.press("Try again")
-    page.until(lambda: "does not answer" not in page.text())
+    page.until(lambda: "does not respond" not in page.text())
 
 
 def test_what_others_stored_does_nothing(page, store):
@@ -737,7 +899,7 @@ def test_what_others_stored_does_nothing(page, store):
                    "Expiration": {"Days": 9}}]})
     page.go("#/calendar/hostile")
     page.press("Show not protected")
-    page.sees(f"by \u201c{PAYLOADS[0]}\u201d", "[role=region]")
+    page.sees(f"by rule \u201c{PAYLOADS[0]}\u201d", ".scroll")
     assert page.run("return window.hurt") is None
     assert page.run("return document.querySelectorAll('script').length") == 1
 

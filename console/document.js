@@ -1,0 +1,102 @@
+// One way to edit every document that is a list of rules: a table, a form for one rule, the
+// raw document one click away, and a review of the consequences before anything is saved.
+
+import { ask, button, changed, Declined, h, hint, panel, say, small, table, told } from
+  "./dom.js";
+
+/** @typedef {Record<string, string>} Form */
+/** @typedef {{ body: unknown[], title?: string, verb?: string, danger?: boolean }} Review */
+
+/**
+ * @template Rule
+ * @typedef {object} Kind
+ * @property {string} title
+ * @property {string} noun what one rule is called
+ * @property {string} about what the document does
+ * @property {"XML" | "JSON"} syntax
+ * @property {(document: string) => Rule[]} read throws if the syntax is wrong; "" has no rules
+ * @property {(rules: Rule[]) => string} write returns "" for no rules
+ * @property {string[][]} columns
+ * @property {(rule: Rule) => unknown[]} cells
+ * @property {(rule?: Rule) => unknown[] | null} fields null if the form cannot express the rule
+ * @property {(form: Form, old?: Rule) => Rule | Rule[]} build throws if the form is incomplete
+ * @property {(rules: Rule[], before: Rule[], document: string) => Promise<Review> | Review} review
+ * @property {(document: string) => Promise<unknown>} save "" removes the document
+ */
+
+/**
+ * @template Rule
+ * @param {Kind<Rule>} kind @param {string} current the stored document, "" for none
+ */
+export function editor(kind, current) {
+  const { title, noun, syntax } = kind;
+  const rules = kind.read(current);
+
+  /**
+   * If the user declines, the form that called this stays open.
+   * @param {string} document
+   */
+  async function commit(document) {
+    const review = await kind.review(kind.read(document), rules, document);
+    if (!await ask({ title: "Save these changes?", verb: "Save", ...review,
+      act: () => kind.save(document).then(() => true) })) throw new Declined();
+    return true;
+  }
+  const report = (/** @type {unknown} */ saved) => {
+    if (!saved) return;
+    say(`${title}: the changes were saved.`);
+    changed();
+  };
+  const raw = () => ask({ title: `${title} as ${syntax}`, verb: "Review", wide: true,
+    body: [h("textarea", { name: "document", "aria-label": `${title} as ${syntax}`,
+      value: kind.write(rules) }), hint("Leave it empty to remove the document.")],
+    act: (/** @type {Form} */ form) => commit(form.document.trim()) }).then(report);
+  const edit = (/** @type {Rule | undefined} */ old) => {
+    const body = kind.fields(old);
+    return !body ? raw() : ask({ title: `${old ? "Edit" : "Add a"} ${noun}`, verb: "Review", body,
+      act: (/** @type {Form} */ form) => {
+        const made = /** @type {Rule[]} */ ([kind.build(form, old)].flat());
+        return commit(kind.write(old ? rules.flatMap((r) => r === old ? made : [r])
+          : [...rules, ...made]));
+      } }).then(report);
+  };
+  const remove = (/** @type {Rule} */ rule) =>
+    commit(kind.write(rules.filter((r) => r !== rule))).then(report, told);
+
+  return panel(title, [small(`Edit as ${syntax}`, `(${title})`, raw),
+    button(`Add ${noun}`, () => edit(undefined), "small")],
+  hint(kind.about, rules.length === 0 && ` There are no ${noun}s yet.`),
+  rules.length > 0 && table(title, [...kind.columns, ["", "do"]], rules.map((rule, i) => [
+    ...kind.cells(rule), [small("Edit", `${noun} ${i + 1}`, () => edit(rule)),
+      small("Remove", `${noun} ${i + 1}`, () => remove(rule))]])));
+}
+
+/**
+ * The rules that are only in `rules`.
+ * @template Rule
+ * @param {Rule[]} rules @param {Rule[]} others @param {(rule: Rule) => string} describe
+ */
+export const onlyIn = (rules, others, describe) =>
+  rules.filter((rule) => !others.map(describe).includes(describe(rule)));
+
+/**
+ * Lists what is added and what is removed, one sentence for each rule.
+ * @template Rule
+ * @param {Rule[]} rules @param {Rule[]} before @param {(rule: Rule) => string} describe
+ */
+export const difference = (rules, before, describe) => /** @type {[string, Rule[]][]} */ ([
+  ["Added", onlyIn(rules, before, describe)], ["Removed", onlyIn(before, rules, describe)]])
+  .map(([title, found]) => found.length > 0 && h("div", {}, h("h3", {}, title),
+    h("ul", { class: "changes" }, found.map((rule) => h("li", {}, describe(rule))))));
+
+/**
+ * Throws an error that says where the mistake is.
+ * @param {string} text
+ */
+export function parseJson(text) {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new Error(`This is not valid JSON: ${/** @type {Error} */ (error).message}`);
+  }
+}

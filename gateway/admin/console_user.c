@@ -1,0 +1,166 @@
+#include "gateway/admin/console_user.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "gateway/access/s3_access.h"
+#include "gateway/access/s3_context.h"
+#include "gateway/admin/admin.h"
+#include "gateway/http/request.h"
+#include "meta/meta.h"
+#include "store/identity/access.h"
+#include "store/identity/session.h"
+#include "store/store.h"
+
+#define BUCKETS_AT_ONCE 1000 /* read from the catalogue in one query */
+
+/* ---- permissions ---- */
+
+static bool may_administer(const struct request *r, const char *operation)
+{
+    const struct iam_policy *policies[] = {
+        r->user->policy, r->session != NULL ? r->session->policy : NULL};
+    enum iam_effect effects[2];
+    char action[64];
+
+    snprintf(action, sizeof action, "godwit:%s", operation);
+    s3_judge(r, action, "*", policies, 2, effects);
+    return !r->user->confined && (r->user->root || effects[0] == IAM_ALLOW) &&
+           (policies[1] == NULL || effects[1] == IAM_ALLOW);
+}
+
+void console_show_permissions(struct request *r)
+{
+    struct buf *b = &r->reply_body;
+    const char *comma = "";
+
+    reply_json(r);
+    buf_str(b, "{\"operations\":[");
+    for (int op = S3_OP_NONE + 1; op < S3_OPS_COUNT; op++) {
+        const char *name = s3_operation((enum s3_op)op)->name;
+        if ((op == S3_OP_Status || text_starts(name, "Admin")) &&
+            may_administer(r, name)) {
+            buf_printf(b, "%s\"%s\"", comma, name);
+            comma = ",";
+        }
+    }
+    buf_str(b, "]}\n");
+    request_done(r);
+}
+
+/* ---- buckets ---- */
+
+static bool is_public_by_policy(const struct access_bucket *b)
+{
+    return b->policy_public && (b->block & ACCESS_RESTRICT) == 0;
+}
+
+static bool is_public_by_acl(const struct access_bucket *b)
+{
+    return acl_is_public(&b->acl) && b->ownership != ACCESS_OWNER_ENFORCED &&
+           (b->block & ACCESS_IGNORE_ACLS) == 0;
+}
+
+/* Another account's public bucket is shown only if the user's own policy names
+ * it. Otherwise every user would learn the names of all public buckets. */
+static bool may_list(struct request *r, const char *name,
+                     const struct access_bucket *b)
+{
+    return s3_may(r, "s3:ListBucket", name, NULL) &&
+           (s3_is_owner(r, b->owner) || r->rule == AUDIT_BY_USER_POLICY ||
+            !(is_public_by_policy(b) || is_public_by_acl(b)));
+}
+
+/* Owners also see a bucket whose policy locks them out, so they can mend it. */
+static bool owns_visibly(struct request *r, const char *name,
+                         const struct access_bucket *b)
+{
+    return s3_is_owner(r, b->owner) &&
+           (s3_may(r, "s3:ListAllMyBuckets", name, NULL) ||
+            s3_may(r, "s3:GetBucketPolicy", name, NULL));
+}
+
+/* Appends @bucket to the list in @out if the user may see it. */
+static int put_bucket(struct request *r, const struct meta_bucket *bucket,
+                      struct buf *out, struct err *err)
+{
+    struct access_bucket *b = NULL;
+    int rc = access_bucket(r->store, bucket->name, &b, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_BUCKET ? 0 : rc; /* it was deleted meanwhile */
+    }
+    if (may_list(r, bucket->name, b) || owns_visibly(r, bucket->name, b)) {
+        buf_str(out, out->len > 0 ? ",{" : "{");
+        put_json_member(out, "name", bucket->name, false);
+        put_json_u64(out, "created_ms", bucket->created_ms, false);
+        put_json_bool(out, "public_policy", is_public_by_policy(b), false);
+        put_json_bool(out, "public_acl", is_public_by_acl(b), true);
+        buf_char(out, '}');
+    }
+    access_bucket_free(b);
+    return 0;
+}
+
+static int put_all(struct request *r, struct buf *out, struct err *err)
+{
+    char after[META_BUCKET_MAX + 1] = "";
+    size_t count = BUCKETS_AT_ONCE;
+    int rc = 0;
+
+    while (rc == 0 && count == BUCKETS_AT_ONCE) {
+        struct meta_bucket *page = NULL;
+        count = 0;
+        rc = meta_buckets(r->store->meta, after[0] != '\0' ? after : NULL,
+                          BUCKETS_AT_ONCE, &page, &count, err);
+        for (size_t i = 0; i < count; i++) {
+            rc = rc == 0 ? put_bucket(r, &page[i], out, err) : rc;
+            memcpy(after, page[i].name, sizeof after);
+            meta_bucket_free(&page[i]);
+        }
+        free(page);
+    }
+    return rc;
+}
+
+/* A bucket that does not exist and one that is hidden give the same answer. */
+static int put_one(struct request *r, const char *name, struct buf *out,
+                   struct err *err)
+{
+    struct meta_bucket bucket = {0};
+    int rc = strlen(name) > META_BUCKET_MAX
+                 ? ERR_NO_BUCKET
+                 : meta_bucket_get(r->store->meta, name, &bucket, err);
+
+    if (rc == 0) {
+        rc = put_bucket(r, &bucket, out, err);
+    }
+    meta_bucket_free(&bucket);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+void console_show_buckets(struct request *r)
+{
+    const char *name = request_param(r, "bucket");
+    struct buf list = {0};
+    struct err err = {{0}};
+
+    if (admin_is_ready(r)) {
+        int rc = name != NULL ? put_one(r, name, &list, &err)
+                              : put_all(r, &list, &err);
+        if (rc != 0) {
+            reply_err(r, rc, &err);
+        } else {
+            reply_json(r);
+            buf_str(&r->reply_body, "{\"buckets\":[");
+            buf_append(&r->reply_body, list.data, list.len);
+            buf_str(&r->reply_body, "]}\n");
+        }
+    }
+    buf_free(&list);
+    request_done(r);
+}

@@ -1,0 +1,23 @@
+/* console_user.h: what the console shows to the user who is signed in.
+ *
+ * Both requests must be signed, but need no permission: they tell users only
+ * what they are allowed to use.
+ *
+ * Threads: as request.h. Both handlers run on a worker, after s3_authenticate,
+ * and finish the request.
+ */
+#ifndef GODWIT_GATEWAY_CONSOLE_USER_H
+#define GODWIT_GATEWAY_CONSOLE_USER_H
+
+struct request;
+
+/* GET /-/console/permissions: the operations of the admin API that the user may
+ * call. It only shapes the menu; every request is still authorized itself. */
+void console_show_permissions(struct request *r);
+
+/* GET /-/console/buckets[?bucket=NAME]: the buckets that the user owns or may
+ * list, and whether they are public. ListBuckets cannot serve here: as on AWS,
+ * it needs s3:ListAllMyBuckets and shows only an account's own buckets. */
+void console_show_buckets(struct request *r);
+
+#endif

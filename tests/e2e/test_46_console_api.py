@@ -1,0 +1,92 @@
+"""Goal: the requests that exist for the console tell users what they may use, and no more.
+
+Method: one server and signed requests, without a browser.
+"""
+import json
+
+import pytest
+
+from s3http import S3
+from server import Server
+
+
+@pytest.fixture(scope="module")
+def store():
+    s = Server()
+    yield s
+    s.close()
+
+
+def allow(action, resource="*", **more):
+    return json.dumps({"Statement": [
+        {"Effect": "Allow", "Action": action, "Resource": resource, **more}]})
+
+
+def add_user(store, name, policy=""):
+    reply = store.raw().request("POST", path="/-/users",
+                                body=json.dumps({"name": name, "policy": policy}).encode())
+    made = json.loads(reply.body)
+    return S3("127.0.0.1", store.port, made["access_key"], made["secret_key"])
+
+
+def ask(client, what, **query):
+    reply = client.request("GET", path=f"/-/console/{what}", query=query)
+    assert reply.status == 200, reply
+    return json.loads(reply.body)
+
+
+def buckets(client, **query):
+    return {b["name"]: b for b in ask(client, "buckets", **query)["buckets"]}
+
+
+@pytest.mark.parametrize("what", ["buckets", "permissions"])
+def test_a_valid_signature_is_needed(store, what):
+    path = f"/-/console/{what}"
+    assert store.raw().request("GET", path=path, sign=False).status == 403
+    wrong = S3("127.0.0.1", store.port, store.credentials[0], "wrong")
+    assert wrong.request("GET", path=path).status == 403
+
+
+def test_users_see_the_buckets_that_they_own_or_may_list(store):
+    s3 = store.client()
+    for name in "named", "shared", "open", "hidden", "locked":
+        s3.create_bucket(Bucket=name)
+    ann = add_user(store, "ann", allow("s3:ListBucket", "arn:aws:s3:::named"))
+    bob = add_user(store, "bob")
+    assert bob.request("PUT", "bobs").status == 200
+    for name, more in {"shared": {"Principal": {"AWS": "arn:aws:iam:::user/ann"}},
+                       "open": {"Principal": "*"},
+                       "locked": {"Principal": "*", "Effect": "Deny"}}.items():
+        s3.put_bucket_policy(Bucket=name, Policy=allow("s3:*", f"arn:aws:s3:::{name}", **more))
+    assert list(buckets(ann)) == ["named", "shared"]
+    assert list(buckets(bob)) == ["bobs"]
+    assert {"bobs", "hidden", "locked", "open"} <= set(buckets(store.raw()))
+    assert list(buckets(ann, bucket="named")) == ["named"]
+    for name in "hidden", "missing", "", "x" * 500:
+        assert buckets(ann, bucket=name) == {}
+    assert ann.request("GET", path="/").status == 403  # ListBuckets stays as on AWS
+
+
+def test_public_means_that_a_grant_is_in_force(store):
+    s3 = store.client()
+
+    def public():
+        b = buckets(store.raw())["site"]
+        return b["public_policy"], b["public_acl"]
+    s3.create_bucket(Bucket="site")
+    assert public() == (False, False)
+    s3.put_bucket_acl(Bucket="site", ACL="public-read")
+    assert public() == (False, True)
+    s3.put_bucket_policy(Bucket="site",
+                         Policy=allow("s3:GetObject", "arn:aws:s3:::site/*", Principal="*"))
+    assert public() == (True, True)
+    s3.put_public_access_block(Bucket="site", PublicAccessBlockConfiguration={
+        "IgnorePublicAcls": True, "RestrictPublicBuckets": True})
+    assert public() == (False, False)
+
+
+def test_permissions_are_those_of_the_policy(store):
+    watcher = add_user(store, "watcher", allow(["godwit:Status", "godwit:AdminDevices"]))
+    assert sorted(ask(watcher, "permissions")["operations"]) == ["AdminDevices", "Status"]
+    assert ask(add_user(store, "plain"), "permissions")["operations"] == []
+    assert {"Status", "AdminUsers"} <= set(ask(store.raw(), "permissions")["operations"])
