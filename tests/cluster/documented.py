@@ -22,6 +22,8 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 PROGRAMS = ("godwit", "godwit-edge", "aws", "curl", "make", "openssl", "sudo",
             "sudoedit", "podman", "kubectl", "export", "s3fs", "rclone", "age")
 COMMAND = re.compile(r"([A-Z_]+=\S+ )*(build/)?(%s)( |$)" % "|".join(PROGRAMS))
+# What the first hour may use beside Godwit: every Debian has these.
+BARE = ("cat", "mkdir", "rm", "sleep", "tail")
 
 
 def commands_of(text):
@@ -71,10 +73,16 @@ class Documents:
         return commands_of(text.split("\n## ", 1)[0])
 
     def pasted(self, document):
-        """All indented blocks, as one pastes them, but for those that run make."""
+        """All indented blocks, as one pastes them, but for those that run make.
+        Only blocks that show aws or curl find more than BARE in their PATH; a
+        program that is not found is named on standard output."""
         shown = re.findall(r"(?:^    .*\n)+", self.texts[document], re.M)
-        text = "".join(re.sub("^    ", "", block, flags=re.M)
-                       for block in shown if not block.startswith("    make "))
+        text = 'ALL=$PATH; command_not_found_handle() { echo "NOT FOUND: $1"; }\n'
+        for block in shown:
+            if not block.startswith("    make "):
+                more = re.search(r"^    (aws|curl) ", block, re.M)
+                text += "PATH=$ALL\n" if more else "PATH=$PWD/bare\n"
+                text += re.sub("^    ", "", block, flags=re.M)
         self.taken |= {(document, c) for c in self.commands[document]
                        if not c.startswith("make ")}
         return text

@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 import netlab
-from documented import ROOT, Documents, Machine
+from documented import BARE, ROOT, Documents, Machine
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
@@ -78,19 +78,29 @@ def test_the_first_hour(machines):
     ran.add("the first hour")
     m = machines()
     shutil.copy(os.path.join(ROOT, "README.md"), m.folder)
-    m.sh("mkdir data")
+    m.sh("mkdir data bare")
+    for program in BARE:
+        os.symlink(shutil.which(program), os.path.join(m.folder, "bare", program))
     server = m.host.spawn(["bash", "-c", "exec build/godwit server --data "
                            "./data 2> log-1"], os.path.join(m.folder, "log-0"),
                           m.env, m.folder)
     ready(m, "--data ./data")
-    m.sh(docs.pasted("README.md"))
+    assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
     out = m.sh(docs.pasted("START.md") +
                "build/godwit status --data A\nkill $(jobs -p); wait\n")
+    assert "NOT FOUND" not in out
+    assert "/notes/README.md?X-Amz-Algorithm=" in out
     with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as f:
         assert out.count(f.read()) == 2  # by curl, and without two disks
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
     assert '{"celsius": 21.5}\n' in out
     # What other pages show of such a store.
+    keys = secrets(m)
+    variables = m.text("APPS.md", "export AWS_ACCESS_KEY_ID", {
+        "=KEY": "=" + keys["aws_access_key_id"], "HOST": "127.0.0.1",
+        "=SECRET": "=" + keys["aws_secret_access_key"]})
+    assert "notes" in m.sh(f"{variables}; cd bare; "
+                           "godwit ls --endpoint $AWS_ENDPOINT_URL")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "data/credentials"
     assert "README.md" in m.run("S3.md", "godwit find s3://photos")
     m.run("EVENTS.md", "godwit event target add")

@@ -4,10 +4,14 @@ proxies that it was told to trust; `mc admin` learns why it does not work.
 Method: a bucket's policy lets one address read, or only clients of HTTPS. The
 test is the proxy itself, from 127.0.0.1.
 """
+import http.client
 import json
+import os
+import re
 
 import pytest
 
+from nginx import nginx
 from server import Server, run_godwit
 
 CLIENT = "192.0.2.7"
@@ -17,7 +21,8 @@ def guarded(store):
     """Anybody may read "near" from CLIENT, and "secure" by HTTPS."""
     s3 = store.client()
     s3.create_bucket(Bucket="guarded")
-    conditions = {"near": {"IpAddress": {"aws:SourceIp": [CLIENT, "2001:db8::/32"]}},
+    conditions = {"near": {"IpAddress": {"aws:SourceIp": [
+        CLIENT, "2001:db8::/32", "127.0.0.7"]}},
                   "secure": {"Bool": {"aws:SecureTransport": "true"}}}
     for key in conditions:
         s3.put_object(Bucket="guarded", Key=key, Body=b"1")
@@ -66,6 +71,28 @@ def test_the_address_is_the_last_that_is_no_trusted_proxy(behind, lines, status)
     ([], 403), (["https"], 200), (["http"], 403), (["https, http"], 403)])
 def test_the_scheme_is_what_the_proxy_says(behind, lines, status):
     assert get(behind, "secure", "X-Forwarded-Proto", *lines) == status
+
+
+def test_nginx_as_the_manual_sets_it_up(behind, tmp):
+    with open(os.path.join(os.path.dirname(__file__), "../../docs/APPS.md"),
+              encoding="utf-8") as file:
+        shown = re.search(r"    ignore_invalid.*?\n    }\n", file.read(), re.S)[0]
+    shown = shown.replace("location /", "location /guarded").replace(
+        "9000", str(behind.port))
+
+    def status(source, **headers):
+        connection = http.client.HTTPConnection("127.0.0.1", port, 60, (source, 0))
+        connection.request("GET", "/guarded/near", headers=headers)
+        reply = connection.getresponse()
+        connection.close()
+        return reply.status
+
+    with nginx(tmp, behind, more=shown) as port:
+        assert status("127.0.0.7") == 200
+        assert status("127.0.0.8", **{"X-Forwarded-For": "127.0.0.7"}) == 403
+        s3 = behind.client(endpoint=f"http://127.0.0.1:{port}")
+        s3.put_object(Bucket="guarded", Key="a//b +", Body=b"1", Metadata={"a_b": "2"})
+        assert s3.head_object(Bucket="guarded", Key="a//b +")["Metadata"] == {"a_b": "2"}
 
 
 @pytest.mark.parametrize("flags", [(), ("--trusted-proxy", "10.1.0.0/16")])
