@@ -22,6 +22,7 @@
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/address.h"
 #include "edge-agent/link/device_id.h"
+#include "edge-agent/link/proxy.h"
 #include "edge-agent/link/s3_sign.h"
 #include "edge-agent/local/cache.h"
 #include "edge-agent/local/fetch.h"
@@ -107,9 +108,12 @@ const struct config_row agent_table[] = {
     {"prefix", CONFIG_STRING, AT(prefix), "", 0, 0, "TEXT",
      "What the keys of watched files, and of put without a key, begin with."},
     {"gateway", CONFIG_STRING, AT(gateway), NULL, 0, 0, "URL",
-     "enroll: https://HOST[:PORT] of the cluster. run: deliver there instead "
-     "of "
-     "where the device was enrolled."},
+     "enroll: https://HOST[:PORT] of the cluster, or several with commas "
+     "between, in order of preference. run: deliver there instead of where the "
+     "device was enrolled."},
+    {"proxy", CONFIG_STRING, AT(proxy), NULL, 0, 0, "URL",
+     "Reach the gateway or --s3-endpoint through "
+     "http://[USER:PASSWORD@]HOST:PORT, or the same with socks5://."},
     {"s3-endpoint", CONFIG_STRING, AT(s3_endpoint), NULL, 0, 0, "URL",
      "Deliver to the store that speaks S3 there, which needs no enrolment: "
      "https://HOST[:PORT]. Objects go to --bucket."},
@@ -176,6 +180,7 @@ struct agent {
         commit_ms; /* with --commit-delay: when they wait no longer; or 0 */
     char *budget_path;
     struct s3_keys keys; /* for another store */
+    struct proxy proxy;
     struct loop_fd signals;
     char *token;
     int lock;
@@ -331,6 +336,9 @@ static int read_flags(struct agent *a, struct err *err)
 
     if (code == 0) {
         code = sync_hours_parse(c->hours, &r->sync.hours, err);
+    }
+    if (code == 0 && c->proxy != NULL) {
+        code = proxy_parse(c->proxy, &a->proxy, err);
     }
     a->budget_path = agent_path(c->data, "flash.json");
     r->intake.spool.max_bytes = c->max_bytes;
@@ -660,6 +668,7 @@ static int start_sync(struct agent *a, struct err *err)
     struct sync_options o = {
         .data = c->data,
         .gateway = c->gateway,
+        .proxy = c->proxy != NULL ? &a->proxy : NULL,
         .insecure = c->insecure,
         .newest_first = c->newest_first,
         .rate = c->rate,

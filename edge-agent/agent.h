@@ -39,6 +39,7 @@ struct agent_config {
     char *bucket;
     char *prefix;
     char *gateway;
+    char *proxy;
     char *s3_endpoint;
     char *access_key_file;
     char *region;

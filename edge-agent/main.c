@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/link/proxy.h"
 #include "edge-agent/local/ask.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/sync/enroll.h"
@@ -130,7 +131,11 @@ static int cmd_run(const struct agent_config *c, char **args, int count,
 static int cmd_enroll(const struct agent_config *c, char **args, int count,
                       struct err *err)
 {
-    enum backlog_fate backlog = BACKLOG_ASK;
+    struct enroll_options o = {.data = c->data,
+                               .code = c->code,
+                               .gateway = c->gateway,
+                               .insecure = c->insecure};
+    struct proxy proxy;
     struct buf name = {0};
     int code;
 
@@ -141,15 +146,18 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
                        "usage: godwit-edge enroll --gateway URL --code CODE");
     }
     if (c->backlog != NULL && strcmp(c->backlog, "move") == 0) {
-        backlog = BACKLOG_MOVE;
+        o.backlog = BACKLOG_MOVE;
     } else if (c->backlog != NULL && strcmp(c->backlog, "drop") == 0) {
-        backlog = BACKLOG_DROP;
+        o.backlog = BACKLOG_DROP;
     } else if (c->backlog != NULL) {
         return err_set(err, ERR_BAD_INPUT, "--backlog \"%s\": move or drop",
                        c->backlog);
     }
-    code =
-        enroll(c->data, c->gateway, c->code, c->insecure, backlog, &name, err);
+    o.proxy = c->proxy != NULL ? &proxy : NULL;
+    code = c->proxy != NULL ? proxy_parse(c->proxy, &proxy, err) : 0;
+    if (code == 0) {
+        code = enroll(&o, &name, err);
+    }
     if (code == 0) {
         printf("enrolled as %s\n", (char *)name.data);
     }

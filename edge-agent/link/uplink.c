@@ -17,18 +17,21 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/link/proxy.h"
 #include "edge-agent/link/rate.h"
 #include "edge-agent/link/resolve.h"
 
 #define RUN (16U * 1024) /* bytes of one read or write: a TLS record */
 #define PACE_MS 20
 
-enum phase { CLOSED, RESOLVE, CONNECT, HANDSHAKE, READY, EXCHANGE };
+enum phase { CLOSED, RESOLVE, CONNECT, TUNNEL, HANDSHAKE, READY, EXCHANGE };
 
 struct uplink {
     struct loop *loop;
     struct uplink_url url;
     struct edge_tls_trust *trust;
+    const struct proxy *proxy; /* or NULL */
+    struct tunnel tunnel;
     struct rate *rate;
     uint64_t answer_ms;
     enum phase phase;
@@ -87,6 +90,7 @@ static void drop_socket(struct uplink *l)
 {
     edge_tls_free(l->tls);
     l->tls = NULL;
+    buf_free(&l->tunnel.in);
     if (l->watched) {
         loop_remove_fd(l->loop, &l->fd);
         l->watched = false;
@@ -471,6 +475,8 @@ static void on_event(struct loop_fd *f, uint32_t events)
 
 static void try_next(struct uplink *l, const char *why)
 {
+    struct err err;
+
     while (l->next < l->found.count) {
         const struct sockaddr *to =
             (const struct sockaddr *)&l->found.items[l->next].address;
@@ -493,24 +499,17 @@ static void try_next(struct uplink *l, const char *why)
         watch(l, EPOLLOUT);
         return;
     }
-    fail(l, ERR_UNAVAILABLE, why);
+    err_set(&err, ERR_UNAVAILABLE, "%s%s",
+            l->proxy != NULL ? "the proxy: " : "", why);
+    fail_err(l, ERR_UNAVAILABLE, &err);
 }
 
-static void connected(struct uplink *l)
+/* The socket leads to the gateway. */
+static void reached(struct uplink *l)
 {
     struct err err = {{0}};
-    socklen_t len = sizeof(int);
-    int failed = 0;
     int code;
 
-    if (getsockopt(l->fd.fd, SOL_SOCKET, SO_ERROR, &failed, &len) != 0) {
-        failed = errno;
-    }
-    if (failed != 0) {
-        drop_socket(l);
-        try_next(l, strerror(failed));
-        return;
-    }
     if (!l->url.tls) {
         begin_exchange(l);
         return;
@@ -522,6 +521,70 @@ static void connected(struct uplink *l)
     }
     l->phase = HANDSHAKE;
     shake_hands(l);
+}
+
+/* Sends and frees @out. A new socket has room for these few bytes. */
+static int tell_proxy(struct uplink *l, struct buf *out, struct err *err)
+{
+    bool sent = out->len == 0 || send(l->fd.fd, out->data, out->len,
+                                      MSG_NOSIGNAL) == (ssize_t)out->len;
+
+    buf_wipe(out);
+    return sent ? 0
+                : err_set(err, ERR_UNAVAILABLE,
+                          "the proxy closed the connection");
+}
+
+static void hear_proxy(struct uplink *l)
+{
+    uint8_t bytes[1024];
+    struct buf out = {0};
+    struct err err = {{0}};
+    bool open = false;
+    ssize_t n = recv(l->fd.fd, bytes, sizeof bytes, 0);
+    int code;
+
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+        return;
+    }
+    code = n > 0 ? tunnel_take(&l->tunnel, bytes, (size_t)n, &out, &open, &err)
+                 : err_set(&err, ERR_UNAVAILABLE,
+                           "the proxy closed the connection");
+    if (code == 0) {
+        code = tell_proxy(l, &out, &err);
+    }
+    if (code != 0) {
+        fail_err(l, code, &err);
+    } else if (open) {
+        reached(l);
+    }
+}
+
+static void connected(struct uplink *l)
+{
+    struct err err = {{0}};
+    struct buf out = {0};
+    socklen_t len = sizeof(int);
+    int failed = 0;
+
+    if (getsockopt(l->fd.fd, SOL_SOCKET, SO_ERROR, &failed, &len) != 0) {
+        failed = errno;
+    }
+    if (failed != 0) {
+        drop_socket(l);
+        try_next(l, strerror(failed));
+        return;
+    }
+    if (l->proxy == NULL) {
+        reached(l);
+        return;
+    }
+    l->phase = TUNNEL;
+    watch(l, EPOLLIN);
+    tunnel_begin(&l->tunnel, l->proxy, &l->url, &out);
+    if (tell_proxy(l, &out, &err) != 0) {
+        fail_err(l, ERR_UNAVAILABLE, &err);
+    }
 }
 
 static void on_resolved(void *arg, int code, const struct resolved *found,
@@ -541,13 +604,14 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
 
 static void start(struct uplink *l)
 {
+    const struct uplink_url *to = l->proxy != NULL ? &l->proxy->at : &l->url;
     struct err err = {{0}};
     int code;
 
     l->phase = RESOLVE;
     l->answering = false;
     loop_timer_set(l->loop, &l->timer, UPLINK_CONNECT_MS);
-    code = resolve_start(l->loop, l->url.host, l->url.port, on_resolved, l,
+    code = resolve_start(l->loop, to->host, to->port, on_resolved, l,
                          &l->resolve, &err);
     if (code != 0) {
         l->resolve = NULL;
@@ -560,6 +624,9 @@ static void run(struct uplink *l)
     switch (l->phase) {
         case CONNECT:
             connected(l);
+            break;
+        case TUNNEL:
+            hear_proxy(l);
             break;
         case HANDSHAKE:
             shake_hands(l);
@@ -623,6 +690,7 @@ struct uplink *uplink_new(struct loop *loop, const struct uplink_options *o)
     l->loop = loop;
     l->url = *o->url;
     l->trust = o->trust;
+    l->proxy = o->proxy;
     l->rate = o->rate;
     l->answer_ms = o->answer_ms != 0 ? o->answer_ms : UPLINK_ANSWER_MS;
     l->fd.fd = -1;
@@ -664,6 +732,15 @@ void uplink_send(struct uplink *l, const struct uplink_request *r,
     }
     l->reused = l->phase == READY;
     loop_timer_set(l->loop, &l->pace, 0);
+}
+
+void uplink_aim(struct uplink *l, const struct uplink_url *url)
+{
+    CHECK(l->done == NULL);
+    if (strcmp(l->url.authority, url->authority) != 0) {
+        drop(l);
+        l->url = *url;
+    }
 }
 
 bool uplink_busy(const struct uplink *l)

@@ -26,13 +26,15 @@ struct buf;
 struct err;
 struct uplink;
 struct loop;
+struct proxy;
 struct rate;
 struct edge_tls_trust;
 
 #define UPLINK_BODY_MAX (1024U * 1024) /* of an answer */
-#define UPLINK_HOST_MAX 253            /* RFC 1035 */
-#define UPLINK_CONNECT_MS (20 * 1000)  /* name, TCP and TLS; each address */
-#define UPLINK_STALL_MS (30 * 1000)    /* without a byte sent */
+#define UPLINK_URLS_MAX 8
+#define UPLINK_HOST_MAX 253           /* RFC 1035 */
+#define UPLINK_CONNECT_MS (20 * 1000) /* name, TCP and TLS; each address */
+#define UPLINK_STALL_MS (30 * 1000)   /* without a byte sent */
 #define UPLINK_ANSWER_MS                                                   \
     (60 * 1000)                    /* for a whole answer, once all is sent \
                                     */
@@ -50,7 +52,12 @@ struct uplink_url {
 int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
                      struct err *err);
 
+/* Reads up to UPLINK_URLS_MAX of them, with commas between. */
+int uplink_urls_parse(const char *text, bool insecure, struct uplink_url *out,
+                      size_t *count, struct err *err);
+
 struct uplink_options {
+    const struct proxy *proxy;    /* kept; NULL: connect directly */
     const struct uplink_url *url; /* copied */
     struct edge_tls_trust *trust; /* kept; NULL for http */
     struct rate *rate;            /* kept; NULL: no bound */
@@ -83,6 +90,8 @@ typedef void (*uplink_done)(void *arg, int code,
 /* No other exchange is under way. @done comes after this has returned. */
 void uplink_send(struct uplink *l, const struct uplink_request *r,
                  uplink_done done, void *arg);
+/* The next exchanges go to @url (copied). No exchange is under way. */
+void uplink_aim(struct uplink *l, const struct uplink_url *url);
 bool uplink_busy(const struct uplink *l);
 /* Close the connection if no exchange is under way: whom we believe changed.
  */

@@ -1,7 +1,9 @@
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/address.h"
 #include "edge-agent/link/uplink.h"
@@ -95,4 +97,29 @@ int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
              strchr(u.host, ':') != NULL ? "[%s]:%u" : "%s:%u", u.host, u.port);
     *out = u;
     return 0;
+}
+
+int uplink_urls_parse(const char *text, bool insecure, struct uplink_url *out,
+                      size_t *count, struct err *err)
+{
+    for (size_t n = 0; n < UPLINK_URLS_MAX; n++) {
+        size_t len = strcspn(text, ",");
+        char *one = mem_strndup(text, len);
+        int code = uplink_url_parse(one, insecure, &out[n], err);
+        free(one);
+        if (code != 0) {
+            return code;
+        }
+        if (out[n].tls != out[0].tls) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "the gateways mix http and https");
+        }
+        if (text[len] == '\0') {
+            *count = n + 1;
+            return 0;
+        }
+        text += len + 1;
+    }
+    return err_set(err, ERR_BAD_INPUT, "more than %d gateways",
+                   UPLINK_URLS_MAX);
 }

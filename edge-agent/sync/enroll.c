@@ -21,7 +21,10 @@
 #define REASON_MAX 200
 
 struct enrolment {
-    struct uplink_url url;
+    struct uplink_url url; /* the one that is asked, of: */
+    struct uplink_url urls[UPLINK_URLS_MAX];
+    size_t url_count;
+    const struct proxy *proxy;
     uint8_t pin[DEVICE_ID_CA_PIN];
     char secret[DEVICE_ID_SECRET_TEXT + 1];
     struct device_id id;
@@ -95,7 +98,8 @@ static void on_answer(void *arg, int code, const struct uplink_answer *a,
 static int exchange(struct enrolment *e, struct edge_tls_trust *trust,
                     const struct uplink_request *r, struct err *err)
 {
-    struct uplink_options o = {.url = &e->url, .trust = trust};
+    struct uplink_options o = {
+        .url = &e->url, .proxy = e->proxy, .trust = trust};
 
     e->loop = loop_new();
     e->uplink = uplink_new(e->loop, &o);
@@ -166,6 +170,24 @@ static int ask(struct enrolment *e, struct err *err)
     return code;
 }
 
+/* Steps 1 and 2, at the first gateway that answers. */
+static int ask_any(struct enrolment *e, struct err *err)
+{
+    int code = ERR_UNAVAILABLE;
+
+    for (size_t i = 0;
+         i < e->url_count &&
+         (code == ERR_UNAVAILABLE || code == ERR_TIMEOUT || code == ERR_CLOSED);
+         i++) {
+        e->url = e->urls[i];
+        buf_clear(&e->id.ca);
+        buf_clear(&e->body);
+        code = find_ca(e, err);
+        code = code == 0 ? ask(e, err) : code;
+    }
+    return code;
+}
+
 /* Step 3. */
 static int take_pem(const char *json, const char *name, struct buf *out)
 {
@@ -227,10 +249,7 @@ static int enroll_locked(struct enrolment *e, const char *data,
     int code = device_id_new_key(data, &e->id.key, err);
 
     if (code == 0) {
-        code = find_ca(e, err);
-    }
-    if (code == 0) {
-        code = ask(e, err);
+        code = ask_any(e, err);
     }
     if (code == 0) {
         code = read_answer(e, err);
@@ -249,18 +268,17 @@ static int enroll_locked(struct enrolment *e, const char *data,
     return code;
 }
 
-int enroll(const char *data, const char *gateway, const char *code_text,
-           bool insecure, enum backlog_fate backlog, struct buf *name,
-           struct err *err)
+int enroll(const struct enroll_options *o, struct buf *name, struct err *err)
 {
-    struct enrolment e = {.backlog = backlog};
+    struct enrolment e = {.backlog = o->backlog, .proxy = o->proxy};
+    const char *data = o->data;
     char *lock_path = agent_path(data, "lock");
     int lock = -1;
-    int code = uplink_url_parse(gateway, insecure, &e.url, err);
+    int code =
+        uplink_urls_parse(o->gateway, o->insecure, e.urls, &e.url_count, err);
 
     if (code == 0) {
-        code =
-            device_id_code_parse(code_text, e.pin, e.secret, &e.id.names, err);
+        code = device_id_code_parse(o->code, e.pin, e.secret, &e.id.names, err);
     }
     if (code == 0) {
         code = fs_mkdirs(data, err);
@@ -272,7 +290,7 @@ int enroll(const char *data, const char *gateway, const char *code_text,
         }
     }
     if (code == 0) {
-        e.id.gateway = mem_strdup(gateway);
+        e.id.gateway = mem_strdup(o->gateway);
         code = enroll_locked(&e, data, name, err);
     }
     device_id_free(&e.id);

@@ -20,15 +20,22 @@
 
 struct buf;
 struct err;
+struct proxy;
+
+struct enroll_options {
+    const char *data, *code;
+    const char *gateway;       /* one URL, or several with commas between */
+    const struct proxy *proxy; /* NULL: none */
+    bool insecure;
+    enum backlog_fate backlog;
+};
 
 /* ERR_BAD_INPUT: URL or code; ERR_DENIED: an impostor, or the cluster refused
  * the code; ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_CLOSED: nobody there; ERR_LOCKED:
- * an agent runs over @data; ERR_PRECONDITION: see backlog_judge. On success the
- * device's name is appended to @name.
+ * an agent runs over the folder; ERR_PRECONDITION: see backlog_judge. On
+ * success the device's name is appended to @name.
  */
-int enroll(const char *data, const char *gateway, const char *code,
-           bool insecure, enum backlog_fate backlog, struct buf *name,
-           struct err *err);
+int enroll(const struct enroll_options *o, struct buf *name, struct err *err);
 
 /* What an error answer says: {"error":"..."}, else "the gateway answered
  * STATUS". Appended as one line. */

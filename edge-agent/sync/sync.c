@@ -193,6 +193,11 @@ static void note_failure(struct sync *s, const char *text)
 
     snprintf(s->error, sizeof s->error, "%s", text);
     s->failed_kind = s->landed_kind;
+    if (s->other_gateway) {
+        log_line(LOG_INFO, "trying the next gateway", "err", s->error, NULL);
+        s->reports.sent = s->reports.sent && s->landed_kind != FLIGHT_CARE;
+        return;
+    }
     if (s->landed_kind == FLIGHT_CARE) {
         log_line(LOG_WARN, "report or renewal failed", "err", s->error, NULL);
         return;
@@ -324,6 +329,7 @@ void sync_send(struct flight *f, enum flight_kind kind,
     struct sync *s = f->sync;
     struct uplink_request signed_one = *r;
 
+    f->gateway = sync_gateway_aim(s, f->uplink);
     if (s->store != NULL) {
         sync_s3_sign(f, &signed_one);
     }
@@ -392,8 +398,11 @@ bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
     f->sync->landed_kind = f->kind;
     judge_link(f, code);
     f->kind = FLIGHT_NONE;
+    f->sync->other_gateway =
+        sync_gateway_judge(f->sync, f->gateway, code != 0 || a->status >= 500);
     if (code != 0) {
-        sync_failed(f->sync, "%s: %s", f->sync->url.authority, why);
+        sync_failed(f->sync, "%s: %s", f->sync->gateways[f->gateway].authority,
+                    why);
         return false;
     }
     /* Only who proved to be the cluster tells the time; a store, for it refuses
@@ -442,6 +451,7 @@ void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,
 {
     CHECK(s->store == NULL);
     set_trust_time(s);
+    (void)sync_gateway_aim(s, s->reader);
     uplink_send(s->reader, r, done, arg);
 }
 
@@ -583,6 +593,7 @@ void sync_pump(struct sync *s)
 
     s->landed = UINT64_MAX; /* what fails now is not by an answer */
     s->landed_kind = FLIGHT_NONE;
+    s->other_gateway = false;
     change_trust(s);
     if (s->copied) {
         settle_all(s, ERR_DENIED, s->error);
@@ -633,6 +644,7 @@ static int check_spool(const struct sync *s, struct err *err)
 static void make_flights(struct sync *s, const struct sync_options *o)
 {
     struct uplink_options uo = {.url = &s->url,
+                                .proxy = o->proxy,
                                 .trust = s->trust,
                                 .rate = &s->rate,
                                 .answer_ms = o->answer_ms};
@@ -650,8 +662,10 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
 {
     struct sync *s = mem_alloc(sizeof *s);
     const char *gateway = o->gateway != NULL ? o->gateway : id->gateway;
-    int code = uplink_url_parse(gateway, o->insecure, &s->url, err);
+    int code = uplink_urls_parse(gateway, o->insecure, s->gateways,
+                                 &s->gateway_count, err);
 
+    s->url = s->gateways[0];
     s->loop = loop;
     s->intake = in;
     s->spool = intake_spool(in);

@@ -51,8 +51,9 @@ struct sync_store {
 };
 
 struct sync_options {
-    const char *data;    /* copied */
-    const char *gateway; /* NULL: where the device was enrolled */
+    const char *data;          /* copied */
+    const char *gateway;       /* one or several; NULL: as at the enrolment */
+    const struct proxy *proxy; /* kept; NULL: none */
     bool insecure;
     bool newest_first;
     uint64_t rate; /* bytes a second; 0: no bound */

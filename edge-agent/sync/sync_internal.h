@@ -34,6 +34,7 @@ struct flight {
     size_t count;
     uint64_t fresh; /* of those, ids from here on went out for the first time */
     uint64_t number; /* of the exchange, from 1 */
+    size_t gateway;
     uint64_t begun_ms;
     uint64_t sent_before; /* bytes of its uplink */
     size_t bytes;         /* of its body */
@@ -60,9 +61,14 @@ struct sync {
     char *data;
     const struct sync_store *store; /* NULL: the cluster */
     struct sync_store store_is;
-    struct device_id id; /* empty with a store */
-    struct uplink_url url;
-    bool sealed_names; /* by: */
+    struct device_id id;   /* empty with a store */
+    struct uplink_url url; /* of the last request */
+    struct uplink_url gateways[UPLINK_URLS_MAX];
+    size_t gateway_count, gateway; /* the one in use */
+    uint64_t gateway_ms;           /* since when */
+    size_t gateways_down;          /* one after the other */
+    bool other_gateway; /* is to be tried for the exchange that is judged */
+    bool sealed_names;  /* by: */
     struct seal_names names;
     struct edge_tls_trust *trust; /* NULL for http */
     struct edge_tls_trust *next;  /* once no flight is under way */
@@ -159,6 +165,12 @@ void sync_denied(struct sync *s, uint64_t id);
 void sync_copied(struct sync *s, uint64_t id);
 /* It cannot be read here any more. */
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why);
+
+/* sync_gateway.c: point @l at the gateway in use, and return its number. */
+size_t sync_gateway_aim(struct sync *s, struct uplink *l);
+/* Notes how an exchange went. Returns true if the gateway was @down and another
+ * is to be tried at once. */
+bool sync_gateway_judge(struct sync *s, size_t gateway, bool down);
 
 /* sync_batch.c: begin one; false when there is nothing to send, or when the
  * next one is a large object, which is busy now: *@large is its id. */
