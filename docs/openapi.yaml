@@ -1408,12 +1408,15 @@ components:
         policy: {type: object, required: [version, document, signature]}
     Report:
       type: object
-      description: What a device says of itself each minute
+      description: What a device says of itself; each minute while it is busy
       properties:
         version: {type: string}
         backlog_objects: {$ref: "#/components/schemas/Count"}
         backlog_bytes: {$ref: "#/components/schemas/Count"}
         oldest_ms: {$ref: "#/components/schemas/Ms"}
         shed: {$ref: "#/components/schemas/Count"}
+        rejected: {$ref: "#/components/schemas/Count"}
+        damaged: {$ref: "#/components/schemas/Count"}
+        unredacted: {$ref: "#/components/schemas/Count"}
         skew_ms: {type: integer, description: "The cluster's clock less its own"}
         flash_bytes: {$ref: "#/components/schemas/Count"}

@@ -315,6 +315,14 @@ static void take_fleet(struct store *store, struct sample *s)
       "Objects that devices said they hold.", s->fleet.backlog_objects)        \
     X(devices_backlog_bytes, metric_gauge_fn, fleet,                           \
       "Bytes that devices said they hold.", s->fleet.backlog_bytes)            \
+    X(devices_shed_objects, metric_gauge_fn, fleet,                            \
+      "Objects that devices said they gave up.", s->fleet.shed_objects)        \
+    X(devices_rejected_objects, metric_gauge_fn, fleet,                        \
+      "Objects that devices said they did not accept.",                        \
+      s->fleet.rejected_objects)                                               \
+    X(devices_damaged_objects, metric_gauge_fn, fleet,                         \
+      "Objects that devices said they lost to damage.",                        \
+      s->fleet.damaged_objects)                                                \
     X(cluster_servers, metric_gauge_fn, cluster, "Other servers.", s->servers) \
     X(cluster_servers_silent, metric_gauge_fn, cluster,                        \
       "Other servers that do not answer.", s->silent)                          \

@@ -564,7 +564,10 @@ const char *const meta_sql[STMT_COUNT] = {
         " ifnull(sum(iif(json_valid(said),"
         "  CAST(json_extract(said, '$.backlog_objects') AS INTEGER), 0)), 0),"
         " ifnull(sum(iif(json_valid(said),"
-        "  CAST(json_extract(said, '$.backlog_bytes') AS INTEGER), 0)), 0)"
+        "  CAST(json_extract(said, '$.backlog_bytes') AS INTEGER), 0)), 0),"
+        " total(iif(json_valid(said), json_extract(said, '$.shed'), 0)),"
+        " total(iif(json_valid(said), json_extract(said, '$.rejected'), 0)),"
+        " total(iif(json_valid(said), json_extract(said, '$.damaged'), 0))"
         " FROM enrolled",
 
     [STMT_EVENT_TARGET_LIST] =

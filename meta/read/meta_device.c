@@ -166,7 +166,10 @@ int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
         *out = (struct meta_fleet){.devices = column_u64(s, 0),
                                    .silent = column_u64(s, 1),
                                    .backlog_objects = column_u64(s, 2),
-                                   .backlog_bytes = column_u64(s, 3)};
+                                   .backlog_bytes = column_u64(s, 3),
+                                   .shed_objects = column_u64(s, 4),
+                                   .rejected_objects = column_u64(s, 5),
+                                   .damaged_objects = column_u64(s, 6)};
     }
     meta_db_done(db, STMT_FLEET);
     meta_read_end(m, db);

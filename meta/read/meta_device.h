@@ -57,6 +57,7 @@ struct meta_fleet {
     uint64_t devices;
     uint64_t silent;                         /* said nothing since a time */
     uint64_t backlog_objects, backlog_bytes; /* by their last reports */
+    uint64_t shed_objects, rejected_objects, damaged_objects; /* likewise */
 };
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err);

@@ -14,6 +14,7 @@ import threading
 
 import pytest
 
+import util
 from edge_device import (AGE, BAD, DELETE, DENIED, REPEATED, RETRY, SEALED,
                          STORED, Device, Item, edge, encode, sealed_by_crc,
                          tls_server)
@@ -256,6 +257,7 @@ def test_reports_and_settings(store, device):
     assert status == 200 and json.loads(reply) == {
         "bucket": "sensors", "prefix": device.name + "/", "recipients": [AGE]}
     report = {"backlog_objects": 7, "backlog_bytes": 1 << 20, "shed": 3,
+              "rejected": 4, "damaged": 5,
               "oldest_ms": 1700000000000, "skew_ms": -5000, "version": "0.1.0"}
     assert device.ask("POST", "report", json.dumps(report))[0] == 204
     shown = edge(store, "show", device.name)
@@ -265,6 +267,9 @@ def test_reports_and_settings(store, device):
     row = next(line for line in edge(store, "ls").splitlines() if line.startswith(device.name + " "))
     assert row.split()[1] == "enrolled" and row.split()[2].endswith("s")
     assert "1 MiB" in row
+    util.eventually(lambda: [  # the sums are kept for some seconds
+        store.metrics()[f"godwit_devices_{name}_objects"]
+        for name in ("shed", "rejected", "damaged")] == [3, 4, 5])
     for bad in (b"", b"[1]", b"{", b'{"a":1,"a":2}', b"{}" + b" " * 5000):
         status, _ = device.ask("POST", "report", bad)
         assert status in (400, 413)
