@@ -21,7 +21,7 @@
 
 const struct config_row cli_admin_table[] = {
     CLI_ROW(struct cli_admin_options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct cli_admin_options),
     CLI_ROWS(struct cli_admin_options),
     CLI_ROWS_END,
@@ -227,7 +227,9 @@ int cli_open_admin(const struct cli_options *o, const char *data,
     path = mem_printf("%s/control", data);
     rc = credentials_of_file(path, &keys, err);
     if (rc == ERR_NOT_FOUND) {
-        rc = err_set(err, rc, "data: no server runs over %s", data);
+        rc =
+            err_set(err, rc,
+                    "data: no server is running with the data folder %s", data);
     }
     if (rc == 0) {
         options.endpoint = either(o->endpoint, keys.endpoint);
@@ -350,9 +352,7 @@ int cli_object(const char *s, bool scheme, struct cli_target *out,
     if (rc == 0 && (out->bucket[0] == '\0' || out->key[0] == '\0')) {
         cli_target_free(out);
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: names no object; say "
-                     "s3://BUCKET/KEY",
-                     s);
+                     "%s: names no object; use s3://BUCKET/KEY", s);
     }
     return rc;
 }

@@ -26,23 +26,23 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "since", STRING, since, NULL, 0, 0, "TIME",
-            "ls: from then on: 2026-11-23T01:02:03Z, or as long ago as 30m, "
-            "24h, 7d."),
+            "ls: only entries since this time (2026-11-23T01:02:03Z) or this "
+            "long ago (30m, 24h, 7d)."),
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
-            "ls: of this bucket only."),
+            "ls: only entries about this bucket."),
     CLI_ROW(struct options, "user", STRING, user, NULL, 0, 0, "NAME",
-            "ls: by this user only."),
+            "ls: only entries of this user."),
     CLI_ROW(struct options, "follow", BOOL, follow, NULL, 0, 0, NULL,
-            "ls: go on as entries come, until it is interrupted."),
+            "ls: keep printing new entries until interrupted."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls, level: print the server's JSON as it is."),
+            "ls, level: print the server's JSON response."),
     CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
-            "verify: trust checkpoints that are signed by this key, as level "
-            "shows it, and by no other."),
+            "verify: trust only checkpoints signed by this key, which `level` "
+            "shows."),
     CLI_ROW(struct options, "keys", STRING, keys, NULL, 0, 0, "plain|hashed",
-            "level: tell keys of objects as they are, or by their digest."),
+            "level: log object keys as they are, or as their hashes."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
-            "level: keep entries so long, as 365d; 0: for ever."),
+            "level: how long to keep entries, such as 365d; 0 means for ever."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -123,8 +123,8 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
     return text_parse_iso8601(o->since, out)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "--since %s: is neither a time as "
-                         "2026-11-23T01:02:03Z nor as long ago as 24h",
+                         "--since %s: expected a time such as "
+                         "2026-11-23T01:02:03Z or a duration such as 24h",
                          o->since);
 }
 
@@ -371,10 +371,12 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     printf("\n");
     if (o->key.count == 0) {
-        printf("no --key was named: compare this one with what you know\n");
+        printf(
+            "no --key was given: compare this key with the one that you "
+            "noted\n");
     }
     if (c.lost > 0) {
-        printf("%llu decisions were counted, and not told\n",
+        printf("%llu decisions were counted but not logged\n",
                (unsigned long long)c.lost);
     }
     return 0;
@@ -433,7 +435,8 @@ static int set_level(const struct options *o, const char *level,
     if (o->keep != NULL) {
         if (!text_duration_ms(o->keep, &keep)) {
             return err_set(err, ERR_BAD_INPUT,
-                           "--keep %s: is no time such as 365d", o->keep);
+                           "--keep %s: expected a duration such as 365d",
+                           o->keep);
         }
         snprintf(ms, sizeof ms, "%llu", (unsigned long long)keep);
         pairs[n++] = "keep_ms";
@@ -462,8 +465,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
                  ? show_level(o, err)
                  : set_level(o, word, err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "say ls, export FILE, verify [FILE] or level [LEVEL]");
+        rc =
+            err_set(err, ERR_BAD_INPUT,
+                    "expected ls, export FILE, verify [FILE] or level [LEVEL]");
     }
     return rc;
 }
@@ -479,15 +483,15 @@ const struct cli_command cli_audit = {
     "audit",
     "ls | export FILE | verify [FILE] | level [none|denied|writes|all] "
     "[options]",
-    "read and verify the log of decisions on access",
-    "Every change of policy is in the log, and decisions on requests as far as "
-    "the level says: none; denied, as it is by default; writes, which are "
-    "denied and allowed requests that change something and what else is "
-    "denied; all. Each entry holds the hash of the one before, and the servers "
-    "sign checkpoints, so that verify finds any entry that was removed, "
-    "changed or moved: in the store, or, without asking a server, in a FILE "
-    "that export has made. Whoever has the root key could sign another log: "
-    "keep exported files elsewhere, and compare.",
+    "read and verify the audit log",
+    "The log always has every change of configuration. The level decides which "
+    "access decisions it has besides: none; denied (the default); writes, "
+    "which adds allowed requests that change something; or all. Each entry "
+    "holds the hash of the one before, and the servers sign checkpoints. So "
+    "verify detects any entry that was removed, changed or moved, either in "
+    "the store or, without a server, in a FILE made by export. Anyone with the "
+    "root key could sign a different log, so keep exports elsewhere and "
+    "compare them.",
     table,
     run,
 };

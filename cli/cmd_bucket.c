@@ -23,10 +23,10 @@ static const struct config_row table[] = {
             "set: compress what is put from now on, where it pays, or do not. "
             "\"default\": as buckets that nothing was said of."),
     CLI_ROW(struct options, "ec", STRING, ec, NULL, 0, 0, "K+M",
-            "set: store what is put from now on as K+M or K+L+G, such as 1+2, "
-            "4+2 or 6+2+2, whatever the store was made with; or \"default\"."),
+            "set: the bucket's erasure code, K+M or K+L+G, such as 1+2, 4+2 or "
+            "6+2+2; or \"default\"."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -49,9 +49,7 @@ static void print_bucket(const char *json)
         return;
     }
     if (!json_true(json, "recoding.here")) {
-        printf(
-            "recoding     wanted; where the catalogue is led it is told how "
-            "far it is\n");
+        printf("recoding     wanted; ask the leader for its progress\n");
         return;
     }
     printf("recoding     %llu of %llu objects, %llu of %llu bytes",
@@ -62,7 +60,7 @@ static void print_bucket(const char *json)
     printf(", about %llu s left",
            (unsigned long long)json_u64(json, "recoding.eta_s"));
     if (json_u64(json, "recoding.failed") > 0) {
-        printf("; %llu failed, tried again",
+        printf("; %llu failed and will be retried",
                (unsigned long long)json_u64(json, "recoding.failed"));
     }
     putchar('\n');
@@ -126,8 +124,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
                (o->compression != NULL || o->ec != NULL)) {
         rc = ask(o, true, argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "say show and a bucket, or set, a bucket and what to set");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected show BUCKET, or set BUCKET with an option to set");
     }
     return rc;
 }
@@ -143,9 +142,9 @@ const struct cli_command cli_bucket = {
     "bucket",
     "show|set [options] BUCKET",
     "show and set how a bucket stores its bytes",
-    "show tells how what is put into a bucket is stored. set changes it for "
-    "what is put from then on; what is there is stored anew in the background, "
-    "and show tells how far that is.",
+    "show prints a bucket's erasure code and compression. set changes them for "
+    "new objects. Existing objects are rewritten in the background, and show "
+    "reports the progress.",
     table,
     run,
 };

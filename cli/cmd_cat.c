@@ -25,12 +25,12 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "offset", SIZE, offset, NULL, 0, 0, "BYTES",
             "Begin at this byte."),
     CLI_ROW(struct options, "length", SIZE, length, NULL, 0, 0, "BYTES",
-            "Give so many bytes; 0: to the end."),
+            "Number of bytes to write; 0 means to the end."),
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Keys are sealed by the first identity in FILE; say them "
-            "as they were."),
+            "Object keys are sealed with the first identity in FILE; give them "
+            "unsealed."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -116,8 +116,8 @@ static int read_identities(struct options *o, struct err *err)
     }
     if (o->offset > 0 || o->length > 0) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--offset and --length are of what is stored: not with "
-                       "--identity");
+                       "--offset and --length refer to the stored bytes, and "
+                       "cannot be combined with --identity");
     }
     return unseal_read_identities(o->identity, &o->identities, err);
 }

@@ -29,26 +29,26 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "data", STRING, data, NULL, 0, 0, "DIR",
-            "The folder of the server on this machine. backup, shrink: "
-            "without it, the server at --endpoint is asked."),
+            "The data folder of the local server. Without it, backup and "
+            "shrink use the server at --endpoint."),
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
             "backup: write this new file."),
     CLI_ROW(struct options, "from", STRING, from, NULL, 0, 0, "FILE",
             "restore: the backup."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
-            "backup of a stopped server, restore: where its root key is, as "
-            "`godwit server` has it; DIR/master.key when nothing is said. A "
-            "backup opens only with the root key of its day."),
+            "backup of a stopped server, restore: the root key file, as for "
+            "`godwit server`. Default: DIR/master.key. A backup opens only "
+            "with the root key that it was made with."),
     CLI_ROW(struct options, "master-key-passphrase", STRING,
             master_key_passphrase, NULL, 0, 0, "FILE",
-            "The same, as a passphrase."),
+            "Like --master-key, for a passphrase in FILE."),
     CLI_ROW(struct options, "master-key-command", STRING, master_key_command,
-            NULL, 0, 0, "CMD", "The same, as what CMD prints."),
+            NULL, 0, 0, "CMD", "Like --master-key, for the output of CMD."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "restore: DIR has a catalogue, which is set aside."),
+            "restore: move an existing catalogue in DIR aside."),
     CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
-            "recover, rejoin: do it; the help says what it means."),
+            "recover, rejoin: confirm the action described above."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -179,7 +179,7 @@ static int ask_shrink(const struct options *o, struct err *err)
 
     buf_free(&json);
     if (rc == 0) {
-        printf("the database shrinks now; godwit status shows its size\n");
+        printf("the database is shrinking; godwit status shows its size\n");
     }
     return rc;
 }
@@ -204,11 +204,11 @@ static int restore(const struct options *o, struct err *err)
     }
     if (rc == 0) {
         printf(
-            "restored as of %s UTC, log entry %llu; this server votes "
-            "alone\n",
+            "restored as of %s UTC, log entry %llu; this server is the only "
+            "voter\n",
             cli_time(r.made_ms, made), (unsigned long long)r.applied);
         if (r.aside != NULL) {
-            printf("what was there is now %s\n", r.aside);
+            printf("the previous catalogue is now %s\n", r.aside);
         }
         if (r.member) {
             printf(
@@ -225,7 +225,7 @@ static int sure(const struct options *o, const char *what, struct err *err)
     int rc = need(o->data, "--data DIR", err);
 
     if (rc == 0 && !o->yes) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s Say --yes if that is meant", what);
+        rc = err_set(err, ERR_BAD_INPUT, "%s Add --yes to confirm", what);
     }
     return rc;
 }
@@ -235,9 +235,9 @@ static int recover(const struct options *o, struct err *err)
     const struct server_options server = of_server(o);
     struct meta_rebuild r = {0};
     int rc = sure(o,
-                  "this makes the server the only voter; what only other "
-                  "voters had is lost, and they may never run again with what "
-                  "they have.",
+                  "this makes the server the only voter; writes that only "
+                  "other voters had are lost, and those servers must never run "
+                  "again with their old catalogues.",
                   err);
 
     if (rc == 0) {
@@ -245,8 +245,9 @@ static int recover(const struct options *o, struct err *err)
     }
     if (rc == 0) {
         printf(
-            "recovered up to log entry %llu, %llu of them from the log; "
-            "this server votes alone\nwhat was there is now %s\n"
+            "recovered up to log entry %llu, %llu of them from the log; this "
+            "server is the only voter\n"
+            "the previous catalogue is now %s\n"
             "on each other server that is left: stop it, godwit catalogue "
             "rejoin --data DIR --yes, start it\n",
             (unsigned long long)r.applied, (unsigned long long)r.log_unread,
@@ -260,15 +261,15 @@ static int rejoin(const struct options *o, struct err *err)
 {
     char *aside = NULL;
     int rc = sure(o,
-                  "this sets the server's copy of the catalogue aside; it "
-                  "waits for another server that has one.",
+                  "this moves the server's copy of the catalogue aside; the "
+                  "server then needs a copy from another server.",
                   err);
 
     if (rc == 0) {
         rc = store_catalogue_rejoin(o->data, &aside, err);
     }
     if (rc == 0) {
-        printf("what was there is now %s; start the server\n", aside);
+        printf("the previous catalogue is now %s; start the server\n", aside);
     }
     free(aside);
     return rc;
@@ -292,7 +293,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = rejoin(o, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "say backup, shrink, restore, recover or rejoin");
+                     "expected backup, shrink, restore, recover or rejoin");
     }
     return rc;
 }
@@ -307,24 +308,22 @@ static int run(int argc, char **argv)
 const struct cli_command cli_catalogue = {
     "catalogue",
     "backup|shrink|restore|recover|rejoin [options]",
-    "back the catalogue up, and make one again",
-    "backup writes all of the catalogue (buckets, names, where objects lie; "
-    "not "
-    "the objects) to one checked file, from a running server or a stopped "
-    "one's folder.\n\n"
-    "shrink has the database of a running server give back to the disk what "
-    "deleted rows have left in it. It does so by itself when that is more than "
-    "half of it.\n\n"
-    "The rest is for stopped servers. restore makes a server's catalogue from "
-    "a backup: what was written since is lost, and objects deleted since may "
-    "be named again though they are gone.\n\n"
-    "recover is for when a majority of the voters is lost for good: on the "
-    "server that is left with the newest copy it makes this the only voter. "
-    "Acknowledged writes that only the lost ones had are lost.\n\n"
-    "After either, every other server has a catalogue of an earlier era and "
-    "ends when it hears of the new one. rejoin sets that one aside, so that it "
-    "takes a copy when it is started. Nothing is ever deleted: what was there "
-    "stays as DIR/meta.aside-N.",
+    "back up, shrink, restore or recover the catalogue",
+    "backup writes the whole catalogue (buckets, object names and shard "
+    "locations, but not the objects' data) to one checked file. It works on a "
+    "running server or on a stopped server's folder.\n\n"
+    "shrink makes a running server return its database's free space to the "
+    "disk. This also happens automatically when more than half is free.\n\n"
+    "The other commands need a stopped server. restore creates its catalogue "
+    "from a backup. Later writes are lost, and objects deleted since may be "
+    "listed again without their data.\n\n"
+    "recover is for a permanently lost majority of the voters. Run it on the "
+    "remaining server with the newest copy, which becomes the only voter. "
+    "Acknowledged writes that only the lost servers had are lost.\n\n"
+    "After restore or recover, other servers exit when they notice that their "
+    "catalogue is outdated. rejoin moves it aside, so that the server fetches "
+    "a new copy at its next start. Nothing is deleted: the old catalogue stays "
+    "as DIR/meta.aside-N.",
     table,
     run,
 };

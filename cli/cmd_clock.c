@@ -36,7 +36,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     int rc;
 
     if (rest == 1 && strcmp(argv[1], "set-back") != 0) {
-        return err_set(err, ERR_BAD_INPUT, "say set-back, or nothing");
+        return err_set(err, ERR_BAD_INPUT, "expected set-back, or no argument");
     }
     rc = cli_ask(&o->common, o->data, rest == 1 ? "POST" : "GET", "/-/clock",
                  NULL, &json, err);
@@ -60,13 +60,13 @@ const struct cli_command cli_clock = {
     "clock",
     "[set-back] [options]",
     "compare the store's time with the clocks, set it back",
-    "Retention and rules of age go by the store's time: what a majority of its "
-    "servers have on their clocks. When clocks have been ahead, the store "
-    "remembers the latest time that it had: new objects are dated by it, and "
-    "new periods of retention begin there, in case that the clocks are wrong "
-    "now. set-back says that they are right: new objects get the right dates "
-    "from then on. Nothing that is retained ends earlier by it, and the audit "
-    "log tells who did it.",
+    "Retention and lifecycle rules follow the store's time, which a majority "
+    "of the servers' clocks have reached. The store also remembers the latest "
+    "time it ever had. If the clocks were once ahead, it dates new objects and "
+    "starts new retention periods at that time, in case the clocks are wrong "
+    "now. set-back confirms that they are right, so that new objects get "
+    "correct dates. No retention ends earlier because of it, and the audit log "
+    "records who ran it.",
     cli_admin_table,
     run,
 };

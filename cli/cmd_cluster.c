@@ -21,8 +21,8 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "wait", BOOL, wait, "true", 0, 0, NULL,
-            "rebalance: until nothing is to move, and show how far it is; "
-            "--no-wait only asks for it."),
+            "rebalance: wait and show progress until all data has moved; "
+            "--no-wait returns at once."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -98,7 +98,7 @@ static int rebalance(const struct options *o, struct err *err)
     if (rc == 0 && o->wait) {
         rc = follow(o, err);
     } else if (rc == 0) {
-        printf("a new plan is made; godwit status shows how far it is\n");
+        printf("a new plan is being made; godwit status shows its progress\n");
     }
     return rc;
 }
@@ -127,11 +127,11 @@ static int run(int argc, char **argv)
 const struct cli_command cli_cluster = {
     "cluster",
     "rebalance [options]",
-    "spread what is stored over the drives anew",
-    "rebalance has a new plan made from the drives as they are now, and waits "
-    "until it is carried out. It happens by itself when servers and drives "
-    "come and go; this is for who does not want to wait for that to be "
-    "noticed, or wants to see it through.",
+    "spread the data evenly over the drives",
+    "rebalance plans the placement of data for the current drives, and waits "
+    "until it has moved. This also happens automatically when servers and "
+    "drives come and go; use the command to start it at once, or to wait for "
+    "it.",
     table,
     run,
 };

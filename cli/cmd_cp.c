@@ -34,27 +34,30 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "Copy all below a folder or prefix; -r for short."),
+            "Copy everything below a folder or prefix; -r for short."),
     CLI_ROW(struct options, "parallel", UINT, copy.parallel, "4", 1,
-            UPLOAD_PARALLEL_MAX, "N", "Parts or files at a time."),
+            UPLOAD_PARALLEL_MAX, "N",
+            "Number of parts or files to transfer in parallel."),
     CLI_ROW(struct options, "part-size", SIZE, copy.part_bytes, "16MiB",
             5 * MIB, 5120 * MIB, "BYTES", "Size of the parts of large files."),
     CLI_ROW(struct options, "multipart-min", SIZE, copy.multipart_min, "32MiB",
             5 * MIB, 5120 * MIB, "BYTES",
-            "Files of this size and more are sent in parts."),
+            "Files of at least this size are sent in parts."),
     CLI_ROW(struct options, "content-type", STRING, copy.content_type, NULL, 0,
-            0, "TYPE", "Type of the objects. Default: by the key's ending."),
+            0, "TYPE",
+            "Content type of the objects. Default: guessed from the key's "
+            "extension."),
     CLI_ROW(struct options, "clobber", BOOL, copy.clobber, "true", 0, 0, NULL,
-            "Replace what is there."),
+            "Replace existing files and objects."),
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Seal the object's key by the first identity in FILE; "
-            "not with --recursive."),
+            "Seal the object's key with the first identity in FILE; not with "
+            "--recursive."),
     CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
             "NAME",
-            "SOURCE is in the store of this section of the credentials file, "
-            "whose endpoint_url says where that is."),
+            "SOURCE is in the store at the endpoint_url of this profile in the "
+            "credentials file."),
     CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
             "URL", "SOURCE is in the store at URL."),
     CLI_ROW(struct options, "to-profile", STRING, to_profile, NULL, 0, 0,
@@ -159,8 +162,7 @@ static int copy_single(const struct options *o, struct copy *c,
     if (i.to[0] == '\0' || strcmp(base_name(i.to), "") == 0 ||
         (strcmp(from, "-") == 0 && strcmp(base_name(i.to), "-") == 0 &&
          c->direction == COPY_UP && strcmp(to, i.to) != 0)) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: say what the copy's name is",
-                     from);
+        rc = err_set(err, ERR_BAD_INPUT, "%s: the target needs a name", from);
     }
     if (rc == 0 && c->direction == COPY_DOWN && strcmp(i.to, "-") != 0) {
         rc = download_make_folders(i.to, err);
@@ -287,11 +289,12 @@ static int check(const struct options *o, const struct copy *c, struct err *err)
     if (o->identity != NULL && c->direction != COPY_DOWN) {
         return err_set(
             err, ERR_BAD_INPUT,
-            "--identity opens what is copied from a store to a file");
+            "--identity works only when copying from a store to a file");
     }
     if (o->names != NULL && (c->direction == COPY_ACROSS || o->recursive)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--names: for one file to or from a store");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--names: works only when copying one file to or from a store");
     }
     if ((c->direction != COPY_UP && c->from.bucket[0] == '\0') ||
         (c->direction != COPY_DOWN && c->to.bucket[0] == '\0')) {
@@ -433,7 +436,7 @@ static int run(int argc, char **argv)
     if (code == CLI_OK && from_store && to_store && !o.copy.quiet &&
         (stores.from.client != NULL || stores.to.client != NULL)) {
         fprintf(stderr,
-                "godwit cp: taken along were metadata and tags, but no older "
+                "godwit cp: metadata and tags were copied, but no older "
                 "versions, retention, legal holds or ACLs\n");
     }
     cli_store_close(&stores.own);
@@ -450,27 +453,22 @@ const struct cli_command cli_cp = {
     "[options] SOURCE ... TARGET",
     "copy files to objects and back",
     "Copy files to objects, objects to files, or objects to objects. Objects "
-    "are s3://BUCKET/KEY, '-' is standard input or output. A target that ends "
-    "in '/', is a folder or only a bucket gets the source's name below it. "
-    "With "
-    "--recursive all that is below one SOURCE goes below TARGET, and of "
-    "several "
-    "each below its own name there.\n\n"
-    "Large files go in parts; when an upload or download was interrupted, the "
-    "same command goes on where it stopped; --no-clobber passes over what is "
-    "there. With --recursive links to files "
-    "are followed, links to folders are not, and keys that would leave the "
-    "target folder are refused. With --identity each object must be sealed (an "
-    "envelope or an age file) and is opened on the way; the file gets its name "
-    "only when it is whole and genuine. What goes through files keeps its "
-    "bytes, but no metadata and no tags; between buckets it keeps all.\n\n"
-    "Another store is named by its section in the credentials file of S3 "
-    "tools, "
-    "with endpoint_url in it: godwit cp -r --from-profile old s3://photos "
-    "s3://photos copies from there to the store that is asked otherwise. "
-    "Objects "
-    "go through memory, not through files, and keep type, metadata and tags; "
-    "older versions, retention, legal holds, ACLs and dates stay behind.",
+    "are s3://BUCKET/KEY, and '-' is standard input or output. If TARGET is a "
+    "folder or a bucket, or ends in '/', the source's name is appended. With "
+    "--recursive, the contents of one SOURCE go below TARGET; several sources "
+    "each keep their own name there.\n\n"
+    "Large files are sent in parts. After an interruption, the same command "
+    "resumes where it stopped; --no-clobber skips what exists. With "
+    "--recursive, links to files are followed, links to folders are not, and "
+    "keys that would leave the target folder are refused. With --identity, "
+    "each object must be sealed (an envelope or an age file) and is decrypted; "
+    "the file appears only when it is complete and authentic. Copies between "
+    "buckets keep metadata and tags; files do not.\n\n"
+    "To copy from another store, give it a profile with an endpoint_url in "
+    "your AWS credentials file: godwit cp -r --from-profile old s3://photos "
+    "s3://photos. Objects then pass through memory and keep their type, "
+    "metadata and tags, but not older versions, retention, legal holds, ACLs "
+    "or dates.",
     table,
     run,
 };

@@ -32,9 +32,10 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "version", STRING, version, NULL, 0, 0, "ID",
-            "This version of the key alone. Default: all versions."),
+            "Erase only this version of the key. Default: all versions."),
     CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "All keys that begin so; with s3://BUCKET alone, all of it."),
+            "Erase all keys with this prefix; with only s3://BUCKET, the whole "
+            "bucket."),
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "All objects of the bucket with this metadata: x-amz-meta-FIELD. "
@@ -42,23 +43,24 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "All objects of the bucket that this device delivered."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
-            "Why: stands in the receipt."),
+            "The reason, which appears in the receipt."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
-            "Say what would be erased, and what is held or retained; erase "
+            "Show what would be erased, and what is held or retained; erase "
             "nothing."),
     CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
-            "Wait until it is done and every server is clean; fails when "
-            "something keeps it."),
+            "Wait until every server has finished; fail if a hold or retention "
+            "blocks the erasure."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
 static const struct config_row receipt_table[] = {
-    CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "KEY",
-            "verify: it must be signed by this key (godwit receipt key)."),
+    CLI_ROW(
+        struct options, "key", STRING, key, NULL, 0, 0, "KEY",
+        "verify: require a signature by this key (see godwit receipt key)."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "verify: print what was signed, as JSON."),
     CLI_ROW_DATA(struct options),
@@ -89,13 +91,13 @@ static int read_asked(const struct options *o, const struct cli_target *t,
 
     add(a, "bucket", t->bucket);
     if (ways > 1 || (o->version != NULL && ways > 0)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "say one of --version, --recursive, --subject and "
-                       "--device");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "use only one of --version, --recursive, --subject and --device");
     }
     if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
-                       "--subject and --device are of a bucket: s3://%s",
+                       "--subject and --device need a whole bucket: s3://%s",
                        t->bucket);
     }
     if (o->subject != NULL && (equals == o->subject || *o->subject == '\0')) {
@@ -103,7 +105,7 @@ static int read_asked(const struct options *o, const struct cli_target *t,
     }
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
-                       "to erase all of a bucket say --recursive");
+                       "to erase a whole bucket, add --recursive");
     }
     if (o->subject != NULL && equals == NULL) {
         add(a, "subject", o->subject);
@@ -393,7 +395,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return erase(o, argv[1], err);
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "say s3://BUCKET/KEY, ls, show ID or cancel ID");
+                   "expected s3://BUCKET/KEY, ls, show ID or cancel ID");
 }
 
 static int run(int argc, char **argv)
@@ -407,16 +409,16 @@ const struct cli_command cli_erase = {
     "erase",
     "s3://BUCKET[/KEY] | ls | show ID | cancel ID [options]",
     "erase objects for ever, and prove it",
-    "Erase destroys versions of objects for good, markers and unfinished "
-    "uploads too: of one that is encrypted by the server the key, so that its "
-    "bytes are unreadable wherever they lie; of others the bytes are released. "
-    "It is about what is there when it is asked. A version on legal hold, or "
-    "retained by Object Lock of either mode, is left, and the request waits "
-    "and goes on by itself when hold and retention have ended. When it is "
-    "done, every server that keeps the catalogue removes what was erased from "
-    "its log, its database and their spare files; `godwit receipt get ID` "
-    "gives a signed receipt then.\n\nBackups of the catalogue that were made "
-    "before still have the keys; so have copies that clients made.",
+    "Permanently destroy object versions, delete markers and unfinished "
+    "uploads that exist at the time of the request. For an object that the "
+    "server encrypted, the key is destroyed, so its bytes are unreadable "
+    "wherever they are; the bytes of other objects are released. A version "
+    "under legal hold or Object Lock retention is kept, and the request "
+    "continues automatically when these end. Afterwards every server wipes the "
+    "traces from its catalogue, and `godwit receipt get ID` returns a signed "
+    "receipt.\n\n"
+    "Earlier backups of the catalogue still contain the keys, and copies made "
+    "by clients still contain the data.",
     table,
     run,
 };
@@ -507,9 +509,9 @@ static int check_list(const char *json, struct err *err)
             link_of(digest, json_item(json, "erased", i));
         }
         if (strcmp(text_hex(digest, DIGEST, hex), want) != 0) {
-            rc = err_set(err, ERR_MISMATCH,
-                         "the list of what was erased does not give its "
-                         "digest");
+            rc = err_set(
+                err, ERR_MISMATCH,
+                "the list of erased versions does not match its digest");
         }
     }
     free(want);
@@ -561,7 +563,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
         char *kind = json_text((char *)payload.data, "godwit");
         jws_key_text(key, text);
         if (strcmp(kind, "erasure receipt") != 0) {
-            rc = err_set(err, ERR_BAD_INPUT, "is no receipt");
+            rc = err_set(err, ERR_BAD_INPUT, "is not a receipt");
         } else if (o->key != NULL && strcmp(o->key, text) != 0) {
             rc = err_set(err, ERR_MISMATCH,
                          "it is signed by %s, and not by --key", text);
@@ -578,8 +580,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (rc == 0 && o->key == NULL) {
         fprintf(stderr,
-                "godwit receipt: the signature is good; whose it is, "
-                "--key tells\n");
+                "godwit receipt: the signature is good; use --key to check "
+                "whose it is\n");
     }
     buf_free(&token);
     buf_free(&payload);
@@ -599,7 +601,7 @@ static int act_receipt(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "verify") == 0 && rest == 2) {
         return verify(o, argv[2], err);
     }
-    return err_set(err, ERR_BAD_INPUT, "say get ID, verify FILE or key");
+    return err_set(err, ERR_BAD_INPUT, "expected get ID, verify FILE or key");
 }
 
 static int run_receipt(int argc, char **argv)
@@ -613,11 +615,11 @@ const struct cli_command cli_receipt = {
     "receipt",
     "get ID | verify FILE | key [options]",
     "get and check the receipts of erasures",
-    "A receipt says what was erased, when, why and for whom, signed by the "
-    "store (JSON Web Signature, Ed25519). get prints that of an erasure which "
-    "is done on every server. verify checks one without asking any server; "
-    "with --key that it is of this store, whose key `godwit receipt key` "
-    "prints: keep it elsewhere.",
+    "A receipt says what was erased, when, why and for whom, and is signed by "
+    "the store (JSON Web Signature, Ed25519). get prints the receipt of an "
+    "erasure that all servers have finished. verify checks a receipt without a "
+    "server; with --key it also checks that this store signed it. `godwit "
+    "receipt key` prints that key; keep it elsewhere.",
     receipt_table,
     run_receipt,
 };

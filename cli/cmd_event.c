@@ -27,13 +27,14 @@ static const struct config_row table[] = {
             "target add: where to POST events, https://HOST/PATH."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
-            "target add: what signs them (16 to 256 bytes). Default: a new "
-            "target gets one, which is printed; others keep theirs."),
+            "target add: the secret that signs messages (16 to 256 bytes). By "
+            "default a new target gets a random one, which is printed, and an "
+            "existing target keeps its own."),
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
-            "target add: how many events may wait for it; what comes then is "
-            "lost, and counted."),
+            "target add: how many events may wait for the target; further ones "
+            "are dropped and counted."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls: all that is known, as JSON."),
+            "ls: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -134,7 +135,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         }
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "say ls, target add NAME --url URL, or target rm NAME");
+                   "expected ls, target add NAME --url URL, or target rm NAME");
 }
 
 static int run(int argc, char **argv)
@@ -147,16 +148,15 @@ static int run(int argc, char **argv)
 const struct cli_command cli_event = {
     "event",
     "ls | target add NAME --url URL | target rm NAME",
-    "where buckets send what happens to their objects",
-    "A target takes events by HTTP: each message is a POST of S3's event "
-    "records in JSON, signed by its secret (x-godwit-signature, "
-    "docs/EVENTS.md). "
-    "PutBucketNotificationConfiguration says which events of a bucket go to "
-    "it, "
-    "as arn:aws:sqs:::NAME. An event waits until the target answers 2xx.\n\n"
-    "ls shows how many wait for each target, were sent, and were lost as too "
-    "many waited; and what is in the way. target add again changes one; target "
-    "rm removes one that no bucket names.",
+    "manage the HTTP targets of event notifications",
+    "A target receives events by HTTP. Each message is a POST of S3 event "
+    "records in JSON, signed with the target's secret (x-godwit-signature, see "
+    "docs/EVENTS.md). A bucket's PutBucketNotificationConfiguration selects "
+    "events and names the target as arn:aws:sqs:::NAME. An event is kept until "
+    "the target answers 2xx.\n\n"
+    "ls shows for each target how many events are waiting, sent and dropped, "
+    "and the last error. Repeat target add to change a target. target rm "
+    "removes one that no bucket uses.",
     table,
     run,
 };

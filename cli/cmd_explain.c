@@ -20,7 +20,7 @@ static const struct config_row table[] = {
             "List the versions below a prefix that cannot be read, and exit 1 "
             "when there are any."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -223,10 +223,10 @@ const struct cli_command cli_explain = {
     "explain",
     "[options] s3://BUCKET/KEY | --lost s3://BUCKET[/PREFIX]",
     "show where every shard of an object lies",
-    "Show for each chunk of an object by which code it is stored, in which "
-    "placement group, and for each shard the drive, server and zone, and "
-    "whether it is there. With --lost: look at all versions below a prefix, "
-    "and list those of which too many shards are gone.",
+    "For each chunk of an object, show its erasure code and placement group. "
+    "For each shard, show its drive, server and zone, and whether it is "
+    "present. With --lost, list the versions below a prefix that have lost too "
+    "many shards.",
     table,
     run,
 };

@@ -22,7 +22,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
             "Sizes as 1.5 GiB."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "One JSON object a line, with type, metadata and tags."),
+            "Print one JSON object per line, with type, metadata and tags."),
     CLI_ROW(struct options, "limit", UINT, limit, NULL, 0, UINT32_MAX, "N",
             "End after N objects. Default: all."),
     CLI_ROWS(struct options),
@@ -133,10 +133,11 @@ const struct cli_command cli_find = {
     "godwit find s3://photos 'size > 1MiB and tag.project = apollo'\n\n"
     "Fields are key, size, modified, age, type, etag, tag.NAME and meta.NAME; "
     "they are compared by = != < <= > >= and like (* and ? are wildcards), and "
-    "joined by and, or, not and parentheses. tag.NAME alone asks whether there "
-    "is one. What is not there is neither equal nor other: not tag.x = 1 finds "
-    "also what has no tag x. Texts with blanks stand in quotes. Sizes are 4096 "
-    "or 1MiB, times 2026-01-31 or 2026-01-31T08:00:00Z (UTC), ages 24h or 7d.",
+    "joined by and, or, not and parentheses. tag.NAME alone tests whether the "
+    "tag exists. A comparison with a missing tag is false, so not tag.x = 1 "
+    "also finds objects without the tag x. Quote text that contains spaces. "
+    "Sizes are 4096 or 1MiB, times 2026-01-31 or 2026-01-31T08:00:00Z (UTC), "
+    "ages 24h or 7d.",
     table,
     run,
 };

@@ -20,11 +20,11 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
             "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
-            "; members have it beside their own."),
+            ". It is added to the members' own policies."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
-            "policy: take it away."),
+            "policy: remove the policy."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -119,18 +119,19 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
         rc = put(o, name, false, err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
-        rc = o->policy != NULL && o->clear
-                 ? err_set(err, ERR_BAD_INPUT, "either --policy or --clear")
-             : o->policy != NULL || o->clear ? put(o, name, true, err)
-                                             : list(o, name, err);
+        rc =
+            o->policy != NULL && o->clear
+                ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
+            : o->policy != NULL || o->clear ? put(o, name, true, err)
+                                            : list(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
         rc = ask(o, "POST", name, user, err);
     } else if (strcmp(argv[1], "remove") == 0 && rest >= 2) {
         rc = ask(o, "DELETE", name, user, err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "say ls, show or policy GROUP, or add or remove GROUP "
-                     "[USER]");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected ls, show or policy GROUP, or add or remove GROUP [USER]");
     }
     return rc;
 }
@@ -145,11 +146,12 @@ static int run(int argc, char **argv)
 const struct cli_command cli_group = {
     "group",
     "ls | show|policy GROUP | add|remove GROUP [USER] [options]",
-    "let users have policies in common",
-    "What a group's policy allows or denies its members, it does beside their "
-    "own. add GROUP makes one, add GROUP USER lets a user be in it (in 10 at "
-    "most); remove takes either away; policy sets it anew from --policy FILE, "
-    "or takes it away by --clear. All of it counts at once, on every server.",
+    "manage groups of users that share a policy",
+    "A group's policy applies to its members in addition to their own. add "
+    "GROUP creates a group, and add GROUP USER adds a member; a user can be in "
+    "10 groups. remove deletes a group or a membership. policy replaces the "
+    "policy with --policy FILE, or removes it with --clear. Changes take "
+    "effect at once on every server.",
     table,
     run,
 };

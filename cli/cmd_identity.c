@@ -21,7 +21,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
-            "create: write the identity to FILE, which must not be there."),
+            "create: write the identity to FILE, which must not exist."),
     CLI_ROWS_END,
 };
 
@@ -111,7 +111,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
         rc = show(argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT, "say create, or show FILE");
+        rc = err_set(err, ERR_BAD_INPUT, "expected create, or show FILE");
     }
     return rc;
 }
@@ -127,12 +127,11 @@ const struct cli_command cli_identity = {
     "identity",
     "create|show [options] [FILE]",
     "make identities that open sealed objects",
-    "create makes an identity, in the form of age-keygen. With --output it "
-    "goes "
-    "to a file of mode 0600 and its public recipient, age1..., is printed: "
-    "godwit seal, age and devices seal to it. Keep the file: who loses it "
-    "cannot open what was sealed, and nobody else can. show FILE prints the "
-    "recipients of the identities in FILE.",
+    "create generates an identity in the format of age-keygen. With --output "
+    "it is written to a file with mode 0600, and its public recipient, "
+    "age1..., is printed. godwit seal, age and devices seal to that recipient. "
+    "Keep the file: without it, nobody can open what was sealed. show FILE "
+    "prints the recipients of the identities in FILE.",
     table,
     run,
 };

@@ -71,7 +71,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         (strcmp(argv[1], "pause") == 0 || strcmp(argv[1], "resume") == 0)) {
         return pause_job(o, argv[2], argv[1][0] == 'p', err);
     }
-    return err_set(err, ERR_BAD_INPUT, "say ls, pause JOB or resume JOB");
+    return err_set(err, ERR_BAD_INPUT, "expected ls, pause JOB or resume JOB");
 }
 
 static int run(int argc, char **argv)
@@ -84,14 +84,13 @@ static int run(int argc, char **argv)
 const struct cli_command cli_job = {
     "job",
     "ls | pause JOB | resume JOB",
-    "what a server does in the background",
-    "ls shows each background job of the server that is asked: whether it "
-    "runs, rests, is paused, or runs on another server (elsewhere), and how "
-    "far it is.\n\n"
+    "show, pause and resume background jobs",
+    "ls shows each background job of one server, with its progress and its "
+    "state: running, idle, paused, or elsewhere (on another server).\n\n"
     "pause stops a job on that server at its next step, to leave drives and "
-    "processors to requests for a while; resume lets it go on, and so does a "
-    "restart. What a paused job is for waits meanwhile: expired objects stay, "
-    "and lost shards are not looked for.",
+    "processors to requests. resume or a restart continues it. Its work waits "
+    "meanwhile: for example, expired objects stay, or lost shards go "
+    "unnoticed.",
     cli_admin_table,
     run,
 };

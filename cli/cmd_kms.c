@@ -126,8 +126,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = change(o, argv[1], argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "say ls, root, root rotate, or create, rotate, disable "
-                     "or enable NAME");
+                     "expected ls, root, root rotate, or create, rotate, "
+                     "disable or enable NAME");
     }
     return rc;
 }
@@ -142,17 +142,17 @@ static int run(int argc, char **argv)
 const struct cli_command cli_kms = {
     "kms",
     "ls | create|rotate|disable|enable NAME | root [rotate] [options]",
-    "make and rotate the keys of encryption",
-    "Objects that are put with aws:kms name one of these keys; \"s3\" is the "
-    "one behind AES256 and behind aws:kms without a name. rotate gives a name "
-    "a new number, which wraps the keys of what is put from then on; what is "
-    "there stays readable by the older numbers. What a disabled key wraps is "
-    "neither read nor written until it is enabled again. The keys are in the "
-    "catalogue, wrapped by the root key, which is not: it is in the file "
-    "master.key, or where --master-key of `godwit server` says. root shows "
-    "which it is, root rotate has another take its place: one of its own "
-    "making, or the first that the servers' --master-key has now. Nothing is "
-    "put anew; what the old one wrapped is overwritten.",
+    "create and rotate encryption keys",
+    "Objects uploaded with aws:kms name one of these master keys; \"s3\" is "
+    "used for AES256, and for aws:kms without a name. rotate adds a version of "
+    "a key for new objects; existing objects stay readable with the older "
+    "versions. While a key is disabled, its objects cannot be read or "
+    "written.\n\n"
+    "Master keys are stored in the catalogue, encrypted with the root key, "
+    "which is in the file master.key or where the server's --master-key says. "
+    "root shows the root key's state. root rotate replaces it with a generated "
+    "key, or with the first one in the servers' --master-key. No object is "
+    "rewritten, and the old encrypted keys are overwritten.",
     cli_admin_table,
     run,
 };

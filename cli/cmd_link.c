@@ -73,14 +73,14 @@ static int run(int argc, char **argv)
 const struct cli_command cli_link = {
     "link",
     "ls",
-    "what linked buckets still owe to other stores",
-    "PutBucketReplication links a bucket to a bucket of another store (godwit "
-    "remote). From then on that store must hear of every change that is "
-    "acknowledged here; a change is owed until the store has confirmed "
-    "it.\n\nls shows for each linked bucket how many changes it owes, the age "
-    "of the oldest, how many have failed so far, and why one of them did. "
-    "EXISTING is walking while the objects from before the link are being "
-    "looked through, and done afterwards.",
+    "show the replication backlog of linked buckets",
+    "PutBucketReplication links a bucket to a bucket of another store (see "
+    "godwit remote). Every acknowledged change is then owed to that store "
+    "until it has confirmed it.\n\n"
+    "ls shows for each linked bucket how many changes it owes, the age of the "
+    "oldest, how many have failed, and one reason for a failure. EXISTING is "
+    "walking while objects from before the link are being scanned, and done "
+    "afterwards.",
     cli_admin_table,
     run,
 };

@@ -27,13 +27,13 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
             "Sizes as 1.5 GiB."),
     CLI_ROW(struct options, "summary", BOOL, summary, NULL, 0, 0, NULL,
-            "End with the number of objects and their bytes."),
+            "Finish with the number of objects and their total size."),
     CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
             "List all versions of all keys, newest first, with their ids; * "
             "marks the latest."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Keys are sealed by the first identity in FILE: show them "
-            "as they were; a prefix ends in '/'."),
+            "Object keys are sealed with the first identity in FILE; show them "
+            "unsealed. A prefix must end in '/'."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -276,9 +276,8 @@ const struct cli_command cli_ls = {
     "[options] [s3://BUCKET[/PREFIX]]",
     "list buckets or objects",
     "List the buckets, or the objects whose keys begin with PREFIX. Without "
-    "--recursive, keys that go on after the next '/' are shown as one folder; "
-    "with --versions none is. "
-    "Times are UTC. Exits 1 when nothing begins with PREFIX.",
+    "--recursive or --versions, keys that contain a further '/' are grouped "
+    "into folders. Times are UTC. Exits with 1 if nothing begins with PREFIX.",
     table,
     run,
 };

@@ -12,7 +12,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "ignore-existing", BOOL, ignore_existing, NULL, 0,
-            0, NULL, "Be content when the bucket is there already."),
+            0, NULL, "Succeed even if the bucket already exists."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };

@@ -18,13 +18,13 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "remove: it is lost; what was on it is rebuilt from the other "
+            "remove: treat it as lost, and rebuild its data from the other "
             "shards."),
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
-            "remove --force: also when objects cannot be read any more without "
-            "it. godwit explain --lost names them."),
+            "remove --force: proceed even if objects become unreadable. godwit "
+            "explain --lost lists them."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "list: print the server's JSON as it is."),
+            "list: print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -95,9 +95,9 @@ static int list(const struct options *o, bool nodes, struct err *err)
     int rc = cli_ask(&o->common, o->data, "GET", "/-/status", NULL, &json, err);
 
     if (rc == 0 && json_find((char *)json.data, "cluster", &len) == NULL) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "this server stands alone; godwit status shows its "
-                     "drives");
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "this server is not in a cluster; godwit status shows its drives");
     }
     if (rc == 0 && o->json) {
         fputs((char *)json.data, stdout);
@@ -132,7 +132,7 @@ static int act(const struct options *o, bool node, const char *action,
     }
     buf_free(&json);
     if (rc == 0 && strcmp(action, "drain") == 0) {
-        printf("%s %s is being emptied; godwit status shows how far it is\n",
+        printf("%s %s is being emptied; godwit status shows the progress\n",
                node ? "server" : "drive", which);
     } else if (rc == 0) {
         printf(
@@ -157,7 +157,7 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
 {
     if (o->accept_loss && (strcmp(argv[1], "remove") != 0 || !o->force)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--accept-loss goes with remove --force");
+                       "--accept-loss requires remove --force");
     }
     if (strcmp(argv[1], "list") == 0 && rest == 1) {
         return list(o, node, err);
@@ -166,7 +166,7 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
         return act(o, node, argv[1], argv[2], err);
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "say list, or drain, resume or remove and %s",
+                   "expected list, or drain, resume or remove and %s",
                    node ? "a server's id or name" : "a drive's id");
 }
 
@@ -197,12 +197,11 @@ static int run_drive(int argc, char **argv)
 const struct cli_command cli_node = {
     "node",
     "list|drain|resume|remove [options] [SERVER]",
-    "show, empty and remove the servers of a cluster",
-    "list shows the servers of the cluster. drain moves everything off a "
-    "server's drives, and resume lets it take data again. remove lets go of a "
-    "server for ever: one that is empty, or with --force one that is lost. A "
-    "server is named by its id or its name; one is added by godwit server "
-    "--join.",
+    "list, drain and remove the servers of a cluster",
+    "list shows the servers of the cluster. drain moves all data off a server, "
+    "and resume cancels that. remove permanently removes a server that is "
+    "empty or, with --force, lost. Name a server by its id or its name. To add "
+    "one, use godwit server --join.",
     table,
     run_node,
 };
@@ -210,11 +209,11 @@ const struct cli_command cli_node = {
 const struct cli_command cli_drive = {
     "drive",
     "list|drain|resume|remove [options] [DRIVE]",
-    "show, empty and remove the drives of a cluster",
-    "list shows the drives of all servers. drain moves everything off a drive, "
-    "and resume lets it take data again. remove lets go of a drive for ever: "
-    "one that is empty, or with --force one that is lost. A drive is added by "
-    "starting its server with one more --drive.",
+    "list, drain and remove the drives of a cluster",
+    "list shows the drives of all servers. drain moves all data off a drive, "
+    "and resume cancels that. remove permanently removes a drive that is empty "
+    "or, with --force, lost. To add a drive, restart its server with one more "
+    "--drive.",
     table,
     run_drive,
 };

@@ -30,7 +30,7 @@ static void print_kept(const char *v, const char *kept)
     if (by[0] != '\0') {
         printf(", by rule %s\n", by);
     } else {
-        printf(", as was said of this version itself\n");
+        printf(", by this version's own lock\n");
     }
     free(by);
     free(mode);
@@ -89,11 +89,11 @@ static void print_version(const char *v)
         print_end(v, kept);
     }
     if (broken[0] != '\0') {
-        printf("      not sealed as rule %s wants it\n", broken);
+        printf("      not sealed as rule %s requires\n", broken);
     }
     print_recode(v);
     if (json_true(v, "elsewhere")) {
-        printf("      stands in other zones, and is to move\n");
+        printf("      is in other zones, and will move\n");
     }
     if (kept[0] == '\0' && json_u64(v, "ends_ms") == 0 && broken[0] == '\0') {
         printf("      nothing keeps it, and nothing ends it\n");
@@ -115,7 +115,7 @@ static void print_explained(const char *json)
 {
     size_t rules = json_count(json, "rules");
 
-    printf(rules > 0 ? "rules:" : "no rule is about it\n");
+    printf(rules > 0 ? "rules:" : "no rule applies to it\n");
     for (size_t i = 0; i < rules; i++) {
         const char *r = json_item(json, "rules", i);
         char *name = json_text(r, "name"), *sealing = json_text(r, "sealing");
@@ -384,7 +384,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     return err_set(
         err, ERR_BAD_INPUT,
-        "%s: say apply, dry-run, diff, check, show, explain or remove", verb);
+        "%s: expected apply, dry-run, diff, check, show, explain or remove",
+        verb);
 }
 
 static int run(int argc, char **argv)
@@ -398,13 +399,12 @@ const struct cli_command cli_policy = {
     "policy",
     "apply|dry-run|diff|check FILE | show|remove BUCKET | explain "
     "s3://BUCKET/KEY",
-    "say what a bucket demands: retention, sealing",
-    "A policy is a JSON document that names its bucket; docs/POLICY.md says "
-    "what may stand in it. The store keeps it, whoever asks for something "
-    "else. check only reads it, and asks no server; dry-run tells what it "
-    "would mean for what is there, and changes "
-    "nothing; diff in what it differs from the one in place; explain what "
-    "happens to an object, and by which rule.",
+    "manage a bucket's rules for retention, sealing and residency",
+    "A policy is a JSON document that names its bucket; docs/POLICY.md "
+    "describes it. The store enforces it against every client. check validates "
+    "a file without a server. dry-run shows its effect on existing objects and "
+    "changes nothing. diff compares it with the current policy. explain shows "
+    "what will happen to an object, and by which rule.",
     cli_admin_table,
     run,
 };

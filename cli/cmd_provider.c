@@ -23,11 +23,12 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "client-id", STRING, clients, NULL, 0, 0, "LIST",
-            "add: for whom its tokens may be (aud), parted by commas."),
+            "add: the accepted audiences (aud) of its tokens, separated by "
+            "commas."),
     CLI_ROW(struct options, "token-file", STRING, token_file, NULL, 0, 0,
             "FILE", "test: the token."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls, test: all that is known, as JSON."),
+            "ls, test: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -162,7 +163,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                          err);
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "say ls, add URL --client-id LIST, rm URL, or test "
+                   "expected ls, add URL --client-id LIST, rm URL, or test "
                    "--token-file FILE");
 }
 
@@ -176,11 +177,11 @@ static int run(int argc, char **argv)
 const struct cli_command cli_provider = {
     "provider",
     "ls | add URL --client-id LIST | rm URL | test --token-file FILE",
-    "identity providers, by whose tokens programs become a role",
-    "A provider speaks OpenID Connect; URL is its issuer. Roles that trust it "
-    "take its tokens (AssumeRoleWithWebIdentity). test judges a token as that "
-    "does: it names the check that fails, or shows what conditions of policies "
-    "know of the token. The IAM API makes and shows the same providers.",
+    "manage OpenID Connect identity providers",
+    "URL is the issuer of an OpenID Connect provider. Its tokens can assume "
+    "the roles that trust it (AssumeRoleWithWebIdentity). test checks a token "
+    "in the same way, and names the check that fails or shows the values that "
+    "policy conditions see. The IAM API manages the same providers.",
     table,
     run,
 };

@@ -33,16 +33,18 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
             "NAME", "add: the region that requests to it are signed for."),
     CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
-            "add: the key to use there."),
+            "add: the access key for the other store."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
-            "FILE", "add: its secret. Default: it is asked for."),
+            "FILE",
+            "add: its secret key. By default the command prompts for it."),
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
-            "add: whose buckets may be linked to it, names parted by commas, "
-            "or *. Default: those of root."),
+            "add: the users whose buckets may be linked to it, separated by "
+            "commas, or *. Default: root."),
     CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-            "add: what may be lost there, as add says it without this."),
+            "add: the differences that you accept; add lists them when this is "
+            "missing."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls: all that is known, as JSON."),
+            "ls: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -151,8 +153,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_order(&o->common, o->data, "DELETE", "/-/remotes", pairs,
                          err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "say ls, add NAME --url URL --access-key KEY, or rm NAME");
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, add NAME --url URL --access-key KEY, or rm NAME");
 }
 
 static int run(int argc, char **argv)
@@ -165,13 +168,13 @@ static int run(int argc, char **argv)
 const struct cli_command cli_remote = {
     "remote",
     "ls | add NAME --url URL --access-key KEY | rm NAME",
-    "other stores, to which buckets may be linked",
-    "A remote is another store that speaks S3, with a key to use there. add "
-    "asks for the secret of the key, tries both, and says what the other store "
-    "does not keep as it is here; adding a name again changes that remote. To "
-    "link a bucket to one of a remote, give PutBucketReplication the "
-    "destination arn:aws:s3:NAME::BUCKET (godwit link).\n\nrm removes a remote "
-    "that no bucket is linked to.",
+    "manage other stores that buckets replicate to",
+    "A remote is another S3 store and an access key for it. add prompts for "
+    "the secret, tests the key, and lists what the other store does not "
+    "preserve. Repeat add to change a remote. To link a bucket, call "
+    "PutBucketReplication with the destination arn:aws:s3:NAME::BUCKET (see "
+    "godwit link).\n\n"
+    "rm removes a remote that no bucket is linked to.",
     table,
     run,
 };

@@ -19,13 +19,14 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "Remove KEY and all below KEY/, or all of a bucket; -r for short."),
+            "Remove KEY and everything below KEY/, or all objects of a bucket; "
+            "-r for short."),
     CLI_ROW(struct options, "bucket", BOOL, bucket, NULL, 0, 0, NULL,
             "Remove the bucket too; without --recursive it must be empty."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "Do not ask, and be content when there is nothing to remove."),
+            "Do not ask, and succeed even if there is nothing to remove."),
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
-            "Remove this version of the one KEY, for good."),
+            "Permanently remove this version of a single KEY."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -172,12 +173,12 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     }
     if (o->version != NULL &&
         (t->key[0] == '\0' || o->recursive || o->bucket)) {
-        return err_set(err, ERR_BAD_INPUT, "%s: --version-id goes with one key",
-                       name);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: --version-id requires exactly one key", name);
     }
     if (t->key[0] != '\0' && o->bucket) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: --bucket goes with s3://BUCKET alone", name);
+                       "%s: --bucket requires s3://BUCKET without a key", name);
     }
     return 0;
 }
@@ -274,9 +275,9 @@ const struct cli_command cli_rm = {
     "rm",
     "[options] s3://BUCKET[/KEY] ...",
     "remove objects or buckets",
-    "Remove objects; with --recursive all that is below KEY, too, with "
-    "--bucket the bucket itself. On a terminal --recursive asks first. Exits 1 "
-    "when something was not there or was not removed.",
+    "Remove objects. --recursive also removes everything below KEY, and asks "
+    "first on a terminal. --bucket removes the bucket itself. Exits with 1 if "
+    "something did not exist or could not be removed.",
     table,
     run,
 };

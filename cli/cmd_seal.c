@@ -30,7 +30,7 @@ struct seal_options {
 
 static const struct config_row seal_table[] = {
     CLI_ROW(struct seal_options, "recipient", LIST, recipients, NULL, 0, 0,
-            "AGE1...", "Who can open it; -r for short."),
+            "AGE1...", "A public key that can open the file; -r for short."),
     CLI_ROW(struct seal_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "Default: the file's name with " SUFFIX " or " SUFFIX_AGE "."),
     CLI_ROW(struct seal_options, "algorithm", STRING, algorithm, "aes-256-gcm",
@@ -38,7 +38,8 @@ static const struct config_row seal_table[] = {
     CLI_ROW(struct seal_options, "age", BOOL, age, NULL, 0, 0, NULL,
             "Write a standard age file, for any age tool."),
     CLI_ROW(struct seal_options, "compress", BOOL, compress, NULL, 0, 0, NULL,
-            "Compress by zstd first; the length then tells of the text."),
+            "Compress with zstd first; the length then reveals something about "
+            "the content."),
     CLI_ROWS_END,
 };
 
@@ -104,9 +105,9 @@ static int algorithm_of(const char *name, enum prim_algorithm *out,
     } else if (text_ieq(name, "chacha20-poly1305")) {
         *out = PRIM_CHACHA20_POLY1305;
     } else {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--algorithm %s: say aes-256-gcm or chacha20-poly1305",
-                       name);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--algorithm %s: expected aes-256-gcm or chacha20-poly1305", name);
     }
     return 0;
 }
@@ -116,7 +117,8 @@ static int recipients_of(const struct config_list *list,
                          struct err *err)
 {
     if (list->count < 1 || list->count > SEAL_RECIPIENTS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "say from 1 to %d --recipient",
+        return err_set(err, ERR_BAD_INPUT,
+                       "give from 1 to %d --recipient options",
                        SEAL_RECIPIENTS_MAX);
     }
     for (size_t i = 0; i < list->count; i++) {
@@ -169,7 +171,8 @@ static int begin(struct sealing *s, const struct seal_options *o,
     }
     if (o->age && o->compress) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--age and --compress: no age tool would unpack it");
+                       "--age cannot be combined with --compress: age tools do "
+                       "not decompress");
     }
     return o->age ? age_writer_new(to, o->recipients.count, &s->age, err)
                   : begin_envelope(s, to, o->recipients.count, algorithm,
@@ -343,11 +346,11 @@ static int run_open(int argc, char **argv)
     }
     to = opened_name(&o, argv[1]);
     if (o.identity == NULL) {
-        rc = err_set(&err, ERR_BAD_INPUT, "say --identity FILE");
+        rc = err_set(&err, ERR_BAD_INPUT, "--identity FILE is required");
     } else if (to == NULL) {
         rc = err_set(&err, ERR_BAD_INPUT,
                      "%s does not end in " SUFFIX " or " SUFFIX_AGE
-                     ": say --output FILE",
+                     ": give --output FILE",
                      argv[1]);
     } else {
         rc = unseal_read_identities(o.identity, &identities, &err);
@@ -368,11 +371,10 @@ const struct cli_command cli_seal = {
     "seal",
     "-r AGE1... [options] FILE",
     "seal a file so that only its recipients open it",
-    "Seal FILE ('-' is standard input) to recipients, as godwit identity makes "
-    "them "
-    "or age-keygen does. The sealed file may be kept anywhere: whoever keeps "
-    "it learns its length and nothing else. docs/SEAL.md has the format; with "
-    "--age it is a standard age file.",
+    "Encrypt FILE ('-' is standard input) to recipients created by godwit "
+    "identity or age-keygen. The sealed file can be stored anywhere: it "
+    "reveals only its length and its recipients' ids. docs/SEAL.md describes "
+    "the format; with --age it is a standard age file.",
     seal_table,
     run_seal,
 };
@@ -381,10 +383,10 @@ const struct cli_command cli_open_command = {
     "open",
     "--identity FILE [options] FILE",
     "open a sealed file",
-    "Open a file that godwit seal, a device or age sealed ('-' is standard "
-    "input). The opened file gets its name only when all of it is proved "
-    "genuine and whole; what goes to standard output is genuine, but whole "
-    "only when the command succeeds.",
+    "Decrypt a file that godwit seal, a device or age sealed ('-' is standard "
+    "input). The output file appears only when it is authentic and complete. "
+    "Bytes written to standard output are authentic, but complete only if the "
+    "command succeeds.",
     open_table,
     run_open,
 };

@@ -26,29 +26,31 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "ec", STRING, ec, "4+2", 0, 0, "K+M",
             "Erasure code, as for `godwit server`."),
     CLI_ROW(struct options, "zones", UINT, zones, "3", 1, 10000, "N",
-            "Zones of the cluster."),
+            "Number of zones."),
     CLI_ROW(struct options, "nodes", UINT, nodes, "4", 1, 10000, "N",
             "Servers in each zone."),
     CLI_ROW(struct options, "drives", UINT, drives, "12", 1, 10000, "N",
             "Drives in each server."),
     CLI_ROW(struct options, "stored", SIZE, drive_bytes, "10TiB", 1, 1024 * TIB,
-            "BYTES", "What each drive holds."),
+            "BYTES", "Data stored on each drive."),
     CLI_ROW(struct options, "drive-afr", STRING, drive_afr, "1.5%", 0, 0,
             "RATE", "Share of the drives that fail in a year."),
     CLI_ROW(struct options, "node-afr", STRING, node_afr, "0.5%", 0, 0, "RATE",
             "Share of the servers that are lost with all their drives in a "
             "year."),
     CLI_ROW(struct options, "rebuild-rate", SIZE, rebuild_bytes_s, "50MiB", 1,
-            TIB, "BYTES", "What a drive writes in a second when it rebuilds."),
+            TIB, "BYTES",
+            "Bytes per second that a drive writes during a rebuild."),
     CLI_ROW(struct options, "repair-after", DURATION, repair_after_ms, "10m", 0,
             365 * DAY_MS, "TIME",
-            "How long a drive is gone before others rebuild what it had."),
+            "How long a drive is absent before its data is rebuilt."),
     CLI_ROW(struct options, "replace-after", DURATION, replace_after_ms, "7d",
-            0, 3650 * DAY_MS, "TIME", "... and before a new one stands there."),
+            0, 3650 * DAY_MS, "TIME",
+            "How long it takes to replace a failed drive."),
     CLI_ROW(struct options, "years", UINT, years, "10", 1, 100000, "N",
-            "How many to simulate."),
+            "Number of years to simulate."),
     CLI_ROW(struct options, "seed", UINT, seed, "1", 0, 0, "N",
-            "Another one gives other failures, the same one the same."),
+            "Random seed; the same seed gives the same failures."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print one line of JSON."),
     CLI_ROWS_END,
@@ -64,8 +66,9 @@ static int take_rate(const char *text, const char *option, double *out,
     end += *end == '%';
     return end != text && *end == '\0' && *out >= 0 && *out <= 100
                ? 0
-               : err_set(err, ERR_BAD_INPUT, "%s: \"%s\" is no rate like 1.5%%",
-                         option, text);
+               : err_set(err, ERR_BAD_INPUT,
+                         "%s: \"%s\" is not a rate such as 1.5%%", option,
+                         text);
 }
 
 /* ---- telling ---- */
@@ -209,12 +212,12 @@ static int run(int argc, char **argv)
 const struct cli_command cli_simulate = {
     "simulate",
     "[options]",
-    "tell how long data would live in a cluster",
-    "Drives and servers fail at random over years, and the planner that a "
-    "cluster has decides what is rebuilt where. Told are the expected loss, "
-    "the "
-    "traffic of repair, and what moves when the cluster grows. It asks no "
-    "server, and knows nothing of damaged blocks, whole sites and mistakes.",
+    "estimate the durability of a cluster",
+    "Simulate years of random drive and server failures, with the real planner "
+    "deciding what is rebuilt where. Prints the expected loss, the repair "
+    "traffic, and how much data moves when the cluster grows. It needs no "
+    "server. Damaged blocks, the loss of whole sites and human error are not "
+    "modelled.",
     table,
     run,
 };

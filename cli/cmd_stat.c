@@ -14,7 +14,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
-            "Of this version, not the current one."),
+            "Show this version instead of the current one."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -125,8 +125,7 @@ const struct cli_command cli_stat = {
     "stat",
     "[options] s3://BUCKET/KEY ...",
     "show size, time, ETag and metadata of objects",
-    "Show what the server says of an object: size, time, ETag, type, "
-    "checksum and metadata.",
+    "Show an object's size, time, ETag, content type, checksum and metadata.",
     table,
     run,
 };

@@ -283,8 +283,8 @@ static bool print_cluster(const char *json)
         printf("Catalogue  has no leader yet\n");
     } else if (!led) {
         printf(
-            "NO LEADER  a majority of the servers that vote is not there: "
-            "nothing can be written\n");
+            "NO LEADER  a majority of the voters is unreachable: nothing can "
+            "be written\n");
     }
     return silent == 0 && bad == 0 && whole && empty && led;
 }
@@ -397,8 +397,8 @@ static int status(const struct cli_admin_options *o, bool *well,
         goto done;
     }
     if (json_find((char *)json.data, "version", &len) == NULL) {
-        rc = err_set(err, ERR_CORRUPT, "%s does not answer as Godwit does",
-                     endpoint);
+        rc = err_set(err, ERR_CORRUPT,
+                     "%s does not answer like a Godwit server", endpoint);
     } else if (o->json) {
         fputs((char *)json.data, stdout);
     } else {
@@ -436,11 +436,10 @@ const struct cli_command cli_status = {
     "status",
     "[options]",
     "show servers, drives, catalogue and repair",
-    "Show how a server is: its drives with their state and space, the "
-    "catalogue, memory for bodies, and repair; of a cluster also its servers, "
-    "who leads, what losses the layout survives and what is being moved. Exits "
-    "1 when a server or drive is not up, shards are missing or to be moved, "
-    "nobody leads, or the server does not answer.",
+    "Show a server's drives, catalogue, memory and repairs. In a cluster, also "
+    "show the servers, the leader, which failures the data survives, and what "
+    "is being moved. Exits with 1 if a server or drive is down, shards are "
+    "missing or must move, there is no leader, or the server does not answer.",
     cli_admin_table,
     run,
 };

@@ -20,11 +20,11 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "expires", DURATION, expires_ms, "1h", 1000,
             (uint64_t)365 * 86400 * 1000, "TIME",
-            "create: until when it lets in."),
+            "create: how long the token is valid."),
     CLI_ROW(struct options, "uses", UINT, uses, "1", 1, 1000, "N",
-            "create: how many servers it lets in."),
+            "create: how many servers may join with it."),
     CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
-            "create: what it is for; shown by list."),
+            "create: a note that list shows."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -101,7 +101,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = revoke(o, argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "say create, list, or revoke TOKEN as list shows it");
+                     "expected create, list, or revoke TOKEN as list shows it");
     }
     return rc;
 }
@@ -116,10 +116,10 @@ static int run(int argc, char **argv)
 const struct cli_command cli_token = {
     "token",
     "create|list|revoke [options] [TOKEN]",
-    "make and revoke tokens with which servers join",
-    "Make a token with which a server joins the cluster: godwit server --join "
-    "ADDR:PORT --token TOKEN. create prints it once; list shows those that can "
-    "be used or were lately, by the start of their hash; revoke ends one.",
+    "create and revoke join tokens",
+    "A server needs a token to join the cluster: godwit server --join "
+    "ADDR:PORT --token TOKEN. create prints a new token once. list shows valid "
+    "and recent tokens by the start of their hash. revoke invalidates one.",
     table,
     run,
 };

@@ -22,13 +22,13 @@ struct options {
 
 #define KEY_ROWS                                                               \
     CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0,      \
-            "KEY", "add: this access key; a fresh one when none is said."),    \
+            "KEY", "add: use this access key instead of a random one."),       \
         CLI_ROW(struct options, "secret-key", STRING, secret_key, NULL, 0, 0,  \
                 "KEY",                                                         \
                 "add: its secret key; while the command runs, others on this " \
                 "machine can read it."),                                       \
         CLI_ROW(struct options, "secret-key-file", STRING, secret_key_file,    \
-                NULL, 0, 0, "FILE", "add: its secret key is what FILE has.")
+                NULL, 0, 0, "FILE", "add: read the secret key from FILE.")
 
 static const struct config_row user_table[] = {
     KEY_ROWS,
@@ -37,9 +37,9 @@ static const struct config_row user_table[] = {
             ". Without one a user can create buckets and has full access to "
             "these."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
-            "policy: take it away."),
+            "policy: remove the policy."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -48,7 +48,7 @@ static const struct config_row user_table[] = {
 static const struct config_row key_table[] = {
     KEY_ROWS,
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -74,7 +74,7 @@ static int read_secret(const struct options *o, struct buf *out,
 {
     if (o->secret_key != NULL && o->secret_key_file != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "either --secret-key or --secret-key-file");
+                       "give either --secret-key or --secret-key-file");
     }
     if (o->secret_key != NULL) {
         buf_str(out, o->secret_key);
@@ -242,15 +242,16 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
         rc = list_users(o, argv[2], err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
-        rc = o->policy != NULL && o->clear
-                 ? err_set(err, ERR_BAD_INPUT, "either --policy or --clear")
-             : o->policy != NULL || o->clear ? set_policy(o, argv[2], err)
-                                             : list_users(o, argv[2], err);
+        rc =
+            o->policy != NULL && o->clear
+                ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
+            : o->policy != NULL || o->clear ? set_policy(o, argv[2], err)
+                                            : list_users(o, argv[2], err);
     } else if (strcmp(argv[1], "remove") == 0 && rest == 2) {
         rc = take_away(o, "/-/users", "name", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "say list, or add, show, policy or remove NAME");
+                     "expected list, or add, show, policy or remove NAME");
     }
     return rc;
 }
@@ -276,7 +277,7 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
         rc = take_away(o, "/-/keys", "access_key", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "say add or list USER, or remove ACCESS-KEY");
+                     "expected add or list USER, or remove ACCESS-KEY");
     }
     return rc;
 }
@@ -291,13 +292,12 @@ static int run_key(int argc, char **argv)
 const struct cli_command cli_user = {
     "user",
     "list|add|show|policy|remove [NAME] [options]",
-    "make and remove users of the store",
-    "Users have access keys and own the buckets that they make. add makes one "
-    "with a key and prints both once; show prints its canonical id, by which "
-    "policies and ACLs name it, and its policy; policy sets that anew from "
-    "--policy FILE, or takes it away by --clear; remove ends a user, with its "
-    "keys, that "
-    "owns no buckets any more.",
+    "create and remove users",
+    "Users have access keys and own the buckets that they create. add creates "
+    "a user, and prints its access key and secret once. show prints its policy "
+    "and its canonical id, which policies and ACLs use. policy replaces the "
+    "policy with --policy FILE, or removes it with --clear. remove deletes a "
+    "user and its keys, once it owns no buckets.",
     user_table,
     run_user,
 };
@@ -305,9 +305,9 @@ const struct cli_command cli_user = {
 const struct cli_command cli_key = {
     "key",
     "add|list USER | remove ACCESS-KEY [options]",
-    "make and remove access keys of a user",
-    "Access keys sign requests. add makes one more for a user and prints it "
-    "once; remove ends one at once, on every server.",
+    "create and remove a user's access keys",
+    "Access keys sign requests. add creates another key for a user and prints "
+    "it once. remove invalidates a key at once on every server.",
     key_table,
     run_key,
 };

@@ -34,15 +34,17 @@ static void usage(FILE *out)
             "usage: godwit verify --data DIR [--repair] [options of godwit "
             "server]\n\n"
             "Check a stopped store: the catalogue's database and references, "
-            "and for each\nobject every shard on every drive, block by block. "
-            "One line for each defect.\n\n"
-            "  --repair    Rebuild and write again what can be.\n\n"
-            "Of a stopped server of a cluster its own drives are looked at, "
-            "and its copy of\nthe catalogue. It mends itself when it runs.\n\n"
-            "Give --ec, --drives or --drive as the server has them, or its "
-            "--config. Exits 0\nwhen all is well, 1 when there are defects, 2 "
-            "when it could not "
-            "look.\n");
+            "and for each\n"
+            "object every shard on every drive, block by block. One line for "
+            "each defect.\n\n"
+            "  --repair    Rebuild damaged shards where possible.\n\n"
+            "On a server of a cluster, only its own drives and its copy of the "
+            "catalogue are\n"
+            "checked. It repairs itself when it runs.\n\n"
+            "Pass the server's --ec, --drives or --drive, or its --config. "
+            "Exits with 0 if\n"
+            "there are no defects, 1 if there are, and 2 if the check could "
+            "not run.\n");
 }
 
 /* Take "--repair" out of @argv. */
@@ -82,6 +84,6 @@ int cmd_verify(int argc, char **argv)
         return 2;
     }
     printf("%llu defect%s found%s\n", (unsigned long long)defects,
-           defects == 1 ? "" : "s", repair ? "; repaired what can be" : "");
+           defects == 1 ? "" : "s", repair ? "; repaired where possible" : "");
     return defects > 0 ? 1 : 0;
 }

@@ -226,9 +226,10 @@ static int check_file(struct copy *c, const struct copy_pair *i,
     } else {
         return err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->plain);
     }
-    return err_set(err, ERR_EXISTS,
-                   "s3://%s/%s: not copied: another key is the same file, %s",
-                   c->from.bucket, i->from, i->to);
+    return err_set(
+        err, ERR_EXISTS,
+        "s3://%s/%s: not copied: another key maps to the same file, %s",
+        c->from.bucket, i->from, i->to);
 }
 
 static int copy_to_file(struct copy *c, const struct copy_pair *i,

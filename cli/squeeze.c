@@ -86,9 +86,10 @@ static int unpack(struct squeeze *s, const void *p, size_t len, struct err *err)
     while (rc == 0 && (in.pos < in.size || out.pos == sizeof s->out)) {
         size_t left;
         if (s->ended) {
-            return in.pos == in.size ? 0
-                                     : err_set(err, ERR_CORRUPT,
-                                               "zstd: bytes behind the end");
+            return in.pos == in.size
+                       ? 0
+                       : err_set(err, ERR_CORRUPT,
+                                 "zstd: trailing bytes after the end");
         }
         out.pos = 0;
         left = ZSTD_decompressStream(s->unpack, &out, &in);

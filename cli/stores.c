@@ -23,8 +23,8 @@ static int of_profile(struct cli_options *o, const char *profile,
     o->endpoint = endpoint != NULL ? (char *)endpoint : section->endpoint;
     if (o->endpoint == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "profile %s: has no endpoint_url that says where its "
-                       "store is; give the endpoint, too",
+                       "profile %s: has no endpoint_url; add one, or give the "
+                       "endpoint as an option",
                        profile);
     }
     o->region = section->region != NULL ? section->region : o->region;

@@ -570,7 +570,7 @@ int upload_file(const struct upload_options *o, const char *path,
     }
     if (!S_ISREG(before.st_mode)) {
         rc = S_ISDIR(before.st_mode)
-                 ? err_set(err, ERR_BAD_INPUT, "%s: is a folder; give -r", path)
+                 ? err_set(err, ERR_BAD_INPUT, "%s: is a folder; use -r", path)
                  : upload_stream(o, fd, bucket, key, err);
         goto done;
     }

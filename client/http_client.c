@@ -112,9 +112,9 @@ static const char *trust_hint(long verdict, bool ca_named)
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
         case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-            return ca_named ? "; it is not by the CA that was named"
-                            : "; its CA is not one of the system's: godwit "
-                              "takes the file by --ca or GODWIT_CA_BUNDLE";
+            return ca_named ? "; it was not issued by the given CA"
+                            : "; the system does not trust its CA: pass the "
+                              "CA's file with --ca or GODWIT_CA_BUNDLE";
         default:
             return "";
     }
@@ -493,7 +493,7 @@ static int not_connected(struct exchange *x, CURLcode code)
                                 : reason,
             trust_hint(number, c->ca_named));
     } else if (strstr(reason, "wrong version number") != NULL) {
-        reason = "there is no TLS: say http://, not https://";
+        reason = "there is no TLS: use http://, not https://";
     }
     return err_set(x->err, ERR_UNAVAILABLE, "connect %s: %s", c->url,
                    reason[0] != '\0' ? reason : curl_easy_strerror(code));
@@ -517,7 +517,7 @@ static int not_answered(struct exchange *x, CURLcode code)
                            "%s: the server closed the connection", c->url);
         case CURLE_GOT_NOTHING:
             return err_set(x->err, ERR_CLOSED, "%s: no answer%s", c->url,
-                           c->endpoint.tls ? "" : " (is it https there?)");
+                           c->endpoint.tls ? "" : " (does it expect https?)");
         default:
             return err_set(x->err, ERR_CLOSED, "%s: %s", c->url, reason);
     }
@@ -534,11 +534,13 @@ static int judge(struct exchange *x, CURLcode code)
         return x->r->status == 0 ? take_head(x) : 0;
     }
     if (atomic_load(&c->broken)) {
-        return err_set(x->err, ERR_CLOSED, "%s: the client ends", c->url);
+        return err_set(x->err, ERR_CLOSED, "%s: the client is shutting down",
+                       c->url);
     }
     if (x->stalled) {
-        return err_set(x->err, ERR_TIMEOUT, "%s: nothing came or went for %g s",
-                       c->url, (double)c->stall_timeout_ms / 1000);
+        return err_set(x->err, ERR_TIMEOUT,
+                       "%s: no data was sent or received for %g s", c->url,
+                       (double)c->stall_timeout_ms / 1000);
     }
     return x->sent && code != CURLE_COULDNT_CONNECT ? not_answered(x, code)
                                                     : not_connected(x, code);

@@ -82,7 +82,8 @@ int http_endpoint_parse(const char *url, struct http_endpoint *out,
     }
     if (!host_chars_ok(e.host)) {
         http_endpoint_free(&e);
-        return bad_endpoint(err, url, "has a character that no host has");
+        return bad_endpoint(err, url,
+                            "has a character that is not valid in a host name");
     }
     if (e.port[0] == '\0') {
         free(e.port);

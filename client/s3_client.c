@@ -174,8 +174,7 @@ static const char *hint(const char *code, const char *secret)
     return strcmp(code, "SignatureDoesNotMatch") == 0 && len > 2 &&
                    (*secret == '"' || *secret == '\'') &&
                    secret[len - 1] == *secret
-               ? " (the secret key stands in quotes, which were taken for a "
-                 "part of it)"
+               ? " (the secret key is in quotes, which were read as part of it)"
                : "";
 }
 

@@ -68,8 +68,8 @@ static int take_u64(uint64_t *field, const char *text, struct err *err)
 {
     return text_u64(text, field)
                ? 0
-               : err_set(err, ERR_CORRUPT, "response: \"%.40s\" is no number",
-                         text);
+               : err_set(err, ERR_CORRUPT,
+                         "response: \"%.40s\" is not a number", text);
 }
 
 /* Get @k and walk its document; an answer that is no XML is corrupt. */
@@ -294,7 +294,8 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
     }
     if (rc == 0 && listing.truncated && p.object_count + p.prefix_count == 0 &&
         p.next == NULL) {
-        rc = err_set(err, ERR_CORRUPT, "response: more to come after nothing");
+        rc = err_set(err, ERR_CORRUPT,
+                     "response: an empty page claims that more follow");
     }
     if (rc == 0 && listing.ended) {
         replace(&p.next, NULL);
@@ -398,7 +399,8 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
     }
     if (rc == 0 && l->truncated && v->next_key == NULL) {
         rc =
-            err_set(err, ERR_CORRUPT, "response: more to come, not said where");
+            err_set(err, ERR_CORRUPT,
+                    "response: a truncated listing has no continuation marker");
     }
     if (rc == 0 && l->ended) {
         replace(&v->next_key, NULL);

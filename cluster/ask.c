@@ -36,8 +36,8 @@ void cluster_answer(struct cluster *c, struct net_request *r,
     j->request = r;
     j->fn = fn;
     if (!workers_run(c->workers, &j->work)) {
-        net_reply(c->net, r, ERR_BUSY, "too much to do, try again", NULL, 0,
-                  NULL, 0, NULL, NULL);
+        net_reply(c->net, r, ERR_BUSY, "the server is too busy, try again",
+                  NULL, 0, NULL, 0, NULL, NULL);
         free(j);
     }
 }
@@ -46,8 +46,9 @@ void cluster_answer_server(struct cluster *c, struct net_request *r,
                            cluster_answer_fn fn)
 {
     if (r->server == 0) {
-        net_reply(c->net, r, ERR_DENIED, "for servers of the cluster only",
-                  NULL, 0, NULL, 0, NULL, NULL);
+        net_reply(c->net, r, ERR_DENIED,
+                  "only servers of the cluster may make this request", NULL, 0,
+                  NULL, 0, NULL, NULL);
         return;
     }
     cluster_answer(c, r, fn);

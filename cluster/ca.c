@@ -109,7 +109,7 @@ void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
         rc = cluster_use_ca(c, &err);
     }
     if (rc != 0) {
-        log_errf(LOG_WARN, "the CA's certificate not exchanged", "%s",
+        log_errf(LOG_WARN, "could not replace the CA's certificate", "%s",
                  err.text);
         c->ca_again_ms = now_ms + AGAIN_MS;
     }

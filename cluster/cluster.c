@@ -92,8 +92,8 @@ static int check_token(const struct identity *id, const char *token,
     mem_wipe(&t, sizeof t);
     return ours ? 0
                 : err_set(err, ERR_DENIED,
-                          "join: this server is of another cluster than the "
-                          "token; join with an empty folder");
+                          "join: this server belongs to another cluster than "
+                          "the token; join with an empty folder");
 }
 
 static int become(struct cluster *c, const struct cluster_options *o,
@@ -224,22 +224,24 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
                        o->advertise);
     }
     if (o->advertise == NULL && is_wildcard(o->listen)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "cluster: no other server can call %s: give the address "
-                       "at which they reach this one, or say it by "
-                       "--advertise ADDR:PORT",
-                       o->listen);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "cluster: other servers cannot connect to %s: give an address that "
+            "they can reach, or add --advertise ADDR:PORT",
+            o->listen);
     }
     if (!command_is_zone(o->zone)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "zone: \"%s\" is not 1 to %d of a-z 0-9 and -", o->zone,
-                       META_ZONE_MAX);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "zone: \"%s\" must be 1 to %d characters of a-z, 0-9 and -",
+            o->zone, META_ZONE_MAX);
     }
     if (o->name != NULL && o->name[0] != '\0' &&
         !command_is_server_name(o->name)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: \"%s\" is not 1 to %d of A-Z a-z 0-9 . _ and -",
-                       o->name, META_NAME_MAX);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: \"%s\" must be 1 to %d characters of A-Z a-z 0-9 . _ and -",
+            o->name, META_NAME_MAX);
     }
     if (o->drive_count > CLUSTER_DRIVES_MAX) {
         return err_set(err, ERR_BAD_INPUT, "cluster: more than %d drives",
@@ -360,7 +362,7 @@ static void hand_over(struct cluster *c, unsigned partition)
         uint32_t to = members[i].server;
         if (members[i].role == META_VOTER && to != c->identity.server &&
             cluster_hears(c, to) && meta_give_lead(m, to)) {
-            log_errf(LOG_INFO, "catalogue: leads no more",
+            log_errf(LOG_INFO, "catalogue: this server is no longer the leader",
                      "partition %u: asked server %u to", partition, to);
             return;
         }

@@ -145,7 +145,7 @@ int cluster_follow_now(struct cluster *c, struct err *err)
         rc = cluster_epoch(c) >= r.epoch
                  ? 0
                  : err_set(err, ERR_UNAVAILABLE,
-                           "this server does not go by the newest layout yet");
+                           "this server does not use the newest layout yet");
     }
     meta_registry_free(&r);
     return rc;

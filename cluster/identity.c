@@ -66,8 +66,8 @@ static int read_cert(struct identity *id, struct err *err)
     }
     if (own.server == 0 ||
         memcmp(own.cluster, ca.cluster, sizeof ca.cluster) != 0) {
-        return corrupt(id, "server.crt", "is not of the cluster in ca.crt",
-                       err);
+        return corrupt(id, "server.crt",
+                       "does not belong to the cluster in ca.crt", err);
     }
     memcpy(id->cluster, own.cluster, sizeof id->cluster);
     id->server = own.server;
@@ -183,7 +183,8 @@ int identity_ca_take(struct identity *id, const struct buf *cert,
     }
     if (rc == 0 && (!ca.ca || memcmp(ca.key, old.key, sizeof ca.key) != 0 ||
                     memcmp(ca.cluster, old.cluster, sizeof ca.cluster) != 0)) {
-        rc = err_set(err, ERR_BAD_INPUT, "it is not of this cluster's CA");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "it was not issued by this cluster's CA");
     }
     if (rc == 0 && id->ca_first.len == 0) {
         rc = save_first(id, &id->ca_cert, err);
@@ -241,7 +242,7 @@ int identity_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
         return corrupt(id, "ca.crt", why.text, err);
     }
     if (!ca.ca || memcmp(ca.cluster, cluster, sizeof ca.cluster) != 0) {
-        return corrupt(id, "ca.crt", "is of another cluster", err);
+        return corrupt(id, "ca.crt", "belongs to another cluster", err);
     }
     return identity_ca_renew(id, now_s, &renewed, err);
 }
@@ -337,7 +338,8 @@ int identity_https_request(struct identity *id, struct buf *request,
 
     if (id->https_key.len > 0) {
         rc = pki_request_again(&id->https_key, request, err);
-        return rc == 0 ? 0 : corrupt(id, "https.key", "is no key", err);
+        return rc == 0 ? 0
+                       : corrupt(id, "https.key", "is not a valid key", err);
     }
     rc = fs_mkdirs(id->dir, err);
     if (rc == 0) {

@@ -82,7 +82,7 @@ static int give(struct cluster *c, struct net_request *r, struct buf *cert,
     w.names = (const char *const *)names;
     if (!wire_done(&in) || w.kind < KIND_HTTPS || w.kind > KIND_POLICY ||
         (w.kind == KIND_DEVICE) != (w.device != 0)) {
-        rc = err_set(err, ERR_BAD_INPUT, "not a request of this version");
+        rc = err_set(err, ERR_BAD_INPUT, "the request has an unknown version");
     } else {
         rc = issue_here(c, &w, cert, err);
     }
@@ -90,7 +90,7 @@ static int give(struct cluster *c, struct net_request *r, struct buf *cert,
         free(names[i]);
     }
     if (rc != 0 && rc != ERR_UNSUPPORTED) {
-        log_errf(LOG_WARN, "certificate not given", "to server %u: %s",
+        log_errf(LOG_WARN, "could not issue a certificate", "to server %u: %s",
                  r->server, err->text);
     }
     return rc;
@@ -127,7 +127,7 @@ static int ask_others(struct cluster *c, const struct buf *question,
 
     if (rc == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
-                     "no server with the key of the cluster's CA is heard");
+                     "no server with the key of the cluster's CA is reachable");
     }
     for (size_t i = 0; i < r.server_count && !right; i++) {
         struct buf answer = {0};

@@ -109,7 +109,7 @@ int cluster_load_partitions(struct cluster *c, struct err *err)
         text.data[strcspn((char *)text.data, "\n")] = '\0';
         if (!text_u64((char *)text.data, &number) || number < 1 ||
             number > META_PARTITIONS_MAX) {
-            rc = err_set(err, ERR_CORRUPT, "%s: no number that can be", path);
+            rc = err_set(err, ERR_CORRUPT, "%s: the number is invalid", path);
         }
     }
     if (rc == 0 || rc == ERR_NOT_FOUND) {
@@ -149,11 +149,11 @@ static int take_answer(struct cluster *c, const struct cluster_options *o,
     rc = pki_cert_read(a.ca_cert.data, a.ca_cert.len, &ca, err);
     if (rc == 0 &&
         mem_diff(ca.fingerprint, token->ca, sizeof ca.fingerprint) != 0) {
-        rc = err_set(err, ERR_DENIED, "the answer is of another cluster");
+        rc = err_set(err, ERR_DENIED, "the answer comes from another cluster");
     }
     if (rc == 0 && a.drive_count != c->drive_count) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the answer to the join is of %u drives, not %u",
+                     "the answer to the join lists %u drives, not %u",
                      a.drive_count, c->drive_count);
     }
     if (rc == 0) {
@@ -220,9 +220,9 @@ static int ask(struct cluster *c, const struct cluster_options *o,
     if (rc == 0) {
         rc = take_answer(c, o, token, &call.reply_head, err);
     } else {
-        err_set(
-            err, rc, "join through %s: %s%s", o->join, call.err.text,
-            was_heard(rc) ? "" : "; is that what a member has as --cluster?");
+        err_set(err, rc, "join through %s: %s%s", o->join, call.err.text,
+                was_heard(rc) ? ""
+                              : "; is that the --cluster address of a member?");
     }
     buf_wipe(&call.reply_head);
     buf_free(&call.reply_body);
@@ -272,7 +272,8 @@ static int check_token(const struct ca_cert *ca, const struct pki_token *t,
 {
     return mem_diff(ca->info.fingerprint, t->ca, sizeof t->ca) == 0
                ? 0
-               : err_set(err, ERR_DENIED, "the token is of another cluster");
+               : err_set(err, ERR_DENIED,
+                         "the token belongs to another cluster");
 }
 
 static int read_token(const struct ca_cert *ca, const char *text,

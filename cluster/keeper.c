@@ -115,11 +115,12 @@ static void set_removed(struct cluster *c, bool removed)
     }
     if (removed) {
         log_line(LOG_ERROR, "this server was removed from the cluster", "err",
-                 "it serves nothing any more: stop it, and start it as a new "
-                 "one, with an empty folder and a token",
+                 "it no longer serves requests: stop it, and start it as a new "
+                 "server with an empty folder and a token",
                  NULL);
     } else {
-        log_line(LOG_INFO, "this server is of the cluster again", NULL);
+        log_line(LOG_INFO, "this server is a member of the cluster again",
+                 NULL);
     }
 }
 
@@ -347,7 +348,8 @@ static void save_addresses(struct cluster *c, const struct meta_registry *r)
         }
     }
     if (cluster_save_servers(c, list, n, &err) != 0) {
-        log_errf(LOG_WARN, "addresses of servers not saved", "%s", err.text);
+        log_errf(LOG_WARN, "could not save the addresses of the servers", "%s",
+                 err.text);
     }
     free(list);
 }
@@ -386,7 +388,8 @@ static void announce(struct cluster *c, const struct meta_server *own)
         if (p.body == COMMAND_REFUSED_OLDER) {
             meta_stop("this version", command_refusal_text(p.body));
         }
-        log_errf(LOG_DEBUG, "own address not told", "%s", err.text);
+        log_errf(LOG_DEBUG, "could not announce this server's address", "%s",
+                 err.text);
     }
     buf_free(&command);
 }
@@ -396,7 +399,7 @@ void cluster_add_drive(struct cluster *c, const struct command_drive *drive)
     struct buf command = {0};
 
     command_drive_add(&command, c->identity.server, drive, clock_real_ms());
-    tell(c, &command, LOG_DEBUG, "drive not added");
+    tell(c, &command, LOG_DEBUG, "could not add a drive");
 }
 
 static bool found_cluster(struct cluster *c)
@@ -407,7 +410,7 @@ static bool found_cluster(struct cluster *c)
 
     cluster_describe(c, none, &s);
     command_cluster_init(&command, c->identity.cluster, &s, clock_real_ms());
-    return tell(c, &command, LOG_WARN, "cluster not made");
+    return tell(c, &command, LOG_WARN, "could not create the cluster");
 }
 
 /* ---- who votes ---- */
@@ -531,8 +534,9 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
         command_clock_vote(&command, votes, count);
     }
     c->vote_at_ms =
-        now + (tell(c, &command, LOG_DEBUG, "time not told") ? CLOCK_EVERY_MS
-                                                             : CLOCK_AGAIN_MS);
+        now + (tell(c, &command, LOG_DEBUG, "could not report the time")
+                   ? CLOCK_EVERY_MS
+                   : CLOCK_AGAIN_MS);
     free(votes);
 }
 

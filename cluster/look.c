@@ -48,15 +48,14 @@ static void judge_empty(struct cluster_drive *d)
     if (d->slots > 0) {
         snprintf(d->holds, room, "still has %u slots of the layout", d->slots);
     } else if (!d->reached || d->failed) {
-        snprintf(d->holds, room,
-                 "does not answer, so it may still have shards that are "
-                 "wanted");
+        snprintf(
+            d->holds, room,
+            "does not answer, so it may still have shards that are needed");
     } else if (d->shards > 0) {
-        snprintf(d->holds, room, "still hands on %llu shards",
+        snprintf(d->holds, room, "is still handing over %llu shards",
                  (unsigned long long)d->shards);
     } else if (!draining) {
-        snprintf(d->holds, room,
-                 "takes data, so it may have some at any moment");
+        snprintf(d->holds, room, "still accepts new data");
     }
 }
 
@@ -84,7 +83,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
     out->awaited = is_awaited(c, out->row->server, out->row->id);
     if (c->drive_peers == NULL ||
         !peers_stats(c->drive_peers, out->row->id, &s)) {
-        snprintf(out->reason, sizeof out->reason, "not known here");
+        snprintf(out->reason, sizeof out->reason, "is unknown to this server");
         judge_empty(out);
         return;
     }

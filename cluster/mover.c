@@ -266,7 +266,7 @@ static bool write_grown(struct mover *v, const struct meta_registry *r,
     int rc = write_maps(v->c, maps, r, err);
 
     if (rc == 0) {
-        log_errf(LOG_INFO, "layout", "%u groups more, for %zu drives",
+        log_errf(LOG_INFO, "layout", "added %u placement groups for %zu drives",
                  maps->maps[maps->count - 1].count, v->drives.count);
     }
     return rc == 0;

@@ -64,7 +64,7 @@ int cluster_rebalance(struct cluster *c, struct err *err)
     }
     meta_stats(c->meta, &stats);
     if (stats.leader_server == 0 || stats.leader_server == c->identity.server) {
-        return err_set(err, ERR_UNAVAILABLE, "nobody leads the catalogue now");
+        return err_set(err, ERR_UNAVAILABLE, "the catalogue has no leader now");
     }
     rc = net_call_wait(c->net, stats.leader_server, &call);
     buf_free(&call.reply_head);

@@ -65,7 +65,7 @@ static int ask(struct cluster *c, uint32_t server, struct buf *out,
         return look_here(c, out, err);
     }
     if (!cluster_hears(c, server)) {
-        return err_set(err, ERR_UNAVAILABLE, "it is not heard");
+        return err_set(err, ERR_UNAVAILABLE, "it is unreachable");
     }
     return cluster_ask(c, server, CLUSTER_OWED, &nothing, out, err);
 }
@@ -156,8 +156,8 @@ void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
                     s->id);
         } else if (rc != 0 && rc != ERR_UNSUPPORTED && /* an older program */
                    take_out_server(r, s->id, maps)) {
-            err_set(&out->why, 0, "server %u does not say what it misses",
-                    s->id);
+            err_set(&out->why, 0,
+                    "server %u does not report its missing shards", s->id);
         }
         buf_free(&said);
     }

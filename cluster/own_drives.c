@@ -183,7 +183,8 @@ void cluster_name_drives(struct cluster *c, const struct meta_registry *r)
         }
     }
     if (learnt && cluster_know_drives(c, ids, &err) != 0) {
-        log_errf(LOG_WARN, "ids of drives not saved", "%s", err.text);
+        log_errf(LOG_WARN, "could not save the ids of the drives", "%s",
+                 err.text);
     }
 }
 
@@ -228,8 +229,9 @@ static void draw_anew(struct cluster *c, unsigned i, uint16_t was)
     c->drive_ids[i] = id;
     pthread_mutex_unlock(&c->mutex);
     if (!tried) {
-        log_errf(LOG_WARN, "a new disk waits until its drive can be noted",
-                 "%s", err.text);
+        log_errf(LOG_WARN,
+                 "a new disk is waiting for its drive to be registered", "%s",
+                 err.text);
     }
 }
 
@@ -272,8 +274,8 @@ int cluster_drive_ids(struct cluster *c, uint16_t *ids, struct err *err)
     for (unsigned i = 0; i < c->drive_count && rc == 0; i++) {
         if (c->drive_ids[i] == JOIN_NO_DRIVE) {
             rc = err_set(err, ERR_NOT_FOUND,
-                         "the cluster has not yet named drive %u of this "
-                         "server",
+                         "the cluster has not yet given an id to drive %u of "
+                         "this server",
                          i + 1);
         }
     }

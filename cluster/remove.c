@@ -232,8 +232,8 @@ static int check_empty(struct cluster *c, const struct view *v,
 static int not_yet_known(struct err *err)
 {
     return err_set(err, ERR_PRECONDITION,
-                   "not all servers have been heard yet, as one has just "
-                   "started: try again in some seconds");
+                   "not all servers have answered yet, because one has just "
+                   "started: try again in a few seconds");
 }
 
 /* Of the layout's groups, how many could not be read without it? */
@@ -261,13 +261,13 @@ static int check_rebuilt(struct cluster *c, struct view *v,
     cluster_take_out_owed(c, &v->r, l->server, &v->maps, &owed);
     lost = lost_without(c, v, l);
     if (lost > 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "what was lost before is still being rebuilt or looked "
-                       "for, and without it %u of %u placement groups could "
-                       "not be read any more%s%.80s: wait until that has "
-                       "ended, bring it back, or use --accept-loss",
-                       lost, map_list_groups(&v->maps),
-                       owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
+        return err_set(
+            err, ERR_PRECONDITION,
+            "earlier losses are still being rebuilt or looked for, and without "
+            "it %u of %u placement groups could not be read any more%s%.80s: "
+            "wait for that, bring it back, or use --accept-loss",
+            lost, map_list_groups(&v->maps),
+            owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
     if (owed.chunks_lost > 0) {
         return err_set(err, ERR_PRECONDITION,
@@ -331,8 +331,8 @@ static int check_gone(struct cluster *c, const struct view *v,
     }
     if (l->server != 0) {
         return err_set(err, ERR_PRECONDITION,
-                       "server %u is heard and well: drain it first, or stop "
-                       "it and try again in some seconds",
+                       "server %u is reachable and healthy: drain it first, or "
+                       "stop it and try again in a few seconds",
                        server);
     }
     if (d->state == META_DRIVE_DRAINING || c->drive_peers == NULL ||
@@ -340,8 +340,8 @@ static int check_gone(struct cluster *c, const struct view *v,
         return 0;
     }
     return err_set(err, ERR_PRECONDITION,
-                   "drive %u is well and its server %u is heard: drain it "
-                   "first, or take the drive out",
+                   "drive %u is healthy and its server %u is reachable: drain "
+                   "it first, or take the drive out",
                    (unsigned)d->id, server);
 }
 

@@ -45,8 +45,8 @@ static int give(struct cluster *c, const struct meta_server *to,
     if (rc == 0) {
         log_errf(LOG_INFO, "certificate given", "to server %u", to->id);
     } else {
-        log_errf(LOG_WARN, "certificate not given", "to server %u: %s", to->id,
-                 err->text);
+        log_errf(LOG_WARN, "could not issue a certificate", "to server %u: %s",
+                 to->id, err->text);
     }
     return rc;
 }
@@ -102,7 +102,7 @@ static int give_ended(struct cluster *c, struct net_request *r,
         i++;
     }
     rc = i < count ? give(c, &servers[i], r, cert, err)
-                   : err_set(err, ERR_DENIED, "no server joined by this key");
+                   : err_set(err, ERR_DENIED, "no server joined with this key");
     free(servers);
     return rc;
 }
@@ -194,8 +194,8 @@ static int take(struct cluster *c, const struct buf *cert, struct err *err)
     if (rc == 0 && pki_renewal_due(info.not_before_s, info.not_after_s,
                                    clock_real_ms() / 1000)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the new certificate is not good at the time that it is "
-                     "here; is a clock wrong?");
+                     "the new certificate is not valid at this server's time; "
+                     "is a clock wrong?");
     }
     if (rc == 0) {
         rc = identity_renew(&c->identity, cert, err);
@@ -259,7 +259,7 @@ static void give_up(struct cluster *c, uint64_t now_s)
         n->asked = 0;
         n->again_ms = clock_mono_ms() + AGAIN_MS;
     } else {
-        err_set(&n->why, 0, "no other server is heard");
+        err_set(&n->why, 0, "no other server is reachable");
     }
     complain(c, now_s);
 }

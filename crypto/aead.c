@@ -108,7 +108,7 @@ static int open_sealed(EVP_CIPHER_CTX *context, const uint8_t nonce[AEAD_NONCE],
 
     if (len < AEAD_TAG || len - AEAD_TAG > TEXT_MAX) {
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: %zu is no possible length", len);
+                       "sealed bytes: %zu is not a possible length", len);
     }
     len -= AEAD_TAG;
     memcpy(tag, in + len, sizeof tag);
@@ -214,7 +214,8 @@ int aead_stream_open(struct aead_stream *s, uint32_t segment, bool last,
     if (len > AEAD_SEGMENT + AEAD_TAG ||
         (!last && len != AEAD_SEGMENT + AEAD_TAG)) {
         return err_set(err, ERR_MISMATCH,
-                       "segment %u: %zu is no possible length", segment, len);
+                       "segment %u: %zu is not a possible length", segment,
+                       len);
     }
     segment_nonce(s, segment, last, nonce);
     rc = open_sealed(s->context, nonce, NULL, 0, in, len, out, err);

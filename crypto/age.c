@@ -159,8 +159,9 @@ int age_writer_new(const struct seal_recipient *recipients, size_t count,
     int rc;
 
     if (count < 1 || count > AGE_RECIPIENTS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "%zu recipients: from 1 to %d",
-                       count, AGE_RECIPIENTS_MAX);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%zu recipients: there must be from 1 to %d", count,
+                       AGE_RECIPIENTS_MAX);
     }
     rng_bytes(file_key, sizeof file_key);
     rng_bytes(nonce, sizeof nonce);
@@ -446,7 +447,8 @@ static int look(struct age_reader *r, struct err *err)
                                                  : sizeof any_version - 1;
         return memcmp(r->head.data, any_version, n) == 0
                    ? err_set(err, ERR_VERSION, "age file: unknown version")
-                   : err_set(err, ERR_CORRUPT, "age file: not one");
+                   : err_set(err, ERR_CORRUPT,
+                             "age file: the header is missing");
     }
     while (r->head_len == 0) {
         const uint8_t *line = r->head.data + r->looked;
@@ -496,7 +498,7 @@ int age_reader_update(struct age_reader *r, const void *in, size_t len,
     int rc = 0;
 
     if (r->failed) {
-        return err_set(err, ERR_MISMATCH, "age file: failed before");
+        return err_set(err, ERR_MISMATCH, "age file: an earlier read failed");
     }
     while (!r->started && len > 0 && rc == 0) {
         size_t taken = 0;
@@ -518,11 +520,11 @@ int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,
                      struct err *err)
 {
     if (r->failed) {
-        return err_set(err, ERR_MISMATCH, "age file: failed before");
+        return err_set(err, ERR_MISMATCH, "age file: an earlier read failed");
     }
     if (!r->started) {
         r->failed = true;
-        return err_set(err, ERR_CORRUPT, "age file: cut in its header");
+        return err_set(err, ERR_CORRUPT, "age file: truncated in its header");
     }
     return chunk_reader_final(r->chunks, out, out_len, err);
 }

@@ -343,7 +343,7 @@ static int take_crlf(struct aws_chunked *c, uint8_t byte, struct err *err)
 {
     if (byte != (c->state == DATA_CR ? '\r' : '\n')) {
         return err_set(err, ERR_BAD_INPUT,
-                       "aws-chunked: no CRLF behind a chunk");
+                       "aws-chunked: no CRLF after a chunk");
     }
     if (c->state == DATA_CR) {
         c->state = DATA_LF;
@@ -377,8 +377,9 @@ static int step(struct aws_chunked *c, const uint8_t *in, size_t len,
             return err_set(err, ERR_BAD_INPUT,
                            "aws-chunked: bytes after the end");
         case FAILED:
-            return err_set(err, ERR_BAD_INPUT,
-                           "aws-chunked: it has failed before");
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "aws-chunked: an earlier part of the body was invalid");
         default:
             rc = take_line(c, in, len, used, &complete, err);
             if (rc == 0 && complete) {

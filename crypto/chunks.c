@@ -35,7 +35,7 @@ int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err)
     if (sealed_size < PRIM_TAG || chunks > CHUNKS_MAX ||
         chunks_sealed_size(sealed_size - chunks * PRIM_TAG) != sealed_size) {
         return err_set(err, ERR_CORRUPT,
-                       "sealed text: %llu is no possible length",
+                       "sealed text: %llu is not a possible length",
                        (unsigned long long)sealed_size);
     }
     *out = sealed_size - chunks * PRIM_TAG;
@@ -315,7 +315,8 @@ int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
     int rc = 0;
 
     if (r->failed || !r->chunks.keyed) {
-        return err_set(err, ERR_MISMATCH, "sealed text: failed before");
+        return err_set(err, ERR_MISMATCH,
+                       "sealed text: an earlier read failed");
     }
     while (len > 0 && rc == 0) {
         size_t n = CHUNK_SEALED - r->held_len;
@@ -347,7 +348,8 @@ int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
     int rc;
 
     if (r->failed || !r->chunks.keyed) {
-        return err_set(err, ERR_MISMATCH, "sealed text: failed before");
+        return err_set(err, ERR_MISMATCH,
+                       "sealed text: an earlier read failed");
     }
     rc = reader_chunk(r, true, r->held, r->held_len, &to, err);
     chunks_forget(&r->chunks);

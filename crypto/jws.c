@@ -133,7 +133,7 @@ int jws_open(const char *token, size_t len, struct buf *payload,
     } else if (!sign_verify(key, token, (size_t)(two - token),
                             signature.data)) {
         rc = err_set(err, ERR_MISMATCH,
-                     "the signature is not of this document: it was changed");
+                     "the signature does not match: the document was changed");
     } else {
         buf_append(payload, body.data, body.len);
     }

@@ -31,7 +31,7 @@ struct jwt_key {
 static int bad(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
-                   "it is no token of three parts with dots between");
+                   "the token does not have three parts separated by dots");
 }
 
 int jwt_read(const char *token, struct jwt *out, struct err *err)
@@ -65,7 +65,7 @@ void jwt_free(struct jwt *t)
 static int no_key(struct err *err, const char *why)
 {
     ERR_clear_error();
-    return err_set(err, ERR_BAD_INPUT, "the key is none: %s", why);
+    return err_set(err, ERR_BAD_INPUT, "the key is invalid: %s", why);
 }
 
 /* Takes @b. NULL: there is no such key. */

@@ -341,7 +341,7 @@ int keyring_unwrap(struct keyring *k, const void *context, size_t context_len,
 
     if (len < KEYRING_OVERHEAD) {
         return err_set(err, ERR_MISMATCH,
-                       "keyring: %zu bytes are no wrapped key", len);
+                       "keyring: a wrapped key cannot have %zu bytes", len);
     }
     pthread_mutex_lock(&k->mutex);
     at = find(k, load_u32(p));

@@ -451,8 +451,7 @@ int pki_issue_https(const struct buf *ca_key, const struct buf *ca_cert,
 
     if (count == 0 || count > PKI_NAMES_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "an https certificate is of 1 to %d "
-                       "names",
+                       "an https certificate needs 1 to %d names",
                        PKI_NAMES_MAX);
     }
     for (size_t i = 0; i < count; i++) {
@@ -737,5 +736,5 @@ int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
     ERR_clear_error();
     return ok ? 0
               : err_set(err, ERR_DENIED,
-                        "the signature is not by the cluster's CA");
+                        "the signature was not made by the cluster's CA");
 }

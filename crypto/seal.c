@@ -22,7 +22,7 @@ uint64_t seal_body_size(uint64_t size)
 int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err)
 {
     if (body_size < SEAL_SALT) {
-        return err_set(err, ERR_CORRUPT, "sealed text: cut in its salt");
+        return err_set(err, ERR_CORRUPT, "sealed text: truncated in its salt");
     }
     return chunks_text_size(body_size - SEAL_SALT, out, err);
 }
@@ -178,7 +178,7 @@ int seal_head_parse(const void *p, size_t len, struct seal_head *out,
         return rc;
     }
     if (len - SEAL_HEAD < header_len) {
-        return err_set(err, ERR_CORRUPT, "envelope: cut in its header");
+        return err_set(err, ERR_CORRUPT, "envelope: truncated in its header");
     }
     out->flags = bytes[5];
     out->link = load_u32(bytes + 8);
@@ -226,7 +226,7 @@ int seal_reader_range(struct seal_reader *r, uint64_t body_size,
     int rc;
 
     if (body_size < SEAL_SALT) {
-        return err_set(err, ERR_CORRUPT, "sealed text: cut in its salt");
+        return err_set(err, ERR_CORRUPT, "sealed text: truncated in its salt");
     }
     rc = chunk_reader_range(r->chunks, body_size - SEAL_SALT, offset, len, from,
                             to, err);
@@ -379,7 +379,7 @@ int seal_opener_final(struct seal_opener *o, uint8_t *out, size_t *out_len,
     }
     if (!o->started) {
         o->failed = true;
-        return err_set(err, ERR_CORRUPT, "envelope: cut in its header");
+        return err_set(err, ERR_CORRUPT, "envelope: truncated in its header");
     }
     return seal_reader_final(o->reader, out, out_len, err);
 }

@@ -141,8 +141,9 @@ int seal_segment_new(const struct seal_recipient *recipients, size_t count,
 
     CHECK(algorithm_known(algorithm));
     if (count < 1 || count > SEAL_RECIPIENTS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "%zu recipients: from 1 to %d",
-                       count, SEAL_RECIPIENTS_MAX);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%zu recipients: there must be from 1 to %d", count,
+                       SEAL_RECIPIENTS_MAX);
     }
     s = mem_alloc(sizeof *s);
     s->algorithm = algorithm;
@@ -217,7 +218,7 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
     struct seal_header h = {.count = 0};
 
     if (len < FIXED || memcmp(p, "GWSK", 4) != 0) {
-        return err_set(err, ERR_CORRUPT, "seal header: not one");
+        return err_set(err, ERR_CORRUPT, "seal header: wrong magic number");
     }
     if (p[4] != VERSION) {
         return err_set(err, ERR_VERSION, "seal header: version %u", p[4]);

@@ -169,8 +169,8 @@ enum sigv4_status sigv2_parse(const struct sigv4_request *r,
     }
     if (!text_starts(authorization, SCHEME)) {
         err_set(err, 0,
-                "a signature in the query and an Authorization header; send "
-                "one");
+                "the request has both a signature in the query and an "
+                "Authorization header; send only one");
         return SIGV4_MALFORMED;
     }
     return parse_header(r, authorization, out, err);

@@ -231,9 +231,7 @@ static enum sigv4_status parse_fields(const char *p, const char *service,
             }
             seen |= 4;
         } else {
-            err_set(err, 0,
-                    "Authorization has a field that is not known, or "
-                    "twice");
+            err_set(err, 0, "Authorization has an unknown or repeated field");
             return SIGV4_MALFORMED;
         }
         p += len;
@@ -460,8 +458,8 @@ static enum sigv4_status parse(const struct sigv4_request *r,
     find_query(r->query, &q);
     if (f.values[AUTHORIZATION] != NULL && q.is_signed) {
         err_set(err, 0,
-                "a signature in the query and an Authorization header; send "
-                "one");
+                "the request has both a signature in the query and an "
+                "Authorization header; send only one");
         return SIGV4_MALFORMED;
     }
     if (f.values[AUTHORIZATION] == NULL && !q.is_signed) {

@@ -407,7 +407,8 @@ static int check(const struct durability_input *in, struct err *err)
     }
     if ((uint64_t)in->zones * in->nodes * in->drives + in->drives >
         PLACEMENT_DRIVES_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d drives, with a node more",
+        return err_set(err, ERR_LIMIT,
+                       "more than %d drives, counting one added node",
                        PLACEMENT_DRIVES_MAX);
     }
     return 0;

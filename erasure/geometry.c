@@ -44,7 +44,7 @@ static const char *judge_local(uint64_t k, uint64_t l, uint64_t g)
     if (g < 1 || g > GEOMETRY_GLOBALS_MAX) {
         return "G must be 1 or 2";
     }
-    return l + g > GEOMETRY_M_MAX ? "L and G must be 6 at most in sum" : NULL;
+    return l + g > GEOMETRY_M_MAX ? "L and G must add up to at most 6" : NULL;
 }
 _Static_assert(GEOMETRY_GLOBALS_MAX == 2 && GEOMETRY_M_MAX == 6,
                "the texts say so");

@@ -96,10 +96,10 @@ static const char *decode_head(struct wire_reader *r, uint8_t version,
     }
     map->count = get_u32(r);
     if (!wire_ok(r)) {
-        return "it ends within its head";
+        return "its header is truncated";
     }
     if (version == MAP_VERSION_ZONES && !decode_zones(r, &map->zones)) {
-        return "its zones are none";
+        return "its list of zones is invalid";
     }
     if (!ec_policy_is_valid(map->policy)) {
         return "the policy is out of bounds";

@@ -217,8 +217,8 @@ static int judge(const struct placement_map *map,
         return 0;
     }
     return err_set(err, ERR_PRECONDITION,
-                   "%s is for the loss of any %u drives and wants %u of them; "
-                   "over those that there are it %s",
+                   "%s should survive the loss of any %u drives and needs %u "
+                   "of them; with the current drives it %s",
                    ec_policy_text(map->policy, policy), wanted, map_slots(map),
                    map_survives_text(&s, text));
 }
@@ -270,13 +270,14 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
     }
     if (zones->realm != 0 && is_taken(l, zones)) {
         return err_set(err, ERR_PRECONDITION,
-                       "the names of these zones have the hash of others");
+                       "the names of these zones have the same hash as another "
+                       "set of zones");
     }
     if (l->count == MAP_LIST_MAX ||
         l->maps[0].count > PLACEMENT_GROUPS_MAX - map_list_groups(l)) {
         return err_set(err, ERR_LIMIT,
-                       "%s would be one policy too many: there are %u", text,
-                       l->count);
+                       "%s would be one erasure code too many: there are %u",
+                       text, l->count);
     }
     rc = make_zoned(policy, zones, l->maps[0].count, drives, count, &map, err);
     if (rc != 0) {

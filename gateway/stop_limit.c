@@ -30,7 +30,7 @@ static void *limit_main(void *arg)
         if (now_ms >= l->end_ms) {
             log_line(LOG_WARN, "stopped without waiting any longer", "err",
                      "a disk, another server or a client does not answer; the "
-                     "next start goes on from the log",
+                     "next start recovers from the log",
                      NULL);
             _exit(EXIT_SUCCESS);
         }

@@ -113,8 +113,8 @@ static int collect_names(struct tls_auto *t, struct err *err)
         if (rc != 0) {
             free(listen);
             return err_set(err, rc,
-                           "tls-name: %s is not an address or a name, or one "
-                           "too many",
+                           "tls-name: %s is not an address or a name, or there "
+                           "are too many names",
                            o->tls_name.items[i]);
         }
     }
@@ -265,7 +265,7 @@ static uint64_t look(void *arg, bool asked)
         return LOOK_MS;
     }
     if (rc == 0 && certify(t, &err) == 0) {
-        log_errf(LOG_INFO, "https certificate renewed", "good for %d days",
+        log_errf(LOG_INFO, "https certificate renewed", "valid for %d days",
                  PKI_CERT_DAYS);
         return LOOK_MS;
     }

@@ -124,7 +124,7 @@ int tls_cert_show(const struct buf *chain, const struct buf *key,
     }
     if (rc == 0 && !is_pair(s)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the private key is not that of the certificate");
+                     "the private key does not match the certificate");
     }
     if (rc != 0) {
         shown_free(s);

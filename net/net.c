@@ -98,8 +98,9 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
     l->unanswered_bytes += in->bytes;
     if (l->server == 0 && f->service != NET_JOIN) {
         atomic_fetch_add(&n->refused, 1);
-        net_reply(n, &in->request, ERR_DENIED, "only members may ask that",
-                  NULL, 0, NULL, 0, NULL, NULL);
+        net_reply(n, &in->request, ERR_DENIED,
+                  "only members of the cluster may make this request", NULL, 0,
+                  NULL, 0, NULL, NULL);
         return;
     }
     if (l->server != 0 && net_is_forbidden(n, l->server)) {
@@ -266,7 +267,7 @@ static void call_peer(struct net *n, struct peer *p, struct net_call *c)
         return;
     }
     if (l->out_bytes + c->head_len + c->body_len > NET_QUEUE_MAX) {
-        err_set(&why, 0, "server %u: too much waits for it", p->id);
+        err_set(&why, 0, "server %u: too much data is queued for it", p->id);
         done_now(n, c, ERR_BUSY, &why);
         return;
     }

@@ -113,7 +113,7 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
     if (made && !first) {
-        log_line(LOG_WARN, "drive came back empty and begins anew", "path",
+        log_line(LOG_WARN, "drive came back empty and starts over", "path",
                  s->path, NULL);
     }
     pthread_mutex_lock(&s->mutex);

@@ -305,7 +305,7 @@ static int look_up(struct peers *p, uint16_t drive, struct shard_store **store,
                                   .timeout_ms = p->timeout_ms,
                                   .answered_ms = &v->answered_ms};
     if (route->net == NULL || atomic_load(&d->lost)) {
-        return err_set(err, ERR_IO, "drive %u: server %u is not reached",
+        return err_set(err, ERR_IO, "drive %u: server %u is unreachable",
                        (unsigned)drive, (unsigned)v->id);
     }
     return 0;

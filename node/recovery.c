@@ -109,7 +109,8 @@ int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
     }
     if (t.sequence != header->sequence || t.salt != header->salt ||
         t.tail + t.entries_bytes + SEGMENT_UNIT > file_bytes) {
-        return err_set(err, ERR_CORRUPT, "segment footer: of an earlier use");
+        return err_set(err, ERR_CORRUPT,
+                       "segment footer: left from an earlier use");
     }
     *out = (struct segment_contents){.tail = t.tail};
     if (t.count == 0) {
@@ -273,8 +274,8 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
     if (g->state == SEGMENT_BAD) {
         r->v->bad_segments++;
         log_line(LOG_WARN,
-                 "segment left alone: its header is damaged or of "
-                 "another drive",
+                 "segment ignored: its header is damaged or belongs to another "
+                 "drive",
                  "path", r->v->dir, "file", name, NULL);
     }
     return status == 0 ? 0 : err_wrap(err, status, "%s", name);

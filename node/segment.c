@@ -136,7 +136,7 @@ int record_header_decode(const uint8_t *in, size_t len,
 
     if (len < RECORD_CRCS_AT || load_u32(in) != RECORD_MAGIC ||
         load_u16(in + 4) != FORMAT_VERSION) {
-        return err_set(err, ERR_CORRUPT, "record header: not one");
+        return err_set(err, ERR_CORRUPT, "record header: wrong magic number");
     }
     length = load_u32(in + 44);
     if (length == 0 || length > SHARD_BYTES_MAX ||

@@ -65,12 +65,13 @@ static int check_got(const struct asked *x, struct err *err)
         return ERR_IO;
     }
     if (c->body_got != x->ask.length || c->reply_body.len != 0) {
-        return err_set(err, ERR_IO, "shard get: %zu bytes came, not %u",
+        return err_set(err, ERR_IO, "shard get: received %zu bytes, not %u",
                        c->body_got, (unsigned)x->ask.length);
     }
     /* Not ERR_CORRUPT: the shard itself may be good. */
     if (crc32c(0, x->get->out, x->ask.length) != got.body_crc) {
-        return err_set(err, ERR_IO, "shard get: wrong checksum on the way");
+        return err_set(err, ERR_IO,
+                       "shard get: damaged in transit (wrong checksum)");
     }
     return 0;
 }

@@ -154,7 +154,7 @@ static int begin_put(struct task *t, struct err *err)
     }
     if (!count_in(t->server, &t->ask)) {
         count_out(t->server, &t->ask);
-        return err_set(err, ERR_BUSY, "shard put: too many bytes wait already");
+        return err_set(err, ERR_BUSY, "shard put: too many bytes are queued");
     }
     t->put = (struct shard_put){.key = t->ask.key,
                                 .group = t->ask.group,
@@ -237,7 +237,7 @@ static int begin_get(struct task *t, struct err *err)
     }
     t->bytes = pool_get(t->server->pool, t->bytes_size);
     if (t->bytes == NULL) {
-        return err_set(err, ERR_BUSY, "shard get: too many bytes wait already");
+        return err_set(err, ERR_BUSY, "shard get: too many bytes are queued");
     }
     t->get = (struct shard_get){.key = t->ask.key,
                                 .offset = t->ask.offset,
@@ -293,7 +293,8 @@ static int begin_verify(struct task *t, struct err *err)
 {
     t->work = (struct work){.fn = run_verify};
     if (!workers_run(t->server->verifiers, &t->work)) {
-        return err_set(err, ERR_BUSY, "shard verify: too many wait already");
+        return err_set(err, ERR_BUSY,
+                       "shard verify: too many requests are queued");
     }
     return 0;
 }
@@ -402,7 +403,7 @@ static int judge(struct shard_server *s, const struct net_request *r,
     }
     t->store = peers_store(s->peers, t->ask.drive);
     if (t->store == NULL && t->ask.verb != SHARD_STATS) {
-        return err_set(err, ERR_UNAVAILABLE, "drive %u is not of this server",
+        return err_set(err, ERR_UNAVAILABLE, "drive %u is not on this server",
                        (unsigned)t->ask.drive);
     }
     return 0;
@@ -417,7 +418,7 @@ static void on_request(void *arg, struct net_request *r)
     int rc;
 
     if (!task_enter(s)) {
-        err_set(&err, ERR_CLOSED, "shard: the server stops");
+        err_set(&err, ERR_CLOSED, "shard: the server is stopping");
         refuse(s, r, ERR_CLOSED, &err);
         return;
     }

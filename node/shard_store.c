@@ -150,7 +150,7 @@ static bool enter(struct shard_store *s, uint64_t *turn)
 
 static int busy(const struct shard_store *s, struct err *err)
 {
-    return err_set(err, ERR_BUSY, "drive %u: %u requests wait already",
+    return err_set(err, ERR_BUSY, "drive %u: %u requests are already queued",
                    (unsigned)s->drive, (unsigned)QUEUE_MAX);
 }
 

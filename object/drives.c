@@ -57,8 +57,8 @@ static int judge_empty(void *arg, const char *path, uint16_t *drive,
     if (permit == PLACEMENT_NO_DRIVE) {
         atomic_store(&p->asks, true);
         return err_set(err, ERR_IO,
-                       "the folder is empty, and the cluster has not said yet "
-                       "which drive it is to be");
+                       "the folder is empty, and the cluster has not assigned "
+                       "it a drive id yet");
     }
     if (permit != *drive) {
         peers_renumber(p->drives->peers, *drive, permit);

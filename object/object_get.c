@@ -169,7 +169,7 @@ static int check_slice(struct object_get *g, struct object_bytes *out,
         return 0;
     }
     object_bytes_free(g->store, out);
-    return err_set(err, ERR_CORRUPT, "a slice has another CRC64NVME");
+    return err_set(err, ERR_CORRUPT, "a slice does not match its CRC64NVME");
 }
 
 /* @n plain bytes went to the caller. */

@@ -77,7 +77,7 @@ static void on_bad(void *arg, const struct shard_info *info)
                  (unsigned long long)info->key.hi,
                  (unsigned long long)info->key.lo);
         snprintf(slot, sizeof slot, "%u", info->key.slot);
-        log_line(LOG_WARN, "scrub found a shard bad; it will be rebuilt",
+        log_line(LOG_WARN, "scrub found a damaged shard; it will be rebuilt",
                  "chunk", chunk, "slot", slot, NULL);
     }
 }

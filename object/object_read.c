@@ -458,7 +458,7 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
     int count = __builtin_popcount(have);
 
     if (count >= r->shape.pieces) { /* of local groups: not the right ones */
-        return err_set(err, rc, "the %d shards that can be read do not do: %s",
+        return err_set(err, rc, "the %d readable shards are not sufficient: %s",
                        count, why);
     }
     return err_set(err, rc, "%d of %u shards needed can be read: %s", count,

@@ -37,8 +37,8 @@ static int make_table(const struct placement_group *groups, uint32_t count,
         if (groups[i].id != i) {
             free(t);
             return err_set(err, ERR_BAD_INPUT,
-                           "placement group %u stands in place %u",
-                           groups[i].id, i);
+                           "placement group %u is at position %u", groups[i].id,
+                           i);
         }
         if (!is_of(r, groups[i].policy, groups[i].realm)) {
             char is[EC_POLICY_TEXT_MAX], should[EC_POLICY_TEXT_MAX];

@@ -184,7 +184,7 @@ static int make_arn(struct value *v, const char *s, int flags, struct err *err)
         size_t len;
         char *copy;
         if (!arn_part(s, i, &part, &len)) {
-            return err_set(err, ERR_BAD_INPUT, "\"%.80s\" is no ARN", s);
+            return err_set(err, ERR_BAD_INPUT, "\"%.80s\" is not an ARN", s);
         }
         copy = mem_strndup(part, len);
         rc = pattern_make(&v->pattern[i], copy, flags, err);
@@ -266,7 +266,7 @@ static int add_value(struct condition *c, const struct json_node *n, bool vars,
     if (n->kind == JSON_TRUE || n->kind == JSON_FALSE) {
         s = n->kind == JSON_TRUE ? "true" : "false";
     } else if (n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
-        return err_set(err, ERR_BAD_INPUT, "a value is no text");
+        return err_set(err, ERR_BAD_INPUT, "a value is not a string");
     }
     rc = make_value(c->op, &c->values[c->count], s, vars, err);
     c->count++; /* freed even when half made */
@@ -283,7 +283,8 @@ int condition_make(const char *operator, const char * key,
     int rc = find_operator(operator, c, err);
 
     if (rc == 0 && strchr(key, ':') == NULL) {
-        rc = err_set(err, ERR_BAD_INPUT, "\"%.80s\" is no condition key", key);
+        rc = err_set(err, ERR_BAD_INPUT, "\"%.80s\" is not a condition key",
+                     key);
     }
     if (rc == 0 && (n == 0 || n > VALUES_MAX)) {
         rc = err_set(err, n == 0 ? ERR_BAD_INPUT : ERR_LIMIT,

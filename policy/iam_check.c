@@ -101,7 +101,7 @@ static int check_issuers(const struct json_node *s, struct err *err)
         snprintf(key, sizeof key, "%s:sub", issuers[i]);
         if (lets_in(s, issuers[i]) && !holds_to(s, key)) {
             return err_set(err, ERR_BAD_INPUT,
-                           "a trust in %s needs a condition on %s", issuers[i],
+                           "trusting %s requires a condition on %s", issuers[i],
                            key);
         }
     }

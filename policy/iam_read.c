@@ -106,7 +106,8 @@ static int read_patterns(const struct reading *r, const struct json_node *n,
     out->items = mem_calloc(count, sizeof *out->items);
     for (size_t i = 0; i < count && rc == 0; i++, n = n->next) {
         if (n->kind != JSON_STRING) {
-            return refuse(r, "%s", "is neither text nor an array of texts");
+            return refuse(r, "%s",
+                          "is neither a string nor an array of strings");
         }
         rc = action ? check_action(r, n->text) : check_resource(r, n->text);
         if (rc == 0) {
@@ -212,7 +213,7 @@ static int read_principal_kind(const struct reading *r,
     for (; n != NULL && count > 0 && rc == 0; n = n->next, count--) {
         struct principal p = {NOBODY, NULL};
         if (n->kind != JSON_STRING) {
-            return refuse(r, "%s", "Invalid principal in policy: not a text");
+            return refuse(r, "%s", "Invalid principal in policy: not a string");
         }
         if (r->strict && !is_principal(kind->name, n->text)) {
             return refuse(r, "Invalid principal in policy: \"%.80s\"", n->text);
@@ -311,11 +312,11 @@ static int read_conditions(const struct reading *r, const struct json_node *n,
     int rc = 0;
 
     if (n->kind != JSON_OBJECT) {
-        return refuse(r, "%s", "is no object");
+        return refuse(r, "%s", "is not an object");
     }
     for (const struct json_node *op = n->first; op != NULL; op = op->next) {
         if (op->kind != JSON_OBJECT) {
-            return refuse(r, "\"%.80s\" is no object", op->name);
+            return refuse(r, "\"%.80s\" is not an object", op->name);
         }
         for (const struct json_node *k = op->first; k != NULL; k = k->next) {
             size_t c;
@@ -339,7 +340,7 @@ static int read_element(const struct reading *r, const struct json_node *n,
     const char *base = negated ? n->name + 3 : n->name;
 
     if (strcmp(n->name, "Sid") == 0) {
-        return n->kind == JSON_STRING ? 0 : refuse(r, "%s", "is no text");
+        return n->kind == JSON_STRING ? 0 : refuse(r, "%s", "is not a string");
     }
     if (strcmp(n->name, "Effect") == 0) {
         s->deny = strcmp(n->text, "Deny") == 0;
@@ -354,7 +355,7 @@ static int read_element(const struct reading *r, const struct json_node *n,
     }
     if (strcmp(base, "Principal") == 0) {
         if (r->kind == IAM_IDENTITY) {
-            return refuse(r, "%s", "stands in policies of buckets only");
+            return refuse(r, "%s", "is allowed only in bucket policies");
         }
         if (s->has_principal) {
             return refuse(r, "%s", "Principal and NotPrincipal exclude");
@@ -366,10 +367,11 @@ static int read_element(const struct reading *r, const struct json_node *n,
         bool action = base[0] == 'A';
         struct patterns *p = action ? &s->actions : &s->resources;
         if (p->items != NULL) {
-            return refuse(r, "%s", "the element and its Not... exclude");
+            return refuse(r, "%s",
+                          "the element and its Not... form cannot be combined");
         }
         if (!action && r->kind == IAM_TRUST) {
-            return refuse(r, "%s", "is not for the trust of a role");
+            return refuse(r, "%s", "is not allowed in a role's trust policy");
         }
         p->negated = negated;
         return read_patterns(r, n, action, p);
@@ -430,7 +432,7 @@ static int read_statement(const struct reading *r, const struct json_node *n,
     bool has_effect = false;
 
     if (n->kind != JSON_OBJECT) {
-        return refuse(r, "%s", "is no object");
+        return refuse(r, "%s", "is not an object");
     }
     for (const struct json_node *e = n->first; e != NULL; e = e->next) {
         int rc = read_element(r, e, s, &has_effect);
@@ -468,7 +470,7 @@ static int read_top(struct reading *r, const struct json_node *root,
     int rc = 0;
 
     if (root->kind != JSON_OBJECT) {
-        return refuse(r, "%s", "the policy is no JSON object");
+        return refuse(r, "%s", "the policy is not a JSON object");
     }
     for (const struct json_node *e = root->first; e != NULL && rc == 0;
          e = e->next) {
@@ -479,7 +481,7 @@ static int read_top(struct reading *r, const struct json_node *root,
         } else if (strcmp(e->name, "Id") != 0) {
             rc = refuse(r, "%.80s: Unknown field", e->name);
         } else if (e->kind != JSON_STRING) {
-            rc = refuse(r, "%s", "Id: is no text");
+            rc = refuse(r, "%s", "Id: is not a string");
         }
     }
     if (rc == 0 && (*statement == NULL || ((*statement)->kind == JSON_ARRAY &&

@@ -117,7 +117,7 @@ int json_take_members(void *out, const struct json_node *object,
                       const struct json_member *members, struct err *err)
 {
     if (object->kind != JSON_OBJECT) {
-        return json_refuse(err, at, "an object is wanted");
+        return json_refuse(err, at, "an object was expected");
     }
     for (const struct json_node *n = object->first; n != NULL; n = n->next) {
         const struct json_place here = {at, n->name, 0};

@@ -42,9 +42,10 @@ static bool fail(struct reader *r, const char *why)
         }
     }
     if (r->rc == 0) {
-        r->rc = err_set(r->err, ERR_BAD_INPUT, "JSON: line %zu, column %zu: %s",
-                        line, r->at - start + 1,
-                        odd ? "a no-break space where a blank should be" : why);
+        r->rc = err_set(
+            r->err, ERR_BAD_INPUT, "JSON: line %zu, column %zu: %s", line,
+            r->at - start + 1,
+            odd ? "a no-break space instead of an ordinary space" : why);
     }
     return false;
 }
@@ -271,7 +272,7 @@ static bool names_differ(struct reader *r, size_t parent)
         same = strcmp(names[i - 1], names[i]) == 0;
     }
     free(names);
-    return !same || fail(r, "a name stands twice in an object");
+    return !same || fail(r, "a name appears twice in an object");
 }
 
 static bool read_value(struct reader *r, size_t node, unsigned depth);
@@ -377,7 +378,7 @@ int json_tree_read(const void *p, size_t len, struct json_tree **out,
     if (new_node(&r, &root) && read_value(&r, root, 0)) {
         blanks(&r);
         if (r.at != len) {
-            fail(&r, "something behind the value");
+            fail(&r, "extra text after the value");
         }
     }
     for (size_t i = 0; i < r.tree->count; i++) {

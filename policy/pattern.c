@@ -41,14 +41,15 @@ static int add_var(struct pattern *p, const char *s, size_t len,
             end--;
         }
         if (end - from < 2 || *from != '\'' || end[-1] != '\'') {
-            return err_set(err, ERR_BAD_INPUT,
-                           "the default of a variable stands in '...'");
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "the default of a variable must be in single quotes");
         }
         dflt = mem_strndup(from + 1, (size_t)(end - from) - 2);
     }
     if (key_len == 0 || memchr(s, ':', key_len) == NULL) {
         free(dflt);
-        return err_set(err, ERR_BAD_INPUT, "${%.*s} is no policy variable",
+        return err_set(err, ERR_BAD_INPUT, "${%.*s} is not a policy variable",
                        (int)(len < 64 ? len : 64), s);
     }
     key = mem_strndup(s, key_len);

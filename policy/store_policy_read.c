@@ -145,10 +145,10 @@ static int read_retention(void *out, const struct json_node *n,
         return rc;
     }
     if (r->mode != STORE_MODE_NONE && r->minimum_ms == 0) {
-        return json_refuse(err, at, "a mode goes with a minimum");
+        return json_refuse(err, at, "a mode requires a minimum");
     }
     if (has(n, "at_end") && r->maximum_ms == 0) {
-        return json_refuse(err, at, "at_end goes with a maximum");
+        return json_refuse(err, at, "at_end requires a maximum");
     }
     if (r->maximum_ms != 0 && r->maximum_ms < r->minimum_ms) {
         return json_refuse(err, at, "the maximum is shorter than the minimum");
@@ -274,15 +274,15 @@ static int read_privacy(void *out, const struct json_node *n,
     int rc = json_take_members(r, n, at, members, err);
 
     if (rc == 0 && r->key != NULL && r->sealing != STORE_SEALING_CLUSTER) {
-        rc = json_refuse(err, at, "a key goes with sealing \"cluster\"");
+        rc = json_refuse(err, at, "a key requires sealing \"cluster\"");
     }
     if (rc == 0 && r->openers.count > 0 &&
         r->sealing != STORE_SEALING_CLUSTER) {
-        rc = json_refuse(err, at, "may_open goes with sealing \"cluster\"");
+        rc = json_refuse(err, at, "may_open requires sealing \"cluster\"");
     }
     if (rc == 0 && r->recipient_count > 0 &&
         r->sealing != STORE_SEALING_END_TO_END) {
-        rc = json_refuse(err, at, "recipients go with sealing \"end-to-end\"");
+        rc = json_refuse(err, at, "recipients require sealing \"end-to-end\"");
     }
     return rc;
 }
@@ -319,7 +319,7 @@ static int read_recode(void *out, const struct json_node *n,
     int rc = json_take_members(out, n, at, members, err);
 
     return rc == 0 && (!has(n, "after") || !has(n, "ec"))
-               ? json_refuse(err, at, "after and ec go together")
+               ? json_refuse(err, at, "after and ec must both be given")
                : rc;
 }
 
@@ -366,7 +366,7 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
         return rc;
     }
     if (r->name == NULL) {
-        return json_refuse(err, at, "a rule has a name");
+        return json_refuse(err, at, "every rule needs a name");
     }
     if (r->prefix == NULL) {
         r->prefix = mem_strdup("");
@@ -374,7 +374,7 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     if (r->names_sealed && r->prefix[0] != '\0' &&
         r->prefix[strlen(r->prefix) - 1] != '/') {
         return json_refuse(err, at,
-                           "sealed names go with a prefix that ends by /");
+                           "sealed names require a prefix that ends in /");
     }
     for (size_t i = 0; i + 1 < p->count; i++) {
         if (strcmp(p->rules[i].name, r->name) == 0) {
@@ -413,7 +413,7 @@ static int read_version(void *out, const struct json_node *n,
     (void)out;
     return n->kind == JSON_NUMBER && strcmp(n->text, "1") == 0
                ? 0
-               : json_refuse(err, at, "1 is the only one");
+               : json_refuse(err, at, "only version 1 exists");
 }
 
 static int read_bucket(void *out, const struct json_node *n,
@@ -642,8 +642,8 @@ static int read_server_zones(void *out, const struct json_node *n,
         if (p->servers.count == 0) {
             rc = json_refuse(
                 err, at,
-                "every server has the catalogue and its keys and may "
-                "repair, and no zone is left that all of these name");
+                "every server has the catalogue and its keys and may repair, "
+                "but these lists have no zone in common");
         }
     }
     free_zones(&zones);
@@ -659,8 +659,7 @@ static int judge_parity(const struct store_policy *p, const struct json_node *n,
     int rc = take_zones(n, &at, &zones, err);
 
     if (rc == 0 && realm_of(&zones) != p->realm) {
-        rc =
-            json_refuse(err, &at, "stands where the data does: the same zones");
+        rc = json_refuse(err, &at, "must name the same zones as data");
     }
     free_zones(&zones);
     return rc;

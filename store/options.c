@@ -193,8 +193,7 @@ static int check_addresses(const struct server_options *o, struct err *err)
         return ERR_BAD_INPUT;
     }
     if (o->cluster == NULL && o->advertise != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "advertise: is of a server with --cluster");
+        return err_set(err, ERR_BAD_INPUT, "advertise: requires --cluster");
     }
     if (o->token != NULL && o->token_file != NULL) {
         return err_set(err, ERR_BAD_INPUT,
@@ -266,12 +265,13 @@ int options_check(const struct server_options *o, struct err *err)
                        "tls-cert and tls-key, or this");
     }
     if (!is_auto(o) && o->tls_name.count > 0) {
-        return err_set(err, ERR_BAD_INPUT, "tls-name: is for --tls auto");
+        return err_set(err, ERR_BAD_INPUT, "tls-name: requires --tls auto");
     }
     if (o->region != NULL && strcspn(o->region, " /,") != strlen(o->region)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "region: \"%s\" has what no signature can name",
-                       o->region);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "region: \"%s\" must not contain a space, a slash or a comma",
+            o->region);
     }
     if (o->region != NULL && o->region[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "region: is empty");

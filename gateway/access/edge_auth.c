@@ -137,7 +137,7 @@ static bool judge_peer(struct request *r, const struct edge_peer *p)
         return false;
     }
     if (mem_diff(r->user->key, p->cert.key, sizeof p->cert.key) != 0) {
-        return refuse(r, "the device has another key by now");
+        return refuse(r, "the device now has another key");
     }
     return true;
 }
@@ -164,7 +164,8 @@ bool edge_judge(struct request *r)
         return false;
     }
     if (r->chunked || r->content_length > max) {
-        edge_error(r, 413, "a body of known length, at most %zu bytes", max);
+        edge_error(r, 413,
+                   "the body needs a Content-Length of at most %zu bytes", max);
         return false;
     }
     if (enrols) {
@@ -173,7 +174,8 @@ bool edge_judge(struct request *r)
     if (!edge_authenticate(r)) {
         return false;
     }
-    return r->user != NULL || refuse(r, "show a device's certificate");
+    return r->user != NULL ||
+           refuse(r, "this request needs a device's certificate");
 }
 
 /* ---- deliveries ---- */
@@ -210,7 +212,7 @@ bool edge_delivery(struct request *r, struct command_more *more)
         reply_error(r, S3_InvalidArgument,
                     request_header(r, SEQUENCE) != NULL
                         ? SEQUENCE " is for devices"
-                        : FLOOR " goes with " SEQUENCE ", and is for devices");
+                        : FLOOR " requires " SEQUENCE ", and is for devices");
         return false;
     }
     if (!number(r, SEQUENCE, 1, &sequence) || !number(r, FLOOR, 0, &floor)) {

@@ -35,7 +35,7 @@ bool iam_create_key(struct iam_call *c)
 
     if (strcmp(c->row, access_root_name(c->r->store)) == 0) {
         return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: root has the key of its server",
+                               "%s: root's keys are configured on the server",
                                c->action->name);
     }
     if (rc == 0 && keys >= IAM_LIST_MAX) {
@@ -125,7 +125,8 @@ bool iam_update_key(struct iam_call *c)
     }
     if (strchr(c->row, '/') == NULL) {
         return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: not of an account itself", c->action->name);
+                               "%s: not allowed for the account itself",
+                               c->action->name);
     }
     if (status[0] == 'A') {
         iam_list_remove(&c->record.inactive, id);

@@ -46,7 +46,7 @@ bool iam_take_arn(struct iam_call *c)
     c->of_aws = iam_managed_policy(arn) != NULL;
     if (c->of_aws && (c->action->on == CHANGE ||
                       strcmp(c->action->name, "DeletePolicy") == 0)) {
-        return iam_call_refuse(c, S3_AccessDenied, "%s is AWS's", arn);
+        return iam_call_refuse(c, S3_AccessDenied, "%s is managed by AWS", arn);
     }
     return c->of_aws ||
            iam_call_row(c, &iam_policies, "PolicyArn", c->name, c->row);

@@ -61,7 +61,7 @@ bool iam_take_provider(struct iam_call *c)
 {
     if (strcmp(c->r->user->owner, access_root_name(c->r->store)) != 0) {
         return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: identity providers are of root's account",
+                               "%s: only root's account has identity providers",
                                c->action->name);
     }
     c->name = address_of(c);
@@ -93,7 +93,7 @@ static bool take_one(struct iam_call *c, const char *field, const char *prefix,
     if (!(strcmp(prefix, WEB_CLIENT) == 0 ? is_client(value)
                                           : is_thumbprint(value))) {
         return iam_call_refuse_value(c, field,
-                                     "Member is too long, or not of its form");
+                                     "Member is too long or malformed");
     }
     snprintf(name, sizeof name, "%s%s", prefix, value);
     return iam_list_put(&c->record.about, name, "") ||

@@ -51,7 +51,7 @@ static enum s3_error take_field(const char *p, size_t len, struct query_form *f,
 
     if (name == NULL || value == NULL) {
         e = query_form_invalid(err, name != NULL ? name : "body",
-                               "Member must be UTF-8 in good escapes");
+                               "Member must be correctly escaped UTF-8");
     } else if (query_form_value(f, name) != NULL) {
         e = query_form_invalid(err, name, "Member must be given once");
     } else if (f->count == QUERY_FORM_MAX) {

@@ -228,9 +228,10 @@ static bool payer_agrees(struct request *r, const struct access_bucket *b)
     }
     if (r->user == NULL || payer == NULL || !text_ieq(payer, "requester")) {
         r->rule = AUDIT_BY_OTHER;
-        reply_error(r, S3_AccessDenied,
-                    "the bucket is Requester Pays: sign, and say " PAYER
-                    ": requester");
+        reply_error(
+            r, S3_AccessDenied,
+            "the bucket is Requester Pays: sign the request and send " PAYER
+            ": requester");
         return false;
     }
     return true;
@@ -738,7 +739,8 @@ bool s3_authorize(struct request *r)
     if ((r->op == S3_OP_GetObject || r->op == S3_OP_Website) &&
         is_closed(r, r->target, r->key)) {
         reply_error(r, S3_AccessDenied,
-                    "the bucket's policy has the store open it for others");
+                    "the bucket's policy (may_open) does not let this user "
+                    "decrypt the object");
         return false;
     }
     return true;

@@ -52,7 +52,7 @@ static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
             return 0;
         }
     }
-    return rc != 0 ? rc : err_set(err, ERR_NOT_FOUND, "nobody has the id");
+    return rc != 0 ? rc : err_set(err, ERR_NOT_FOUND, "no user has the id");
 }
 
 static void finder_close(struct finder *f)

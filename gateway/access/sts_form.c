@@ -105,7 +105,8 @@ static enum s3_error check_known(const struct fields *f, const struct action *a,
 {
     for (size_t i = DURATION; i < FIELDS; i++) {
         if (f->values[i] != NULL && (a->fields >> i & 1) == 0) {
-            return invalid(err, (enum field)i, "Member is not of this action");
+            return invalid(err, (enum field)i,
+                           "Member is not valid for this action");
         }
     }
     return S3_OK;

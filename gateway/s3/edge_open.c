@@ -155,7 +155,8 @@ int edge_open_bytes(struct edge_opener *o, struct buf *bytes, struct err *err)
     int rc = seal_head_parse(bytes->data, bytes->len, &head, err);
 
     if (rc == 0 && (head.flags != 0 || bytes->len < head.size + SEAL_SALT)) {
-        rc = err_set(err, ERR_CORRUPT, "no envelope that a cluster opens");
+        rc = err_set(err, ERR_CORRUPT,
+                     "not an envelope that the cluster can open");
     }
     if (rc == 0) {
         rc = find_root(o, &head, err);

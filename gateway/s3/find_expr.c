@@ -231,7 +231,7 @@ static int take_age(struct reader *r, struct node *n, const char *value)
     uint64_t ms;
 
     if (!text_duration_ms(value, &ms)) {
-        return complain(r, "a duration as 90m, 24h or 7d");
+        return complain(r, "a duration such as 90m, 24h or 7d");
     }
     n->op = turned[n->op];
     n->count = ms < r->now_ms ? r->now_ms - ms : 0;
@@ -283,13 +283,14 @@ static int take_value(struct reader *r, struct node *n, bool age)
     if (n->field == FIND_SIZE) {
         rc = text_size(value, &n->count)
                  ? 0
-                 : complain(r, "a size as 4096 or 1MiB");
+                 : complain(r, "a size such as 4096 or 1MiB");
     } else if (age) {
         rc = take_age(r, n, value);
     } else if (n->field == FIND_MODIFIED) {
         rc = parse_time(value, &n->count)
                  ? 0
-                 : complain(r, "a time as 2026-01-31 or 2026-01-31T08:00:00Z");
+                 : complain(
+                       r, "a time such as 2026-01-31 or 2026-01-31T08:00:00Z");
     } else {
         rc = take_text(r, n, value);
     }

@@ -134,7 +134,7 @@ bool s3_put_conditions_parse(const char *if_match, const char *if_none_match,
         c.if_none_match = s3_etag_parse(if_none_match);
         if (c.if_none_match == NULL || strcmp(c.if_none_match, "*") != 0) {
             *refusal = S3_NotImplemented;
-            *why = "If-None-Match of a write takes * only";
+            *why = "If-None-Match on a write accepts only *";
             goto refused;
         }
     }
@@ -142,12 +142,12 @@ bool s3_put_conditions_parse(const char *if_match, const char *if_none_match,
         c.if_match = s3_etag_parse(if_match);
         if (c.if_match == NULL) {
             *refusal = S3_NotImplemented;
-            *why = "If-Match of a write takes one ETag or *";
+            *why = "If-Match on a write accepts one ETag or *";
             goto refused;
         }
         if (strlen(c.if_match) > META_ETAG_MAX) {
             *refusal = S3_PreconditionFailed;
-            *why = "If-Match names no ETag that an object could have";
+            *why = "If-Match is not a valid ETag";
             goto refused;
         }
     }
@@ -168,7 +168,7 @@ bool s3_put_conditions(struct request *r, struct s3_put_conditions *out)
 
     for (size_t i = 0; i < sizeof dates / sizeof dates[0]; i++) {
         if (request_header(r, dates[i]) != NULL) {
-            reply_error(r, S3_NotImplemented, "%s of a write is not supported",
+            reply_error(r, S3_NotImplemented, "%s is not supported on a write",
                         dates[i]);
             return false;
         }

@@ -54,7 +54,7 @@ void s3_delete_object(struct request *r)
         request_header(r, "x-amz-if-match-size") != NULL ||
         request_header(r, "x-amz-if-match-last-modified-time") != NULL) {
         reply_error(r, S3_NotImplemented,
-                    "of conditions, DeleteObject takes If-Match only");
+                    "the only condition that DeleteObject accepts is If-Match");
         request_done(r);
         return;
     }

@@ -72,7 +72,7 @@ static bool check_once(struct request *r, const struct s3_form *f)
     for (size_t i = 0; i < count; i++) {
         if (s3_form_value(f, fields[i].name) != fields[i].value) {
             reply_error(r, S3_InvalidArgument,
-                        "the field %.64s is there more than once",
+                        "the field %.64s appears more than once",
                         fields[i].name);
             return false;
         }

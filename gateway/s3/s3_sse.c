@@ -67,7 +67,7 @@ static void reply_no_key(struct request *r, enum sse_kind kind, int rc,
             break;
         case ERR_MISMATCH:
             reply_error(r, S3_InternalError,
-                        "the object's key does not open: %s", err->text);
+                        "the object's key cannot be decrypted: %s", err->text);
             break;
         default:
             reply_err(r, rc, err);

@@ -39,7 +39,7 @@ struct gate *gate_new(unsigned max, unsigned per_address)
     CHECK(pthread_mutex_init(&g->mutex, NULL) == 0);
     g->open = metric_gauge("godwit_connections", NULL, "Connections open now.");
     g->refused = metric_counter("godwit_connections_refused_total", NULL,
-                                "Connections over a limit, refused.");
+                                "Connections refused because of a limit.");
     return g;
 }
 
@@ -123,9 +123,9 @@ const char *gate_enter(struct gate *g, const struct sockaddr *peer,
 
     pthread_mutex_lock(&g->mutex);
     if (g->count >= g->max + beyond) {
-        why = "the server has as many connections as it may have";
+        why = "the server has reached its limit of connections";
     } else if (g->per_address > 0 && !count_visitor(g, peer)) {
-        why = "your address has as many connections as it may have";
+        why = "your address has reached its limit of connections";
     } else {
         metric_set(g->open, ++g->count);
     }

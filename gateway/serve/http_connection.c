@@ -79,7 +79,7 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
         return;
     }
     why = full
-              ? "the process has as many open files as it may have"
+              ? "the process has reached its limit of open files"
               : gate_enter(l->http->gate, peer, l->is_admin ? ADMIN_BEYOND : 0);
     if (why != NULL) {
         log_refusal(l->http, why);
@@ -274,7 +274,7 @@ void http_on_connection(void *cls, struct MHD_Connection *c,
     }
     if (!l->over && is_unanswered(conn)) {
         put_refusal(&conn->rest, "400 Bad Request", "BadRequest",
-                    "this is no request of HTTP");
+                    "this is not an HTTP request");
     }
     if (!l->over && is_to_linger(conn) &&
         (copy = fcntl(conn->fd, F_DUPFD_CLOEXEC, 0)) >= 0) {

@@ -60,23 +60,23 @@ static const char *bad_bucket_name(const char *name)
     size_t len = strlen(name);
 
     if (len < 3 || len > META_BUCKET_MAX) {
-        return "a bucket name has 3 to 63 characters";
+        return "a bucket name must have 3 to 63 characters";
     }
     for (size_t i = 0; i < len; i++) {
         if (!alphanumeric(name[i]) && name[i] != '.' && name[i] != '-') {
-            return "a bucket name has only lower-case letters, digits, dots "
-                   "and hyphens";
+            return "a bucket name may have only lower-case letters, digits, "
+                   "dots and hyphens";
         }
     }
     if (!alphanumeric(name[0]) || !alphanumeric(name[len - 1])) {
-        return "a bucket name begins and ends with a letter or digit";
+        return "a bucket name must begin and end with a letter or digit";
     }
     if (strstr(name, "..") != NULL || strstr(name, ".-") != NULL ||
         strstr(name, "-.") != NULL) {
-        return "a bucket name has no dot beside a dot or hyphen";
+        return "a bucket name must not have a dot beside a dot or hyphen";
     }
     if (looks_like_ipv4(name)) {
-        return "a bucket name is not formatted as an IP address";
+        return "a bucket name must not be formatted as an IP address";
     }
     return reserved(name);
 }

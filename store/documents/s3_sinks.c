@@ -71,8 +71,8 @@ static enum s3_error check_enabled(const struct s3_node *enabled,
     grants = s3_node_child(enabled, "TargetGrants");
     if (grants != NULL && grants->children > 0) {
         err_set(err, ERR_UNSUPPORTED,
-                "TargetGrants are not implemented: who may read the logs is "
-                "said by the policy of the target bucket");
+                "TargetGrants are not implemented: use the target bucket's "
+                "policy to grant access to the logs");
         return S3_NotImplemented;
     }
     if (strlen(prefix) > S3_LOGGING_PREFIX_MAX) {

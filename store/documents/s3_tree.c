@@ -73,9 +73,9 @@ static void on_start(void *arg, const XML_Char *name, const XML_Char **attrs)
     } else if (strlen(name) > NAME_MAX_BYTES) {
         bad(r, "the name of an element is too long");
     } else if (!blank(&r->text)) {
-        bad(r, "text beside elements");
+        bad(r, "text is mixed with elements");
     } else if (r->depth == 0 && strcmp(name, r->root) != 0) {
-        bad(r, "the document is another one");
+        bad(r, "the document has the wrong root element");
     } else {
         n = mem_alloc(sizeof *n);
         n->name = mem_strdup(name);
@@ -106,7 +106,7 @@ static void on_end(void *arg, const XML_Char *name)
             mem_strndup(r->text.data != NULL ? (const char *)r->text.data : "",
                         r->text.len);
     } else if (!blank(&r->text)) {
-        bad(r, "text beside elements");
+        bad(r, "text is mixed with elements");
     } else {
         n->text = mem_strdup("");
     }
@@ -230,7 +230,8 @@ int s3_node_check(const struct s3_node *n, const char *const *names,
                   struct err *err)
 {
     if (n->text[strspn(n->text, " \t\r\n")] != '\0') {
-        return err_set(err, ERR_BAD_INPUT, "%s holds elements only", n->name);
+        return err_set(err, ERR_BAD_INPUT, "%s may contain only elements",
+                       n->name);
     }
     for (const struct s3_node *c = n->first; c != NULL; c = c->next) {
         const char *entry = entry_of(names, c->name);
@@ -239,8 +240,8 @@ int s3_node_check(const struct s3_node *n, const char *const *names,
                            n->name);
         }
         if (strcspn(entry, "*") == strlen(entry) && s3_node_again(c) != NULL) {
-            return err_set(err, ERR_BAD_INPUT, "%s in %s stands twice", c->name,
-                           n->name);
+            return err_set(err, ERR_BAD_INPUT, "%s in %s appears twice",
+                           c->name, n->name);
         }
     }
     for (; *names != NULL; names++) {
@@ -257,7 +258,7 @@ int s3_node_check(const struct s3_node *n, const char *const *names,
 int s3_node_text(const struct s3_node *n, const char **out, struct err *err)
 {
     if (n->first != NULL) {
-        return err_set(err, ERR_BAD_INPUT, "%s holds text only", n->name);
+        return err_set(err, ERR_BAD_INPUT, "%s may contain only text", n->name);
     }
     *out = n->text;
     return 0;
@@ -307,7 +308,7 @@ int s3_node_bool(const struct s3_node *n, bool *out, struct err *err)
     if (text_ieq(word, "true") || text_ieq(word, "false")) {
         *out = text_ieq(word, "true");
     } else {
-        rc = err_set(err, ERR_BAD_INPUT, "%s is true or false", n->name);
+        rc = err_set(err, ERR_BAD_INPUT, "%s must be true or false", n->name);
     }
     free(word);
     return rc;

@@ -319,10 +319,10 @@ static int parse(struct reader *r, const void *p, size_t len)
 static int take_text(struct reader *r, const char *text, char **out)
 {
     if (r->has_child[r->depth - 1]) {
-        return bad(r, "an element where text is due");
+        return bad(r, "an element appears where text was expected");
     }
     if (*out != NULL) {
-        return bad(r, "an element stands twice");
+        return bad(r, "an element appears twice");
     }
     *out = mem_strdup(text);
     return 0;
@@ -351,7 +351,7 @@ static int take_etag(struct reader *r, const char *text, char **out)
 {
     char *etag = NULL;
     size_t len;
-    int rc = *out != NULL ? bad(r, "an ETag stands twice")
+    int rc = *out != NULL ? bad(r, "an ETag appears twice")
                           : take_word(r, text, &etag);
 
     if (rc != 0) {
@@ -405,7 +405,7 @@ static int delete_quiet(struct reader *r, const char *text, bool *quiet)
     if (rc == 0) {
         *quiet = text_ieq(word, "true");
         if (!*quiet && !text_ieq(word, "false")) {
-            rc = bad(r, "Quiet is true or false");
+            rc = bad(r, "Quiet must be true or false");
         }
     }
     free(word);
@@ -500,7 +500,7 @@ static int complete_number(struct reader *r, const char *text, uint32_t *number)
 {
     char *word = NULL;
     uint64_t v;
-    int rc = *number != 0 ? bad(r, "a PartNumber stands twice")
+    int rc = *number != 0 ? bad(r, "a PartNumber appears twice")
                           : take_word(r, text, &word);
 
     if (rc == 0) {

@@ -92,7 +92,7 @@ static int read_text(const struct json_node *root, const char *name, char *out,
     const struct json_node *n = json_tree_member(root, name);
 
     if (n == NULL || n->kind != JSON_STRING || strlen(n->text) > max) {
-        return err_set(err, ERR_BAD_INPUT, "%s is no text", name);
+        return err_set(err, ERR_BAD_INPUT, "%s is not a string", name);
     }
     memcpy(out, n->text, strlen(n->text) + 1);
     return 0;
@@ -104,7 +104,7 @@ static int read_list(const struct json_node *root, const char *name,
     const struct json_node *n = json_tree_member(root, name);
 
     if (n == NULL || n->kind != JSON_OBJECT) {
-        return err_set(err, ERR_BAD_INPUT, "%s is no object", name);
+        return err_set(err, ERR_BAD_INPUT, "%s is not an object", name);
     }
     for (n = n->first; n != NULL; n = n->next) {
         if (n->kind != JSON_STRING || !iam_list_put(out, n->name, n->text)) {

@@ -117,8 +117,9 @@ int issuer_check_url(const char *url, struct err *err)
 
     for (const char *p = url; *p != '\0'; p++) {
         if (*p <= ' ' || *p > '~' || strchr("?#@\\\"<>", *p) != NULL) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "it has a character that no issuer has");
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "it has a character that is not valid in an issuer's URL");
         }
     }
     rc = http_url_endpoint(url, &e, err);
@@ -351,7 +352,7 @@ static int refuse(const struct issuer *i, int rc, struct err *err)
         err, ERR_MISMATCH,
         rc == ERR_NOT_FOUND
             ? "signature: the issuer has no such key"
-            : "signature: it is not by the key that the token names");
+            : "signature: it does not match the key that the token names");
 }
 
 int issuer_verify(struct issuers *s, const char *url, const char *key_id,
@@ -371,7 +372,7 @@ int issuer_verify(struct issuers *s, const char *url, const char *key_id,
         }
         if (i->fetching && s->waiting == ISSUER_WAITING_MAX) {
             pthread_mutex_unlock(&s->mutex);
-            return err_set(err, ERR_BUSY, "its keys are being asked for");
+            return err_set(err, ERR_BUSY, "its keys are being fetched");
         }
         if (i->fetching) {
             s->waiting++;
@@ -386,7 +387,8 @@ int issuer_verify(struct issuers *s, const char *url, const char *key_id,
         asked = true;
     }
     if (i == NULL) {
-        rc = err_set(err, ERR_BUSY, "too many providers are being asked");
+        rc = err_set(err, ERR_BUSY,
+                     "too many providers' keys are being fetched");
     } else if (rc != 0) {
         rc = refuse(i, rc, err);
     }

@@ -58,9 +58,9 @@ void session_free(struct session *s)
 
 static int no_root(struct err *err)
 {
-    return err_set(err, ERR_UNAVAILABLE,
-                   "this server has no master key, which temporary "
-                   "credentials are made from");
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "this server has no master key, which temporary credentials require");
 }
 
 /* Each name with its value. */

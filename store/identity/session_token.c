@@ -211,7 +211,7 @@ int session_token_open(const uint8_t root[ROOT_KEY], const char *token,
     int rc;
 
     if (!decode(token, bytes, &len) || bytes[0] != FORMAT) {
-        return err_set(err, ERR_BAD_INPUT, "it is no session token");
+        return err_set(err, ERR_BAD_INPUT, "it is not a session token");
     }
     derive(root, bytes + 1, TOKEN_INFO, key, sizeof key);
     rc = aead_open(key, nonce, bytes, HEAD, bytes + HEAD, len - HEAD, plain,

@@ -118,7 +118,7 @@ static int add_tag(struct web_token *t, const struct json_node *tag,
 
     if ((tag->kind == JSON_ARRAY && tag->count != 1) ||
         n->kind != JSON_STRING) {
-        return err_set(err, ERR_BAD_INPUT, "has not one value");
+        return err_set(err, ERR_BAD_INPUT, "must have exactly one value");
     }
     one.value = (char *)n->text;
     if (s3_tag_judge(&one, err) != S3_OK) {
@@ -145,7 +145,7 @@ static int add_tags(struct web_token *t, struct err *err)
     }
     if (tags->kind != JSON_OBJECT || tags->count > WEB_TAGS_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "principal_tags: is no object of up to %d tags",
+                       "principal_tags: is not an object with up to %d tags",
                        WEB_TAGS_MAX);
     }
     names = mem_calloc(tags->count, sizeof *names);
@@ -227,7 +227,7 @@ static int judge_times(const struct web_token *t, double now_ms,
     double ms;
 
     if (!time_of(t, "exp", &ms)) {
-        return err_set(err, ERR_MISMATCH, "exp: is no time");
+        return err_set(err, ERR_MISMATCH, "exp: is not a time");
     }
     if (now_ms >= ms + WEB_TOKEN_SKEW_MS) {
         return err_set(err, ERR_TIMEOUT, "exp: the token expired %.0f s ago",
@@ -238,9 +238,10 @@ static int judge_times(const struct web_token *t, double now_ms,
             continue;
         }
         if (!time_of(t, begins[i], &ms) || ms > now_ms + WEB_TOKEN_SKEW_MS) {
-            return err_set(err, ERR_MISMATCH,
-                           "%s: is no time, or %.0f s ahead of this server's",
-                           begins[i], (ms - now_ms) / 1000);
+            return err_set(
+                err, ERR_MISMATCH,
+                "%s: is not a time, or is %.0f s ahead of this server's clock",
+                begins[i], (ms - now_ms) / 1000);
         }
     }
     return 0;

@@ -224,7 +224,8 @@ static int take(struct filled *f, const struct meta_bundled *body,
     int rc = 0;
 
     if (crc64nvme(0, old + s->at, s->bytes) != s->crc64) {
-        return err_set(err, ERR_CORRUPT, "body %llu: its slice reads otherwise",
+        return err_set(err, ERR_CORRUPT,
+                       "body %llu: its slice does not read back correctly",
                        (unsigned long long)body->body);
     }
     if (!bundle_fill_add(&f->fill, kind, s->bytes)) {
@@ -346,16 +347,17 @@ static void *bundles_open(void *arg, struct job *job)
 
     b->store = arg;
     b->job = job;
-    b->moved = metric_counter("godwit_bundled_moved_total", NULL,
-                              "Objects moved out of hollow shared chunks.");
+    b->moved =
+        metric_counter("godwit_bundled_moved_total", NULL,
+                       "Objects moved out of partly deleted shared chunks.");
     return b;
 }
 
 const struct job_kind bundles_job = {
     JOB_NAME("bundles"),
     .purpose =
-        "empties chunks that objects share, once half of them was "
-        "deleted or something was erased",
+        "compacts shared chunks after half of their data was deleted, or some "
+        "was erased",
     .place = JOB_LEADER,
     .open = bundles_open,
     .round = bundles_round,

@@ -79,7 +79,7 @@ int event_url_check(const char *url, struct err *err)
     for (const char *p = url; *p != '\0'; p++) {
         if (*p <= ' ' || *p >= 127 || *p == '#') {
             return err_set(err, ERR_BAD_INPUT,
-                           "url: escape what is no plain character");
+                           "url: special characters must be percent-encoded");
         }
     }
     rc = http_url_endpoint(url, &parsed, err);
@@ -227,7 +227,8 @@ static void note_trouble(struct lane *l, const struct err *err)
     metric_add(l->sender->failed, 1);
     snprintf(text, sizeof text, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
     if (strcmp(l->trouble, text) != 0 && !asked_to_stop(l->sender)) {
-        log_errf(LOG_WARN, "events are not taken", "%s: %s", l->name, text);
+        log_errf(LOG_WARN, "a target does not accept events", "%s: %s", l->name,
+                 text);
         tell(l, 0, text, NULL);
     }
 }
@@ -435,15 +436,18 @@ static void *sender_open(void *arg, struct job *job)
     s->store = store;
     s->job = job;
     s->sent = metric_counter("godwit_events_sent_total", NULL,
-                             "Events that their targets took.");
+                             "Events delivered to their targets.");
     s->failed = metric_counter("godwit_event_messages_failed_total", NULL,
-                               "Messages of events that were not taken.");
-    s->waiting = metric_gauge("godwit_events_waiting", NULL,
-                              "Events not yet taken; of who leads.");
-    s->lost = metric_gauge("godwit_events_lost", NULL,
-                           "Events that found no room; of who leads.");
-    s->failing = metric_gauge("godwit_event_targets_failing", NULL,
-                              "Targets that took no event; of who leads.");
+                               "Event messages that a target did not accept.");
+    s->waiting =
+        metric_gauge("godwit_events_waiting", NULL,
+                     "Events waiting for delivery; reported by the leader.");
+    s->lost = metric_gauge(
+        "godwit_events_lost", NULL,
+        "Events dropped because a queue was full; reported by the leader.");
+    s->failing =
+        metric_gauge("godwit_event_targets_failing", NULL,
+                     "Targets that are failing; reported by the leader.");
     s->lane_count =
         (size_t)meta_partitions(store->meta) * META_EVENT_TARGETS_MAX;
     s->lanes = mem_calloc(s->lane_count, sizeof *s->lanes);

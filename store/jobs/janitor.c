@@ -197,14 +197,15 @@ static void *janitor_open(void *arg, struct job *job)
     j->uploads_aborted =
         metric_counter("godwit_uploads_expired_total", NULL,
                        "Unfinished multipart uploads aborted by age.");
-    j->orphan_shards = metric_counter("godwit_orphan_shards_total", NULL,
-                                      "Shards collected that nothing named.");
+    j->orphan_shards =
+        metric_counter("godwit_orphan_shards_total", NULL,
+                       "Unreferenced shards that were collected.");
     return j;
 }
 
 const struct job_kind janitor_job = {
     JOB_NAME("janitor"),
-    .purpose = "deletes what nothing names any more, and abandoned uploads",
+    .purpose = "deletes unreferenced data and abandoned uploads",
     .place = JOB_EVERY_SERVER,
     .open = janitor_open,
     .round = janitor_round,

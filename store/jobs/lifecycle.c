@@ -48,7 +48,7 @@ struct lifecycle *lifecycle_new(struct store *store)
     l->store = store;
     CHECK(pthread_mutex_init(&l->mutex, NULL) == 0);
     l->looked = metric_counter("godwit_lifecycle_looked_total", NULL,
-                               "Versions looked at, for rules may end them.");
+                               "Versions checked against expiry rules.");
     l->expired = metric_counter("godwit_lifecycle_due_total", NULL,
                                 "Versions proposed for expiry by rules.");
     l->aborted = metric_counter("godwit_lifecycle_uploads_total", NULL,
@@ -273,7 +273,8 @@ static void walk_begins(void *arg, uint64_t total)
     const struct walking *w = arg;
     char task[JOB_TASK_MAX];
 
-    snprintf(task, sizeof task, "going by new rules of %s", w->bucket->name);
+    snprintf(task, sizeof task, "applying the new rules of %s",
+             w->bucket->name);
     job_begin(w->lifecycle->job, task, total);
 }
 
@@ -392,7 +393,7 @@ static void lifecycle_close(void *state)
 
 const struct job_kind lifecycle_job = {
     JOB_NAME("lifecycle"),
-    .purpose = "lets objects go that a rule or a policy ends",
+    .purpose = "removes objects that a rule or a policy has expired",
     .place =
         JOB_EVERY_SERVER, /* all learn the rules; the leader goes by them */
     .open = lifecycle_open,

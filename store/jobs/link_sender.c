@@ -215,8 +215,8 @@ static void run_lane(struct work *w)
             tell(l, &row, rc, &err);
         }
         if (rc != 0) {
-            log_errf(LOG_WARN, "a change is not taken", "%s/%s: %s", l->bucket,
-                     row.key, err.text);
+            log_errf(LOG_WARN, "the other store refused a change", "%s/%s: %s",
+                     l->bucket, row.key, err.text);
         }
         metric_add(s->sent, rc == 0 && l->client != NULL);
         note_result(l, slot, rc);
@@ -484,8 +484,8 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
     if (link->linked && is_walking(l, link) && link->owed < WALK_OWED_MAX &&
         walk_page(l, link->walk == l->rules.walk ? link->reached : "", &err) !=
             0) {
-        log_errf(LOG_WARN, "a walk does not go on", "%s: %s", l->bucket,
-                 err.text);
+        log_errf(LOG_WARN, "the scan of existing objects is stuck", "%s: %s",
+                 l->bucket, err.text);
     }
     if (is_empty(l)) {
         read_rows(l);
@@ -580,16 +580,19 @@ static void *sender_open(void *arg, struct job *job)
     s->width = TRANSFERS / meta_partitions(store->meta);
     s->width = s->width > 0 ? s->width : 1;
     s->sent = metric_counter("godwit_link_sent_total", NULL,
-                             "Changes that other stores have taken.");
+                             "Changes replicated to other stores.");
     s->owed = metric_gauge("godwit_link_owed", NULL,
-                           "Changes that other stores must still hear, and "
-                           "walks under way; of who leads.");
-    s->bytes = metric_gauge("godwit_link_owed_bytes", NULL,
-                            "Bytes of those changes; of who leads.");
+                           "Changes waiting for replication, plus running "
+                           "scans; reported by the leader.");
+    s->bytes =
+        metric_gauge("godwit_link_owed_bytes", NULL,
+                     "Bytes waiting for replication; reported by the leader.");
     s->oldest = metric_gauge("godwit_link_oldest_seconds", NULL,
-                             "Age of the oldest of them; of who leads.");
+                             "Age of the oldest change waiting for "
+                             "replication; reported by the leader.");
     s->failed = metric_gauge("godwit_link_failed", NULL,
-                             "Those that were tried in vain; of who leads.");
+                             "Waiting changes whose replication has failed; "
+                             "reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     meta_on_owed(store->meta, wake, job);
     return s;

@@ -213,7 +213,8 @@ static int check_anew(struct copy *c, struct err *err)
     }
     object_get_close(get);
     if (rc == 0 && crc64 != c->crc64) {
-        rc = err_set(err, ERR_CORRUPT, "what was written reads otherwise");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the new data does not read back correctly");
     }
     if (rc == 0 &&
         object_verify(store->objects, c->content.manifest,
@@ -574,7 +575,7 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     int rc;
 
     if (!knows_codes(r, p)) {
-        return err_set(err, ERR_UNAVAILABLE, "the layout has not come yet");
+        return err_set(err, ERR_UNAVAILABLE, "the layout has not arrived yet");
     }
     r->compress_known = same_compression(r->store, b, p->rule);
     begin(r, b->name);
@@ -591,7 +592,8 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages) {
         rc = note(r, b->name, p->rule, err);
-        log_errf(LOG_INFO, "recode", "%s is stored as it is told", b->name);
+        log_errf(LOG_INFO, "recode", "%s now matches its storage settings",
+                 b->name);
     }
     if (p->whole) {
         r->failures = 0;
@@ -691,8 +693,9 @@ static void *recode_open(void *arg, struct job *job)
 
     r->store = arg;
     r->job = job;
-    r->runs = metric_counter("godwit_runs_recoded_total", NULL,
-                             "Runs of chunks stored anew for their bucket.");
+    r->runs =
+        metric_counter("godwit_runs_recoded_total", NULL,
+                       "Runs of chunks rewritten for their bucket's settings.");
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
     r->store->recode = r;
     return r;
@@ -709,7 +712,7 @@ static void recode_close(void *state)
 
 const struct job_kind recode_job = {
     JOB_NAME("recode"),
-    .purpose = "stores objects anew when their bucket wants another code",
+    .purpose = "rewrites objects when their bucket gets another erasure code",
     .place = JOB_LEADER,
     .open = recode_open,
     .round = recode_round,

@@ -61,7 +61,7 @@ static void settle(struct strays *w, bool anyway)
     strays = object_settle(store->objects, ask_arrivals, w);
     w->settled_epoch = strays == 0 ? own : UINT32_MAX;
     if (strays > 0) {
-        log_errf(LOG_INFO, "strays", "%llu shards are handed on",
+        log_errf(LOG_INFO, "strays", "%llu shards were moved to their drives",
                  (unsigned long long)strays);
     }
 }
@@ -90,7 +90,7 @@ static void *strays_open(void *arg, struct job *job)
 
 const struct job_kind strays_job = {
     JOB_NAME("strays"),
-    .purpose = "hands on what the layout has on other drives",
+    .purpose = "moves shards to the drives that the layout assigns them to",
     .place = JOB_EVERY_SERVER,
     .open = strays_open,
     .round = strays_round,

@@ -116,7 +116,7 @@ static void tell(struct store *store)
 
     put_own(&command);
     if (meta_propose_wait(store->meta, &command, NULL, &err) != 0) {
-        log_errf(LOG_WARN, "time not told", "%s", err.text);
+        log_errf(LOG_WARN, "could not report the time", "%s", err.text);
     }
     buf_free(&command);
 }
@@ -229,7 +229,7 @@ static void *timekeeper_open(void *arg, struct job *job)
 
 const struct job_kind timekeeper_job = {
     JOB_NAME("timekeeper"),
-    .purpose = "tells the catalogue what time it is",
+    .purpose = "reports the time to the catalogue",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = timekeeper_open,

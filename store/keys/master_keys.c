@@ -125,9 +125,9 @@ bool master_keys_has_root(const struct store *store)
 
 static int no_root(struct err *err)
 {
-    return err_set(err, ERR_UNAVAILABLE,
-                   "this server has no master key; give it one by "
-                   "--master-key");
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "this server has no master key; give it one with --master-key");
 }
 
 /* ---- wrapping ---- */
@@ -474,8 +474,9 @@ static int next_number(struct store *store, const char *name, bool rotate,
         }
     }
     if (rc == 0 && rotate == (o == NULL)) {
-        rc = err_set(err, rotate ? ERR_NOT_FOUND : ERR_EXISTS,
-                     rotate ? "there is no key %s" : "there is a key %s", name);
+        rc = err_set(
+            err, rotate ? ERR_NOT_FOUND : ERR_EXISTS,
+            rotate ? "there is no key %s" : "the key %s already exists", name);
     } else if (rc == 0 && o != NULL && o->disabled) {
         rc = err_set(err, ERR_DENIED, "the key %s is disabled", name);
     }
@@ -583,18 +584,18 @@ static int judge_roots(const struct store *store, size_t roots, size_t keys,
     int rc = 0;
 
     if (keys > 0 && roots == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "%s: is missing, and the keys of encryption are wrapped "
-                     "by it. Bring it back; or serve only what is not "
-                     "encrypted, by --master-key none",
-                     source);
+        rc = err_set(
+            err, ERR_NOT_FOUND,
+            "%s: is missing, but the encryption keys are wrapped by it. Bring "
+            "it back, or serve only unencrypted objects with --master-key none",
+            source);
     } else if (shut[0] != '\0') {
-        rc = err_set(err, ERR_MISMATCH,
-                     "%s: does not open the key %s of this catalogue: it is of "
-                     "another store, or of another time. Bring the right one; "
-                     "or serve only what is not encrypted, by --master-key "
-                     "none",
-                     source, shut);
+        rc = err_set(
+            err, ERR_MISMATCH,
+            "%s: does not open the key %s of this catalogue: it belongs to "
+            "another store, or is outdated. Provide the right one, or serve "
+            "only unencrypted objects with --master-key none",
+            source, shut);
     }
     free(source);
     return rc;

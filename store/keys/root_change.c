@@ -59,7 +59,7 @@ static int take_theirs(struct store *store, const uint8_t *keys,
     if (rc == 0 && (!has(&theirs, keys) || !has(&theirs, keys + ROOT_KEY))) {
         rc = err_set(err, ERR_PRECONDITION,
                      "%s: must have the new key in its first line and the "
-                     "present one behind it",
+                     "present one in the second",
                      source);
     }
     if (rc == 0) {
@@ -82,7 +82,7 @@ static int take_ours(struct store *store, const char *path, const uint8_t *keys,
     if (old.count > 0 && !has(&old, keys + ROOT_KEY)) {
         mem_wipe(&old, sizeof old);
         return err_set(err, ERR_DENIED,
-                       "who brings a new root key must have the present one");
+                       "a new root key must come with the present one");
     }
     root_keys_add(&all, keys);
     root_keys_add(&all, keys + ROOT_KEY);

@@ -189,7 +189,8 @@ static int unwrap(struct store *store, const struct envelope *e,
                                            AEAD_KEY + AEAD_TAG, key, NULL) == 0
                    ? 0
                    : err_set(err, ERR_MISMATCH,
-                             "only the key of its client opens this object");
+                             "this object can be decrypted only with the "
+                             "client's key (SSE-C)");
     }
     return master_keys_open(store, e->how.name, e->number, wait, e->wrapped,
                             key, err);

@@ -105,11 +105,11 @@ static int check_drives(const struct placement_map *map, unsigned drives,
     }
     if (had > drives ||
         (had < drives && map->count * map_slots(map) >= 4 * drives)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "this store was made over %u drives, and now has %u; "
-                       "start it with the same (drives are added to a "
-                       "cluster: --cluster)",
-                       had, drives);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "this store was made over %u drives, and now has %u; start it with "
+            "the same number (only a server with --cluster can add drives)",
+            had, drives);
     }
     return 0;
 }

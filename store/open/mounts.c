@@ -108,11 +108,11 @@ int mounts_judge(void *data, const char *path, uint16_t *drive, struct err *err)
 
     (void)drive;
     if (rc == 0 && folder != NULL && any_line(&text, is_away, folder, &line)) {
-        rc = err_set(err, ERR_IO,
-                     "nothing is mounted at %s any more: mount its disk, or, "
-                     "to begin anew in this folder, remove the line from "
-                     "%s/mounts",
-                     line, (const char *)data);
+        rc = err_set(
+            err, ERR_IO,
+            "nothing is mounted at %s any more: mount its disk, or, to start "
+            "an empty drive in this folder, remove the line from %s/mounts",
+            line, (const char *)data);
     }
     free(line);
     free(folder);

@@ -104,8 +104,8 @@ int store_read_cluster(struct store *store, struct err *err)
                          "%s: not a store of this version of godwit", path);
         } else if (parse_cluster(store, s) != 0) {
             rc = err_set(err, ERR_CORRUPT,
-                         "%s: the id is not 32 hex digits, or partitions no "
-                         "number that can be",
+                         "%s: the id is not 32 hex digits, or the number of "
+                         "partitions is invalid",
                          path);
         }
     }
@@ -139,7 +139,7 @@ static int check_partitions(const struct store *store, struct err *err)
     if (asked != 0 && asked != store->partitions) {
         return err_set(err, ERR_MISMATCH,
                        "partitions: the catalogue was made with %u, which "
-                       "stays; not %llu",
+                       "cannot be changed to %llu",
                        store->partitions, (unsigned long long)asked);
     }
     return 0;
@@ -368,7 +368,7 @@ int store_open_alone(struct store *store, struct err *err)
     store->roles = CLUSTER_ROLES_ALL;
     if (store_is_member(o)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "cluster: %s is of a server of a cluster; start it "
+                       "cluster: %s belongs to a server of a cluster; start it "
                        "with --cluster ADDR:PORT",
                        o->data);
     }
@@ -495,7 +495,7 @@ static int open_cluster(struct store *store, struct err *err)
     } else if (rc == 0 && memcmp(store->cluster_id, cluster_id(store->cluster),
                                  sizeof store->cluster_id) != 0) {
         rc = err_set(err, ERR_MISMATCH,
-                     "%s: cluster and identity are of different clusters",
+                     "%s: cluster and identity belong to different clusters",
                      o->data);
     }
     if (rc == 0) {
@@ -586,8 +586,8 @@ static int open_own_drives(struct store *store, struct err *err)
     }
     if (rc == 0 && (given > count || given < drives_in_use(&r, ids, count))) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "drive: this server has %zu drives, and not %zu: say "
-                     "--drive or --drives as it does",
+                     "drive: this server has %zu drives, and not %zu: pass the "
+                     "same --drive or --drives as it has",
                      count, given);
     }
     meta_registry_free(&r);
@@ -680,9 +680,9 @@ static int open_when_led(struct store *store, struct err *err)
         rc = layout_check_policy(store, maps.maps[0].policy, NULL);
         if (rc != 0) {
             char text[EC_POLICY_TEXT_MAX];
-            log_errf(LOG_WARN, "ec", "the cluster stores by %s, not by %s",
-                     ec_policy_text(maps.maps[0].policy, text),
-                     store->options->ec);
+            log_errf(
+                LOG_WARN, "ec", "the cluster uses the erasure code %s, not %s",
+                ec_policy_text(maps.maps[0].policy, text), store->options->ec);
         }
         rc = open_objects(store, &maps, err);
         map_list_free(&maps);

@@ -156,13 +156,13 @@ static int open_store(struct verify *v, struct err *err)
     }
     if (v->repair) {
         return err_set(err, ERR_BAD_INPUT,
-                       "repair: %s is of a server of a cluster, which mends "
-                       "its drives itself once it runs",
+                       "repair: %s belongs to a server of a cluster, which "
+                       "repairs its drives itself once it runs",
                        store->options->data);
     }
     v->report(v->arg,
-              "of a cluster: its drives and its copy of the catalogue are "
-              "looked at, not those of other servers");
+              "of a cluster: only its own drives and its copy of the catalogue "
+              "are checked");
     return store_open_stopped(store, err);
 }
 

@@ -141,7 +141,7 @@ def remove_by_force(member, number):
     """Once it is known to be gone; gives what came of it."""
     while True:
         result = member.cli("node", "remove", str(number), "--force")
-        if "heard and well" not in result.stderr:
+        if "reachable and healthy" not in result.stderr:
             return result
         time.sleep(0.2)
 
@@ -217,7 +217,7 @@ def test_bad_commands_say_why(three):
             (["node", "remove", "1"], "slots"),
             (["drive", "drain", "999"], "drive"),
             (["drive", "remove", "0"], "drain"),
-            (["node", "fly", "1"], "say list"),
+            (["node", "fly", "1"], "expected list"),
             (["token", "revoke", "00000000"], "no token"),
             (["explain", "s3://bkt"], "names no object"),
             (["explain", "s3://no-such/key"], "NoSuchBucket")):
@@ -225,15 +225,15 @@ def test_bad_commands_say_why(three):
         assert result.returncode in (1, 2), (arguments, result)
         assert text in result.stderr, (arguments, result.stderr)
     alone = admin.cli("node", "list", "--data", "/nonexistent")
-    assert alone.returncode == 1 and "no server runs" in alone.stderr
+    assert alone.returncode == 1 and "no server is running" in alone.stderr
 
 
 def test_force_is_for_what_is_gone(three):
     admin = three.members[0]
     for arguments, text in (
-            (["node", "remove", "2", "--force"], "heard and well"),
-            (["node", "remove", "1", "--force"], "heard and well"),
-            (["drive", "remove", "7", "--force"], "drive 7 is well")):
+            (["node", "remove", "2", "--force"], "reachable and healthy"),
+            (["node", "remove", "1", "--force"], "reachable and healthy"),
+            (["drive", "remove", "7", "--force"], "drive 7 is healthy")):
         result = admin.cli(*arguments)
         assert result.returncode == 1, (arguments, result)
         assert text in result.stderr and "drain it first" in result.stderr
@@ -254,9 +254,9 @@ def test_a_name_that_the_catalogue_refuses_ends_the_start(three):
     fourth = three.add("z4")
     fourth.may_end = True
     for zone, more, text in (
-            ("Rack-4", [], 'zone: "Rack-4" is not 1 to 63'),
+            ("Rack-4", [], 'zone: "Rack-4" must be 1 to 63'),
             ("", [], 'zone: ""'),
-            ("z4", ["--name", "a b"], 'name: "a b" is not 1 to 63')):
+            ("z4", ["--name", "a b"], 'name: "a b" must be 1 to 63')):
         fourth.zone, fourth.more = zone, more
         fourth.spawn(three.members[0].peer_address, "no-token")
         assert fourth.ended() == 2, fourth.log()
@@ -365,5 +365,5 @@ def test_rebalance_waits_until_nothing_is_to_move(three):
     all_there(three, count)
     for member in three.members[1:]:
         member.kill9()
-    until(lambda: "nobody leads" in
+    until(lambda: "no leader" in
           three.members[0].cli("cluster", "rebalance").stderr)

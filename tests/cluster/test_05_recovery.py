@@ -87,7 +87,7 @@ def test_one_survivor_goes_on_and_the_lost_do_not_come_back(three, note):
     began = time.monotonic()
     catalogue("recover", "--data", third.data, ok=False)
     said = catalogue("recover", "--data", third.data, "--yes").stdout
-    assert "votes alone" in said and "meta.aside-" in said
+    assert "is the only voter" in said and "meta.aside-" in said
     third.start()
     note(f"{time.monotonic() - began:.1f} s from stop to ready")
     assert all(has(third, name) for name in names)
@@ -190,7 +190,7 @@ def test_a_stopped_server_is_verified_by_itself(three):
     assert "0 defects" in sound.stdout
     for drives in "1", "3":
         assert "has 2 drives" in verify("--drives", drives).stderr
-    assert "mends" in verify("--drives", "2", "--repair").stderr
+    assert "repairs its drives" in verify("--drives", "2", "--repair").stderr
     shutil.rmtree(os.path.join(member.data, "drives", "0"))
     lacking = verify("--drives", "2")
     assert lacking.returncode == 1, lacking

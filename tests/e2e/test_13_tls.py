@@ -153,8 +153,8 @@ def test_godwit_commands_over_https(tls_server, certificates):
 
 
 def test_a_wrong_scheme_is_told_with_the_right_one(tls_server, server):
-    for store, scheme, why in ((tls_server, "http", "is it https there?"),
-                               (server, "https", "say http://")):
+    for store, scheme, why in ((tls_server, "http", "does it expect https?"),
+                               (server, "https", "use http://")):
         said = run_godwit("ls", "--endpoint",
                           f"{scheme}://127.0.0.1:{store.port}", env={
                               "AWS_ACCESS_KEY_ID": "a",
@@ -232,7 +232,7 @@ def test_what_does_not_fit_together_is_not_served(renewable):
     s = renewable.server
     before = renewable.shown()
     cert, key = renewable.new()
-    for text, why in ((cert, "private key is not that of the certificate"),
+    for text, why in ((cert, "private key does not match the certificate"),
                       (cert[:len(cert) // 2], "not a certificate"),
                       ("", "not a certificate")):
         renewable.write(text)

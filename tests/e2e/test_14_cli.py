@@ -171,7 +171,7 @@ def test_no_copy_replaces_another_of_the_same_command(server, raw, tmp):
     assert raw.get("cli-self", "x").body == b"a/x"
     done = server.cli("cp", "-r", "s3://cli-self", tmp, check=False)
     assert done.returncode == 1
-    assert b"note/: not copied: no file has such a name" in done.stderr
+    assert b"note/: not copied: is not a valid file name" in done.stderr
     assert b"mark/" not in done.stderr
 
 

@@ -31,8 +31,8 @@ def test_odd_keys_are_files_within_the_folder(server, s3, bucket, tmp):
     told = done.stderr.decode()
     for key, why in (("../out", "would leave the folder"),
                      ("in/../../out", "would leave the folder"),
-                     ("twice//k", "another key is the same file"),
-                     ("full/", "no file has such a name"),
+                     ("twice//k", "another key maps to the same file"),
+                     ("full/", "is not a valid file name"),
                      ("", "5 not copied")):
         assert any(f"{bucket}/{key}:" in line and why in line
                    for line in told.splitlines()) or not key, (key, told)

@@ -125,7 +125,7 @@ def test_who_does_not_answer_is_named(server):
         done = server.cli("ls", "--answer-timeout", "1s", "--endpoint", url,
                           check=False)
         assert done.returncode == 1
-        assert f"{url}: nothing came or went for 1 s".encode() in done.stderr
+        assert f"{url}: no data was sent or received for 1 s".encode() in done.stderr
     url = f"http://127.0.0.1:{free_port()}"
     done = server.cli("ls", "--endpoint", url, check=False)
     assert done.returncode == 1

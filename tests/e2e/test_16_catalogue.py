@@ -186,7 +186,7 @@ def test_the_database_gives_back_what_deleted_rows_left(make_server):
     assert raw.get("bkt", "k").body == b"left"
     assert s.metrics()["godwit_catalogue_shrinking"] == 0
     assert s.metrics()["godwit_catalogue_database_free_bytes"] < 8 << 20
-    assert b"shrinks now" in s.cli("catalogue", "shrink").stdout
+    assert b"is shrinking" in s.cli("catalogue", "shrink").stdout
     s.stop()
     s.verify()
 

@@ -105,7 +105,7 @@ def test_compressed_files_are_smaller_and_open(server, tmp, key):
     assert server.cli("cat", "--identity", path,
                       "s3://packed/o").stdout == body
     both = godwit("seal", plain, "--age", "--compress", "-r", to, status=2)
-    assert b"no age tool" in both.stderr
+    assert b"age tools do not decompress" in both.stderr
 
 
 @needs_age
@@ -220,10 +220,10 @@ def test_wrong_questions_are_answered(tmp, key):
             (("seal", plain), b"--recipient"),
             (("seal", plain, "-r", mistyped), b"not a recipient"),
             (("seal", plain, "-r", to, "--algorithm", "rot13"), b"rot13"),
-            (("open", plain, "--identity", path), b"say --output FILE"),
-            (("open", plain + ".sealed"), b"say --identity FILE"),
+            (("open", plain, "--identity", path), b"give --output FILE"),
+            (("open", plain + ".sealed"), b"--identity FILE is required"),
             (("open", "-", "--identity", plain), b"plain:1: not an identity"),
-            (("identity", "destroy"), b"say create")):
+            (("identity", "destroy"), b"expected create")):
         assert why in godwit(*args, status=2).stderr
     assert b"No such file" in godwit("open", "x.age", "--identity",
                                      "/nowhere/key", status=1).stderr

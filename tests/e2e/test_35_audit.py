@@ -236,10 +236,10 @@ def test_ls_shows_what_is_asked_for(store):
 def test_what_is_asked_wrongly_is_refused(store):
     for args, why in ((("level", "loud"), b"none, denied, writes or all"),
                       (("level", "--keys", "some"), b"plain or hashed"),
-                      (("level", "--keep", "soon"), b"is no time"),
-                      (("ls", "--since", "then"), b"neither a time"),
+                      (("level", "--keep", "soon"), b"expected a duration"),
+                      (("ls", "--since", "then"), b"expected a time"),
                       (("verify", "--key", "abc"), b"64 hex digits"),
-                      (("show",), b"say ls")):
+                      (("show",), b"expected ls")):
         done = store.cli("audit", *args, check=False)
         assert done.returncode != 0 and why in done.stderr, (args, done)
 
@@ -314,7 +314,7 @@ def test_a_flood_of_strangers_is_counted_not_told(make_server):
         assert reply.status == 403
     lost = told(s, kind="lost")
     assert sum(e["count"] for e in lost) > 0
-    assert b"counted, and not told" in s.cli("audit", "verify").stdout
+    assert b"counted but not logged" in s.cli("audit", "verify").stdout
 
 
 # ---- PutBucketLogging: AWS's access logs ----

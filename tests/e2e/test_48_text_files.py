@@ -76,7 +76,7 @@ def test_a_secret_of_ones_own_may_have_quotes(server, tmp):
     server.cli("user", "add", "quotes", "--access-key", "QUOTES",
                "--secret-key", "'my-own-key'")
     ls("'my-own-key'", 0)
-    assert "stands in quotes" in ls("\"'my-own-key'\"", 1)
+    assert "is in quotes" in ls("\"'my-own-key'\"", 1)
 
 
 def test_policies_and_secrets_of_users(server, save):

@@ -90,7 +90,7 @@ def test_paused_events_wait_though_their_target_has_time(store):
     (("pause", "cleaner"), 'there is no job "cleaner"'),
     (("pause", "timekeeper"), "timekeeper cannot be paused"),
     (("pause", "audit"), "audit cannot be paused"),
-    (("stop", "janitor"), "say ls, pause JOB or resume JOB"),
+    (("stop", "janitor"), "expected ls, pause JOB or resume JOB"),
 ])
 def test_what_cannot_be_is_refused_by_its_reason(store, words, says):
     result = store.cli("job", *words, check=False, text=True)

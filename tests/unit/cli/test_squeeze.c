@@ -109,7 +109,7 @@ static void what_was_cut_changed_or_lengthened_is_refused(void **state)
     assert_int_equal(
         run_all(true, packed.data, packed.len, 99, keep, &back, &err),
         ERR_CORRUPT);
-    assert_string_equal(err.text, "zstd: bytes behind the end");
+    assert_string_equal(err.text, "zstd: trailing bytes after the end");
     assert_int_equal(run_all(true, "no frame", 8, 8, keep, &back, NULL),
                      ERR_CORRUPT);
     buf_free(&packed);

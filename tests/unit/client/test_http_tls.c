@@ -224,9 +224,9 @@ static void an_unknown_issuer_is_denied(void **state)
     (void)state;
     assert_int_equal(ask_as("127.0.0.1", other_path, false, &err), ERR_DENIED);
     assert_non_null(strstr(err.text, "certificate: "));
-    assert_non_null(strstr(err.text, "not by the CA that was named"));
+    assert_non_null(strstr(err.text, "not issued by the given CA"));
     assert_int_equal(ask_as("127.0.0.1", NULL, false, &err), ERR_DENIED);
-    assert_non_null(strstr(err.text, "by --ca or GODWIT_CA_BUNDLE"));
+    assert_non_null(strstr(err.text, "with --ca or GODWIT_CA_BUNDLE"));
 }
 
 static void a_certificate_for_another_name_is_denied(void **state)

@@ -463,8 +463,8 @@ static void who_has_none_any_more_gets_one_all_the_same(void **state)
     must_call_anew(a, b);
     must_call_anew(b, a);
     must_start(c, NULL, NULL);
-    await_line(1, "level=warn", "certificate not given", "was removed", line,
-               sizeof line);
+    await_line(1, "level=warn", "could not issue a certificate", "was removed",
+               line, sizeof line);
     assert_int_equal(saved_until(c), until);
 }
 
@@ -562,7 +562,7 @@ static void what_fails_is_said_once_an_hour_and_louder_at_the_end(void **state)
     clock_sleep_ms(1100);
     atomic_store(&ahead_ms, 60000);
     await_line(1, "level=warn", "certificate not renewed",
-               "no other server is heard; it ends in 28 days", line,
+               "no other server is reachable; it ends in 28 days", line,
                sizeof line);
     clock_sleep_ms(1200); /* some rounds */
     assert_int_equal(

@@ -269,7 +269,7 @@ static void bad_recipients_are_refused(void **state)
 
     (void)state;
     assert_int_equal(age_writer_new(to, 0, &w, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "0 recipients: from 1 to 8");
+    assert_string_equal(err.text, "0 recipients: there must be from 1 to 8");
     assert_int_equal(age_writer_new(many, COUNT(many), &w, NULL),
                      ERR_BAD_INPUT);
     assert_int_equal(age_writer_new(many, 1, &w, &err), ERR_BAD_INPUT);
@@ -329,9 +329,9 @@ static void headers_that_cannot_be_are_named(void **state)
         int rc;
         const char *why;
     } cases[] = {
-        {"", ERR_CORRUPT, "age file: cut in its header"},
+        {"", ERR_CORRUPT, "age file: truncated in its header"},
         {"-----BEGIN AGE ENCRYPTED FILE-----\n", ERR_CORRUPT,
-         "age file: not one"},
+         "age file: the header is missing"},
         {"age-encryption.org/v2\n", ERR_VERSION, "age file: unknown version"},
         {"age-encryption.org/v1\n--- " B43 "\n0123456789abcdef", ERR_CORRUPT,
          "age header: no recipient"},

@@ -241,7 +241,8 @@ static void impossible_body_sizes_are_refused(void **state)
             seal_text_size(SEAL_SALT + SEAL_CHUNK_SEALED + n, &size, &err),
             ERR_CORRUPT);
     }
-    assert_string_equal(err.text, "sealed text: 65568 is no possible length");
+    assert_string_equal(err.text,
+                        "sealed text: 65568 is not a possible length");
     assert_int_equal(seal_text_size(UINT64_MAX, &size, NULL), ERR_CORRUPT);
 }
 
@@ -467,7 +468,7 @@ static void heads_that_cannot_be_are_named(void **state)
         {6, 95, ERR_CORRUPT, "envelope: header of 95 bytes"},
         {7, 0xff, ERR_CORRUPT, "envelope: header of 65376 bytes"},
         {10, 1, ERR_CORRUPT, "seal: link 65536 of at most 65536"},
-        {12, 'X', ERR_CORRUPT, "seal header: not one"},
+        {12, 'X', ERR_CORRUPT, "seal header: wrong magic number"},
     };
     struct seal_segment *s = segment_for(1, AES);
     struct buf b = {0}, out = {0};

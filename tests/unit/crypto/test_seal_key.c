@@ -130,7 +130,7 @@ static void no_recipient_too_many_and_bad_points_are_refused(void **state)
         seal_identity_recipient(&own, &to[i]);
     }
     assert_int_equal(seal_segment_new(to, 0, AES, &s, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "0 recipients: from 1 to 8");
+    assert_string_equal(err.text, "0 recipients: there must be from 1 to 8");
     assert_int_equal(seal_segment_new(to, 9, AES, &s, NULL), ERR_BAD_INPUT);
     memset(&to[1], 0, sizeof to[1]);
     assert_int_equal(seal_segment_new(to, 2, AES, &s, &err), ERR_BAD_INPUT);

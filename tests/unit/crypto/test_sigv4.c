@@ -289,8 +289,8 @@ static void malformed_authorization_is_refused_with_its_reason(void **state)
         {"AWS4-HMAC-SHA256 Credential=" ACCESS_KEY SCOPE
          ",SignedHeaders=" NAMES,
          "needs Credential"},
-        {GOOD ",Extra=1", "not known"},
-        {GOOD ",Signature=" SIGNATURE, "twice"},
+        {GOOD ",Extra=1", "unknown or repeated"},
+        {GOOD ",Signature=" SIGNATURE, "repeated"},
         {"AWS4-HMAC-SHA256 Credential=" ACCESS_KEY SCOPE ",SignedHeaders=" NAMES
          ",Signature=f0e8",
          "64 hex digits"},

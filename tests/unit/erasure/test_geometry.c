@@ -113,7 +113,7 @@ static void a_policy_with_local_groups_is_parsed_and_its_bounds_named(
          "2 or more"},
         {"6+2+3", "6+2+3: G must be 1 or 2"},
         {"6+2+0", "6+2+0: G must be 1 or 2"},
-        {"15+5+2", "15+5+2: L and G must be 6 at most in sum"},
+        {"15+5+2", "15+5+2: L and G must add up to at most 6"},
         {"20+2+2", "20+2+2: K must be 1 to 16"},
         {"6+2+2+1", "6+2+2+1 is not K+M, such as 4+2, or K+L+G, such as 6+2+2"},
         {"6+2+", "6+2+ is not K+M, such as 4+2, or K+L+G, such as 6+2+2"},

@@ -215,8 +215,8 @@ static void what_the_drives_cannot_hold_is_refused(void **state)
                      ERR_PRECONDITION);
     assert_string_equal(
         err.text,
-        "6+2+2 is for the loss of any 3 drives and wants 10 of them; "
-        "over those that there are it survives the loss of any 1 "
+        "6+2+2 should survive the loss of any 3 drives and needs 10 of them; "
+        "with the current drives it survives the loss of any 1 "
         "drive, or any 1 node, or any 1 zone");
     assert_int_equal(map_list_add(&l, rs42, &anywhere, drives, count, &err),
                      ERR_EXISTS);

@@ -117,7 +117,8 @@ static void a_mistake_is_told_with_its_column(void **state)
         {"sise > 1",
          "column 1: key, size, modified, age, type, etag, tag.NAME "
          "or meta.NAME expected, not sise"},
-        {"size > big", "column 8: a size as 4096 or 1MiB expected, not big"},
+        {"size > big",
+         "column 8: a size such as 4096 or 1MiB expected, not big"},
         {"size", "column 5: a comparison is missing"},
         {"size >", "column 7: a value is missing"},
         {"size like 1",
@@ -127,10 +128,11 @@ static void a_mistake_is_told_with_its_column(void **state)
         {"modified = 2026-01-01",
          "column 10: < <= > or >= for a time expected, not ="},
         {"modified > yesterday",
-         "column 12: a time as 2026-01-31 or 2026-01-31T08:00:00Z expected, "
+         "column 12: a time such as 2026-01-31 or 2026-01-31T08:00:00Z "
+         "expected, "
          "not yesterday"},
         {"age > 2026-01-01",
-         "column 7: a duration as 90m, 24h or 7d expected, "
+         "column 7: a duration such as 90m, 24h or 7d expected, "
          "not 2026-01-01"},
         {"key = \"open", "column 7: a value expected, not \"open"},
         {"key = \"\xc3\xa4\" nor",

@@ -182,7 +182,7 @@ static void drives_of_this_server_and_of_others_are_told_apart(void **state)
     assert_false(peers_stats(peers, 13, &stats));
     /* There is no net to ask by. */
     assert_int_equal(put(12, &err), ERR_IO);
-    assert_string_equal(err.text, "drive 12: server 3 is not reached");
+    assert_string_equal(err.text, "drive 12: server 3 is unreachable");
     peers_remove(peers, 12);
     peers_remove(peers, 13);
     assert_int_equal(put(12, &err), ERR_NOT_FOUND);
@@ -361,7 +361,7 @@ static void a_link_cut_in_mid_put_fails_it_and_later_ones_at_once(void **state)
     assert_int_equal(shard_wait_for(&w, &err), ERR_IO);
     assert_true(site_wait_state(&near, 20, PEER_UNREACHABLE));
     assert_int_equal(put_far(20, 2, 100, &err), ERR_IO);
-    assert_string_equal(err.text, "drive 20: server 2 is not reached");
+    assert_string_equal(err.text, "drive 20: server 2 is unreachable");
     fake_disk_hang(far.disks[0], false);
     link_proxy_set(wire, LINK_PASS);
     assert_true(site_wait_state(&near, 20, PEER_UP));

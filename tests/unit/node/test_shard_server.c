@@ -339,7 +339,7 @@ static void a_drive_of_another_server_is_not_served(void **state)
 
     (void)state;
     assert_int_equal(ask(&a, NULL, 0, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "drive 22 is not of this server"));
+    assert_non_null(strstr(err.text, "drive 22 is not on this server"));
     /* Nor passed on to where it is. */
     peers_add_remote(far.peers, 22, 1);
     assert_int_equal(ask(&a, NULL, 0, &err), ERR_UNAVAILABLE);

@@ -178,8 +178,8 @@ static void more_losses_are_borne_when_they_leave_enough(void **state)
         assert_int_equal(rc, rows[i].lost ? ERR_UNAVAILABLE : 0);
         if (rows[i].lost) {
             assert_non_null(strstr(err.text,
-                                   "6 shards that can be read do "
-                                   "not do"));
+                                   "6 readable shards are "
+                                   "not sufficient"));
         } else {
             object_verify(w->objects, b.data, b.len, true, world_ignore, NULL);
             assert_int_equal(world_defects(w, &b), 0);

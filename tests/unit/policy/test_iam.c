@@ -421,13 +421,13 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
         const char *text, *says;
     } table[] = {
         {"", "valid JSON"},
-        {"[]", "no JSON object"},
+        {"[]", "not a JSON object"},
         {"{}", "required field Statement"},
         {"{\"Statement\":[]}", "required field Statement"},
         {"{\"Version\":\"2013-01-01\",\"Statement\":{}}", "Version"},
         {"{\"Id\":1,\"Statement\":{}}", "Id"},
         {"{\"Foo\":1,\"Statement\":{}}", "Foo: Unknown field"},
-        {V12 "1" END, "Statement[0]: is no object"},
+        {V12 "1" END, "Statement[0]: is not an object"},
         {V12 ANY_GET "}" END, "Statement[0]: Missing required field Principal"},
         {V12 ANY_GET ",\"Principal\":\"x\"}" END, "Invalid principal"},
         {V12 ANY_GET ",\"Principal\":{\"AWS\":\"arn:aws:iam::1:x\"}}" END,
@@ -438,10 +438,11 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
          "exclude"},
         {V12 ANY_GET ",\"NotAction\":\"*\",\"Principal\":\"*\"}" END,
          "NotAction"},
-        {V12 ANY_GET ",\"Principal\":\"*\",\"Sid\":1}" END, "Sid: is no text"},
+        {V12 ANY_GET ",\"Principal\":\"*\",\"Sid\":1}" END,
+         "Sid: is not a string"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Sids\":1}" END, "Unknown field"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":[]}" END,
-         "Condition: is no object"},
+         "Condition: is not an object"},
         {V12 ANY_GET
          ",\"Principal\":\"*\",\"Condition\":{\"Foo\":{\"a:b\":1}}}" END,
          "Condition: Foo.a:b: Invalid Condition type : Foo"},
@@ -462,13 +463,13 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
          "not a date"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{\"ArnLike\":"
                      "{\"a:b\":\"x\"}}}" END,
-         "is no ARN"},
+         "is not an ARN"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{\"StringEquals\":"
                      "{\"a:b\":\"${x\"}}}" END,
          "without }"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{\"StringEquals\":"
                      "{\"ab\":\"x\"}}}" END,
-         "no condition key"},
+         "not a condition key"},
         {V12 "{\"Effect\":\"allow\"}" END, "Invalid effect: allow"},
         {V12 "{\"Effect\":\"Deny\"}" END, "Missing required field Action"},
         {V12 "{\"Effect\":\"Deny\",\"Action\":\"foo\"}" END,

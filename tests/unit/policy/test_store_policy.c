@@ -61,15 +61,16 @@ static void a_rule_is_refused(const char *rule, const char *why)
 static void what_is_wrong_is_named_by_its_path(void **state)
 {
     (void)state;
-    is_refused("[]", "an object is wanted");
+    is_refused("[]", "an object was expected");
     is_refused("{}", "version: is missing");
-    is_refused("{\"version\":2}", "version: 1 is the only one");
+    is_refused("{\"version\":2}", "version: only version 1 exists");
     is_refused("{\"version\":1,\"bucket\":\"b\"}",
                "bucket: a text of 3 to 63 bytes");
     is_refused("{\"version\":1,\"bucket\":\"clinic\"}", "rules: is missing");
     is_refused("{\"version\":1,\"rules\":[]}",
                "rules: an array of 1 to 100 rules");
-    is_refused("{\"version\":1,\"rules\":[{}]}", "rules[0]: a rule has a name");
+    is_refused("{\"version\":1,\"rules\":[{}]}",
+               "rules[0]: every rule needs a name");
     is_refused("{\"version\":1,\"rules\":[{\"name\":\"a\"},{\"name\":\"a\"}]}",
                "rules[1]: rules[0] has the name a, too");
     is_refused("{\"version\":1,\"subject\":\"Person\"}",
@@ -79,7 +80,7 @@ static void what_is_wrong_is_named_by_its_path(void **state)
                "redact.json[1]: a text of 1 to 128 bytes");
     a_rule_is_refused("\"colour\":1", "rules[1].colour: not known");
     a_rule_is_refused("\"retention\":3",
-                      "rules[1].retention: an object is wanted");
+                      "rules[1].retention: an object was expected");
     a_rule_is_refused("\"retention\":{\"minimum\":\"7\"}",
                       "rules[1].retention.minimum: a time, such as \"12h\", "
                       "\"30d\" or \"7y\", up to 100 years");
@@ -87,12 +88,12 @@ static void what_is_wrong_is_named_by_its_path(void **state)
                       "rules[1].retention.mode: one of: governance, "
                       "compliance");
     a_rule_is_refused("\"retention\":{\"mode\":\"compliance\"}",
-                      "rules[1].retention: a mode goes with a minimum");
+                      "rules[1].retention: a mode requires a minimum");
     a_rule_is_refused(
         "\"retention\":{\"minimum\":\"2d\",\"maximum\":\"1d\"}",
         "rules[1].retention: the maximum is shorter than the minimum");
     a_rule_is_refused("\"privacy\":{\"key\":\"k\"}",
-                      "rules[1].privacy: a key goes with sealing \"cluster\"");
+                      "rules[1].privacy: a key requires sealing \"cluster\"");
     a_rule_is_refused("\"privacy\":{\"recipients\":[\"" RECIPIENT
                       "\",\"age1x\"]}",
                       "rules[1].privacy.recipients[1]: a public key, age1...");
@@ -149,7 +150,7 @@ static void a_name_is_sealed_behind_the_prefix(void **state)
     a_rule_is_refused("\"privacy\":{\"names\":\"plain\"}",
                       "rules[1].privacy.names: one of: sealed");
     a_rule_is_refused("\"prefix\":\"b\",\"privacy\":{\"names\":\"sealed\"}",
-                      "rules[1]: sealed names go with a prefix that ends by /");
+                      "rules[1]: sealed names require a prefix that ends in /");
 }
 
 static const char *code_at(const struct store_policy *p, const char *key,
@@ -188,7 +189,7 @@ static void the_longest_time_that_has_passed_gives_the_code(void **state)
                       "rules[1].recode.ec: x is not K+M, such as 4+2, or "
                       "K+L+G, such as 6+2+2");
     a_rule_is_refused("\"recode\":{\"ec\":\"4+2\"}",
-                      "rules[1].recode: after and ec go together");
+                      "rules[1].recode: after and ec must both be given");
 }
 
 static void times_are_never_shorter_than_the_calendar(void **state)
@@ -364,10 +365,10 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
     store_policy_free(p);
     store_policy_free(free_one);
     is_refused(RESIDENCY("\"parity\":[\"a\"]"),
-               "residency.parity: stands where the data does: the same zones");
+               "residency.parity: must name the same zones as data");
     is_refused(RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
                "residency.keys: every server has the catalogue and its keys "
-               "and may repair, and no zone is left that all of these name");
+               "and may repair, but these lists have no zone in common");
 }
 
 int main(void)
