@@ -16,7 +16,7 @@ from util import eventually
 pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))
 LIMIT = 60000
-RATE = 20
+RATE = 10
 VERSIONS = (b"<VersioningConfiguration><Status>Enabled</Status>"
             b"</VersioningConfiguration>")
 
