@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/move_settings.h"
+#include "cli/move_users.h"
 #include "cli/move_versions.h"
 #include "cli/stores.h"
 #include "cli/upload.h"
@@ -16,7 +17,7 @@
 
 struct options {
     struct cli_options common;
-    char *from_profile, *from_endpoint;
+    char *from_profile, *from_endpoint, *users;
     uint64_t parallel, part_bytes;
     bool check;
 };
@@ -28,6 +29,9 @@ static const struct config_row table[] = {
             "endpoint_url says where it is."),
     CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
             "URL", "The address of the other store."),
+    CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
+            "Create MinIO's users, groups and access keys here. DIR is what "
+            "`mc admin cluster iam export` wrote, unzipped."),
     CLI_ROW(struct options, "parallel", UINT, parallel, "16", 1,
             UPLOAD_PARALLEL_MAX, "N", "Objects at a time."),
     CLI_ROW(struct options, "part-size", SIZE, part_bytes, "16MiB", 5 * MIB,
@@ -110,24 +114,15 @@ static int move_all(const struct options *o, const struct cli_store *from,
     return rc;
 }
 
-static int act(void *options, int rest, char **argv, struct err *err)
+/* The @count buckets of @names; all if there is none. */
+static int move_buckets(const struct options *o, const struct cli_store *to,
+                        char **names, int count, bool *whole, struct err *err)
 {
-    const struct options *o = options;
-    struct cli_store from = {0}, to = {0};
-    bool whole = true;
-    int rc;
+    struct cli_store from = {0};
+    int rc = cli_store_open(&o->common, o->from_profile, o->from_endpoint,
+                            &from, err);
 
-    if (o->from_profile == NULL && o->from_endpoint == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--from-profile or --from-endpoint must say where the "
-                       "other store is");
-    }
-    rc = cli_store_open(&o->common, o->from_profile, o->from_endpoint, &from,
-                        err);
-    if (rc == 0) {
-        rc = cli_store_open(&o->common, NULL, NULL, &to, err);
-    }
-    if (rc == 0 && strcmp(from.endpoint, to.endpoint) == 0) {
+    if (rc == 0 && strcmp(from.endpoint, to->endpoint) == 0) {
         rc = err_set(err, ERR_BAD_INPUT, "%s: is this store itself",
                      from.endpoint);
     }
@@ -135,17 +130,40 @@ static int act(void *options, int rest, char **argv, struct err *err)
         printf("%-24s %12s %12s %10s %12s %8s\n", "BUCKET", "HERE BEFORE",
                o->check ? "MISSING" : "COPIED", "BYTES", "CHANGED HERE",
                "FAILED");
-        if (rest == 0) {
-            rc = move_all(o, &from, &to, &whole, err);
+        if (count == 0) {
+            rc = move_all(o, &from, to, whole, err);
         }
-        for (int i = 1; i <= rest && rc == 0; i++) {
-            rc = move_one(o, &from, &to, argv[i], &whole, err);
+        for (int i = 0; i < count && rc == 0; i++) {
+            rc = move_one(o, &from, to, names[i], whole, err);
         }
     }
     cli_store_close(&from);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    bool has_store = o->from_profile != NULL || o->from_endpoint != NULL;
+    struct cli_store to = {0};
+    bool whole = true;
+    int rc;
+
+    if (!has_store && (o->users == NULL || rest > 0)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--from-profile or --from-endpoint must say where the "
+                       "other store is");
+    }
+    rc = cli_store_open(&o->common, NULL, NULL, &to, err);
+    if (rc == 0 && o->users != NULL) {
+        rc = move_users(o->users, to.client, o->check, &whole, err);
+    }
+    if (rc == 0 && has_store) {
+        rc = move_buckets(o, &to, argv + 1, rest, &whole, err);
+    }
     cli_store_close(&to);
     return rc == 0 && !whole
-               ? err_set(err, ERR_IO, "not all of it is here: see above")
+               ? err_set(err, ERR_IO, "the move is incomplete: see above")
                : rc;
 }
 
@@ -158,8 +176,8 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_move = {
     "move",
-    "--from-profile NAME [BUCKET ...]",
-    "bring buckets from another store",
+    "--from-profile NAME [BUCKET ...] | --users DIR",
+    "bring buckets and users from another store",
     "Copies buckets of another S3 store to this one, all of them unless some "
     "are named: every version and delete marker in its order, with metadata, "
     "tags, retention and legal holds, and the settings of the bucket. Nothing "

@@ -533,6 +533,9 @@ def test_links(machines):
     m.run("LINKS.md", "godwit move --from-profile old", ok=None)
     m.sh("godwit ls s3://notes")
     m.run("LINKS.md", "godwit move --from-profile old --check", ok=None)
+    m.sh(f"cp -r {ROOT}/tests/e2e/minio-export iam-assets")
+    m.run("LINKS.md", "godwit move --users", ok=None)
+    m.sh("godwit user show alice")
 
 
 def test_websites(machines):

@@ -1,0 +1,353 @@
+#include "cli/move_users.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "cli/cli.h"
+#include "cli/minio_export.h"
+#include "cli/minio_policy.h"
+#include "client/s3_client.h"
+#include "policy/json_tree.h"
+
+struct mover {
+    struct minio_export from;
+    struct s3_client *to;
+    bool check, whole;
+    struct buf groups_here; /* the answer to GET /-/groups */
+    /* Of each group and user of the export, in its order: it is here as it is
+     * there, or with @check it could be. */
+    bool *group_good, *user_good;
+};
+
+/* What became of a group, user or key. */
+struct outcome {
+    bool was_here;
+    bool dropped; /* see minio_policy_join */
+    struct err err;
+};
+
+/* ---- the export ---- */
+
+static const struct json_node *first(const struct mover *m, enum minio_file f)
+{
+    return minio_export_file(&m->from, f)->first;
+}
+
+static bool is_enabled(const struct json_node *item)
+{
+    const char *status = minio_export_text(item, "status");
+
+    return strcmp(status, "enabled") == 0 || strcmp(status, "on") == 0;
+}
+
+static bool has_member(const struct json_node *group, const char *user)
+{
+    const struct json_node *members = json_tree_member(group, "members");
+
+    for (const struct json_node *n = members != NULL ? members->first : NULL;
+         n != NULL; n = n->next) {
+        if (strcmp(n->text, user) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int policy_of(const struct mover *m, enum minio_file mappings,
+                     const char *name, struct buf *out, struct outcome *o)
+{
+    const struct json_node *mapping =
+        json_tree_member(minio_export_file(&m->from, mappings), name);
+
+    return minio_policy_join(minio_export_file(&m->from, MINIO_POLICIES),
+                             minio_export_text(mapping, "policy"), out,
+                             &o->dropped, &o->err);
+}
+
+/* ---- this store ---- */
+
+static int order(struct mover *m, const char *method, const char *path,
+                 const char *const *pairs, struct err *err)
+{
+    struct buf json = {0};
+    int rc = s3_client_ask(m->to, method, path, pairs, &json, err);
+
+    buf_free(&json);
+    return rc;
+}
+
+/* Posts the @pairs as a JSON object. Gives the access key of the answer in
+ * *@key unless that is NULL; the caller frees it. */
+static int post(struct mover *m, const char *path, const char *const *pairs,
+                char **key, struct err *err)
+{
+    struct buf body = {0}, json = {0};
+    int rc;
+
+    buf_char(&body, '{');
+    for (; pairs[0] != NULL; pairs += 2) {
+        put_json_member(&body, pairs[0], pairs[1], pairs[2] == NULL);
+    }
+    buf_char(&body, '}');
+    rc = s3_client_tell(m->to, path, NULL, body.data, body.len, &json, err);
+    if (rc == 0 && key != NULL) {
+        *key = json_text((char *)json.data, "access_key");
+    }
+    buf_wipe(&body);
+    buf_wipe(&json);
+    return rc;
+}
+
+/* Returns the item of the list @list in @json whose @member is @text. */
+static const char *find(const struct buf *json, const char *list,
+                        const char *member, const char *text)
+{
+    const char *item = json_item((char *)json->data, list, 0);
+    bool same = false;
+
+    while (item != NULL && !same) {
+        char *is = json_text(item, member);
+        same = strcmp(is, text) == 0;
+        item = same ? item : json_next(item);
+        free(is);
+    }
+    return item;
+}
+
+/* ERR_NOT_FOUND: there is no such user. */
+static int has_key(struct mover *m, const char *user, const char *key,
+                   bool *has, struct err *err)
+{
+    const char *const pairs[] = {"user", user, NULL};
+    struct buf json = {0};
+    int rc = s3_client_ask(m->to, "GET", "/-/keys", pairs, &json, err);
+
+    *has = rc == 0 && find(&json, "keys", "access_key", key) != NULL;
+    buf_free(&json);
+    return rc;
+}
+
+/* The name of @item is the access key. */
+static int add_key(struct mover *m, const char *user,
+                   const struct json_node *item, struct err *err)
+{
+    const char *const pairs[] = {
+        "name",     user,         "access_key",
+        item->name, "secret_key", minio_export_text(item, "secretKey"),
+        NULL};
+
+    return post(m, "/-/keys", pairs, NULL, err);
+}
+
+/* ---- one of each kind ---- */
+
+static int move_group(struct mover *m, const struct json_node *group,
+                      struct outcome *o)
+{
+    const char *const pairs[] = {"name", group->name, NULL};
+    const char *here = find(&m->groups_here, "groups", "name", group->name);
+    struct buf policy = {0}, json = {0};
+    int rc = policy_of(m, MINIO_GROUP_POLICIES, group->name, &policy, o);
+
+    if (rc == 0 && here != NULL) {
+        char *has = json_text(here, "policy");
+        o->was_here = true;
+        if (strcmp(has, (char *)policy.data) != 0) {
+            rc = err_set(&o->err, ERR_EXISTS,
+                         "a group of this name is here, with another policy");
+        }
+        free(has);
+    } else if (rc == 0 && !m->check) {
+        rc = s3_client_tell(m->to, "/-/groups", pairs, policy.data, policy.len,
+                            &json, &o->err);
+    }
+    buf_free(&policy);
+    buf_free(&json);
+    return rc;
+}
+
+/* A disabled group is not moved, and MinIO allows its members nothing. */
+static int judge_groups(const struct mover *m, const char *user,
+                        struct err *err)
+{
+    const bool *good = m->group_good;
+
+    for (const struct json_node *g = first(m, MINIO_GROUPS); g != NULL;
+         g = g->next, good++) {
+        if (!*good && has_member(g, user)) {
+            return err_set(err, ERR_PRECONDITION, "its group %s is not moved",
+                           g->name);
+        }
+    }
+    return 0;
+}
+
+/* A new user gets a key that the store draws. Nobody learns that one, and it
+ * goes when the user's own key is in place. */
+static int add_user(struct mover *m, const struct json_node *user,
+                    const char *policy, struct err *err)
+{
+    const char *const made[] = {"name", user->name, "policy", policy, NULL};
+    const char *const named[] = {"name", user->name, NULL};
+    char *drawn = NULL;
+    int rc = post(m, "/-/users", made, &drawn, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (const struct json_node *g = first(m, MINIO_GROUPS);
+         g != NULL && rc == 0; g = g->next) {
+        const char *const pairs[] = {"name", g->name, "user", user->name, NULL};
+        if (has_member(g, user->name)) {
+            rc = order(m, "POST", "/-/groups/members", pairs, err);
+        }
+    }
+    if (rc == 0) {
+        rc = add_key(m, user->name, user, err);
+    }
+    if (rc == 0) {
+        const char *const pairs[] = {"access_key", drawn, NULL};
+        rc = order(m, "DELETE", "/-/keys", pairs, err);
+    }
+    if (rc != 0) {
+        order(m, "DELETE", "/-/users", named, NULL);
+    }
+    free(drawn);
+    return rc;
+}
+
+static int move_user(struct mover *m, const struct json_node *user,
+                     struct outcome *o)
+{
+    struct buf policy = {0};
+    int rc = has_key(m, user->name, user->name, &o->was_here, &o->err);
+
+    if (rc == 0 && !o->was_here) {
+        return err_set(&o->err, ERR_EXISTS,
+                       "a user of this name is here, with other keys; remove "
+                       "it if an interrupted move has left it");
+    }
+    if (rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    rc = judge_groups(m, user->name, &o->err);
+    if (rc == 0) {
+        rc = policy_of(m, MINIO_USER_POLICIES, user->name, &policy, o);
+    }
+    if (rc == 0 && !m->check) {
+        rc = add_user(m, user, (char *)policy.data, &o->err);
+    }
+    buf_free(&policy);
+    return rc;
+}
+
+/* A key here does all that its user may, and never expires. */
+static int judge_key(const struct mover *m, const struct json_node *key,
+                     const char *parent, struct err *err)
+{
+    const struct json_node *own = json_tree_member(key, "sessionPolicy");
+    const char *expires = minio_export_text(key, "expiration");
+    const bool *good = m->user_good;
+
+    if (own != NULL && own->kind != JSON_NULL) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "it has a policy of its own; add a user for it");
+    }
+    if (strcmp(expires, "1971") > 0) { /* "never" is 1970, or the year 1 */
+        return err_set(err, ERR_UNSUPPORTED,
+                       "it expires at %s, and keys here do not", expires);
+    }
+    for (const struct json_node *u = first(m, MINIO_USERS); u != NULL;
+         u = u->next, good++) {
+        if (*good && strcmp(u->name, parent) == 0) {
+            return 0;
+        }
+    }
+    return err_set(err, ERR_PRECONDITION, "its user %s is not moved", parent);
+}
+
+static int move_key(struct mover *m, const struct json_node *key,
+                    struct outcome *o)
+{
+    const char *parent = minio_export_text(key, "parent");
+    int rc = judge_key(m, key, parent, &o->err);
+
+    if (rc == 0) {
+        rc = has_key(m, parent, key->name, &o->was_here, &o->err);
+        rc = rc == ERR_NOT_FOUND && m->check ? 0 : rc;
+    }
+    if (rc == 0 && !o->was_here && !m->check) {
+        rc = add_key(m, parent, key, &o->err);
+    }
+    return rc;
+}
+
+/* ---- all of them ---- */
+
+static void print_outcome(const struct mover *m, int rc,
+                          const struct outcome *o)
+{
+    if (rc != 0) {
+        fputs("not moved: ", stdout);
+        cli_print_name(o->err.text);
+    } else if (o->was_here) {
+        fputs("here already", stdout);
+    } else {
+        printf("%s%s", m->check ? "missing" : "moved",
+               o->dropped ? ", without MinIO's actions of administration" : "");
+    }
+}
+
+/* Returns for each item whether it is good; the caller frees that. */
+static bool *move_each(struct mover *m, enum minio_file file, const char *kind,
+                       int (*move)(struct mover *m, const struct json_node *n,
+                                   struct outcome *o))
+{
+    const struct json_node *all = minio_export_file(&m->from, file);
+    bool *good = mem_calloc(all->count + 1, sizeof *good), *at = good;
+
+    for (const struct json_node *n = all->first; n != NULL; n = n->next, at++) {
+        printf("%-6s", kind);
+        cli_print_name(n->name);
+        fputs(": ", stdout);
+        if (is_enabled(n)) {
+            struct outcome o = {.was_here = false};
+            int rc = move(m, n, &o);
+            print_outcome(m, rc, &o);
+            *at = rc == 0;
+            m->whole = m->whole && rc == 0 && (o.was_here || !m->check);
+        } else {
+            fputs("left out, because it is disabled", stdout);
+        }
+        putchar('\n');
+    }
+    fflush(stdout);
+    return good;
+}
+
+int move_users(const char *folder, struct s3_client *to, bool check,
+               bool *whole, struct err *err)
+{
+    struct mover m = {.to = to, .check = check, .whole = true};
+    int rc = minio_export_read(folder, &m.from, err);
+
+    if (rc == 0) {
+        rc = s3_client_ask(to, "GET", "/-/groups", NULL, &m.groups_here, err);
+    }
+    if (rc == 0) {
+        m.group_good = move_each(&m, MINIO_GROUPS, "group", move_group);
+        m.user_good = move_each(&m, MINIO_USERS, "user", move_user);
+        free(move_each(&m, MINIO_KEYS, "key", move_key));
+        *whole = *whole && m.whole;
+    }
+    free(m.group_good);
+    free(m.user_good);
+    buf_free(&m.groups_here);
+    minio_export_close(&m.from);
+    return rc;
+}
