@@ -71,6 +71,9 @@ paths:
       operationId: Console
       tags: [health]
       summary: The web page; its files are below this path
+      description: >-
+        /-/console/buckets and /-/console/permissions tell the console what the user may use.
+        They need a signature but no permission, and may change with the console.
       security: []
       responses:
         "200":
@@ -191,6 +194,10 @@ paths:
                 type: object
                 properties:
                   warning: {type: string, description: "Of drain: what the cluster will not bear once it is empty"}
+                  now: {$ref: "#/components/schemas/Survival"}
+                  stopped: {$ref: "#/components/schemas/Survival"}
+                  moved: {$ref: "#/components/schemas/Survival"}
+                  homeless: {type: integer, description: "Of forecast: slots that no other drive can take"}
         "412": {$ref: "#/components/responses/Error"}
   /-/drives:
     post:
@@ -210,6 +217,10 @@ paths:
                 type: object
                 properties:
                   warning: {type: string, description: "Of drain: what the cluster will not bear once it is empty"}
+                  now: {$ref: "#/components/schemas/Survival"}
+                  stopped: {$ref: "#/components/schemas/Survival"}
+                  moved: {$ref: "#/components/schemas/Survival"}
+                  homeless: {type: integer, description: "Of forecast: slots that no other drive can take"}
         "412": {$ref: "#/components/responses/Error"}
   /-/rebalance:
     post:
@@ -1019,7 +1030,7 @@ components:
     certificate: {type: mutualTLS}
   parameters:
     bucket: {name: bucket, in: query, required: true, schema: {type: string}}
-    action: {name: action, in: query, required: true, schema: {enum: [drain, resume, remove]}}
+    action: {name: action, in: query, required: true, schema: {enum: [drain, resume, remove, forecast]}}
     force: {name: force, in: query, description: "remove what is lost for ever", schema: {enum: ["true"]}}
   requestBodies:
     User:
@@ -1331,6 +1342,18 @@ components:
         failed: {$ref: "#/components/schemas/Count"}
         trouble: {type: string, description: "Why one of those failed"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
+    Survival:
+      type: object
+      description: >-
+        How many drives, servers or zones can be lost without losing data. The action forecast
+        changes nothing and gives this for now, for the case that the server or drive stopped,
+        and for the time when its shards have moved.
+      required: [drives, servers, zones, lost]
+      properties:
+        drives: {type: integer}
+        servers: {type: integer}
+        zones: {type: integer}
+        lost: {type: integer, description: "Placement groups that cannot be read"}
     Usage:
       type: object
       required: [account, counted, bytes, objects, versions, delete_markers, uploads, upload_bytes, warning, limits]
