@@ -1,7 +1,7 @@
 // The settings of a bucket. Each section reads and saves its own setting.
 
 import { admin, adminMaybe, all, may, pathOf, s3, send, text, xml, xmlText } from "./api.js";
-import { remove, tabs, visibleBuckets } from "./buckets.js";
+import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
 import { ask, badge, button, card, changed, choice, facts, field, h, hint, notice, pageOf, panel,
   say, small, told } from "./dom.js";
 import { some, span } from "./format.js";
@@ -9,6 +9,7 @@ import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
 import { cors, lifecycle, tags } from "./rules.js";
 
+const GIB = 2 ** 30;
 const MODES = [["GOVERNANCE", "Governance: users with a special permission can bypass it"],
   ["COMPLIANCE", "Compliance: nobody can bypass it, not even root"]];
 const CIPHERS = [["", "None"], ["AES256", "SSE-S3, with the default master key"],
@@ -119,6 +120,27 @@ function storage(bucket, b) {
       some(r.objects, "object")} are done${r.eta_s ? `, about ${span(r.eta_s)} left` : ""}` : ""}.`));
 }
 
+/**
+ * @param {string} bucket
+ * @param {NonNullable<Parameters<typeof usageOf>[0]>} usage
+ */
+function limits(bucket, usage) {
+  const [objects, bytes] = usageOf(usage);
+  const edit = () => change({ title: "Limits", body: [
+    h("p", {}, "Uploads that would exceed a limit are refused. Nothing is deleted. Leave a ",
+      "field empty for no limit."),
+    field("Size (GiB)", h("input", { name: "gib", type: "number", min: 0, step: "any",
+      value: usage.max_bytes / GIB || "" })),
+    field("Objects", h("input", { name: "objects", type: "number", min: 0,
+      value: usage.max_objects || "" }))],
+  act: (form) => admin("POST", "limits",
+    { bucket, bytes: Math.ceil(form.gib * GIB), objects: Number(form.objects) }) });
+
+  return panel("Usage and limits", may("AdminLimitSet") && small("Edit", "limits", edit),
+    facts([["Objects", objects], ["Size", bytes]]),
+    hint("The size includes old versions. Both numbers include unfinished uploads."));
+}
+
 async function policy(bucket, isSet) {
   const now = !isSet ? "" : await send("GET", pathOf(bucket), { query: { policy: "" } })
     .then((reply) => reply.text(), (error) => error.status === 404 ? "" : Promise.reject(error));
@@ -169,6 +191,7 @@ export async function show([bucket], signal) {
         "Erase objects…"),
       button("Delete bucket", () => remove(bucket))),
     seen && publicNotice(bucket, seen),
+    seen?.usage && limits(bucket, seen.usage),
     h("div", { class: "tiles wide" }, tiles), lists,
   ] };
 }

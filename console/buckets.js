@@ -3,7 +3,7 @@
 import { admin, may, s3 } from "./api.js";
 import { ask, badge, button, check, crumbs, empty, field, filtered, h, head, icon, pageOf, small,
   sure } from "./dom.js";
-import { time } from "./format.js";
+import { count, size, time } from "./format.js";
 
 export const tabs = (bucket, here, ...more) => [
   crumbs(["Buckets", "#/buckets"], [bucket]),
@@ -54,12 +54,24 @@ export const remove = (name) => sure("Delete", name,
 export const visibleBuckets = async (query, signal) =>
   (await admin("GET", "console/buckets", query, { signal })).buckets;
 
+/**
+ * The objects and the size of a bucket, each with its limit if it has one.
+ * @param {{ counted: boolean, warning: boolean, objects: number, bytes: number,
+ *   max_objects: number, max_bytes: number }} [usage] missing if the user may not list it
+ */
+export const usageOf = (usage) => [["objects", count], ["bytes", size]].map(([name, show]) => {
+  const max = usage?.[`max_${name}`];
+  return !usage ? "" : !usage.counted ? "Counting…"
+    : h("span", { class: max > 0 && usage.warning && "warn" }, show(usage[name]),
+      max > 0 && ` of ${show(max)}`);
+});
+
 export async function show(_, signal) {
   const buckets = await visibleBuckets({}, signal);
   const row = (b) => ({ name: b.name, cells: [
     h("a", { href: pageOf("objects", b.name), class: "main" }, icon("buckets"), b.name),
     b.public_policy || b.public_acl ? badge("bad", "Public") : badge("off", "Private"),
-    time(b.created_ms),
+    ...usageOf(b.usage), time(b.created_ms),
     [h("a", { href: pageOf("bucket", b.name), "aria-label": `Settings of ${b.name}` }, "Settings"),
       small("Delete", b.name, () => remove(b.name))]] });
 
@@ -68,8 +80,8 @@ export async function show(_, signal) {
     content: [
       head("Buckets", button("Open by name", open), button("Create bucket", make, "primary")),
       buckets.length > 0
-        ? filtered("Buckets", [["Name"], ["Access"], ["Created", "side"], ["", "do"]],
-          buckets.map(row))
+        ? filtered("Buckets", [["Name"], ["Access"], ["Objects", "number"], ["Size", "number"],
+          ["Created", "side"], ["", "do"]], buckets.map(row))
         : empty("No buckets yet", h("p", {}, "Create a bucket here or with any S3 client. If ",
           "someone has shared a folder with you, open it by name.")),
     ],

@@ -52,6 +52,12 @@ const judges = [
       ? `Rebuilding takes about ${span(s.cluster.layout.eta_s)}.`
       : "If the server or drive does not come back, its shards are rebuilt on other drives."),
   },
+  (s) => s.limit_warnings?.length > 0 && {
+    level: "warn", title: "Some buckets or accounts are at or near their limit.",
+    advice: `${s.limit_warnings.map((u) => `${u.bucket ? `Bucket ${u.bucket}`
+      : `Account ${u.account}`} is at ${u.percent}%.`).join(" ")} Uploads beyond a limit are ` +
+      "refused.",
+  },
 ];
 
 // The drives of a server time out before its heartbeat does.

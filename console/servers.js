@@ -194,7 +194,7 @@ export async function show(_, signal) {
   async function look() {
     s = await admin("GET", "status", {}, { signal });
     redraw(body, [
-      ...judge(s).map((found) => notice(found)),
+      ...judge({ ...s, limit_warnings: [] }).map((found) => notice(found)),
       s.cluster ? moving(s.cluster) : alone(),
       s.cluster && h("div", { class: "zones" }, map(s)),
       drives(s),

@@ -10,6 +10,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/identity/access.h"
@@ -84,20 +85,58 @@ static bool owns_visibly(struct request *r, const char *name,
             s3_may(r, "s3:GetBucketPolicy", name, NULL));
 }
 
-/* Appends @bucket to the list in @out if the user may see it. */
+struct bucket_list {
+    struct usage_report usage;
+    struct buf json;
+};
+
+static int by_bucket(const void *name, const void *line)
+{
+    return strcmp(name, ((const struct usage_line *)line)->bucket);
+}
+
+/* A bucket that was created after the report was read has no line in it. */
+static void put_usage(struct bucket_list *list, const char *name)
+{
+    const struct usage_report *u = &list->usage;
+    const struct usage_line *line =
+        u->bucket_count == 0 ? NULL
+                             : bsearch(name, u->buckets, u->bucket_count,
+                                       sizeof *u->buckets, by_bucket);
+    struct buf *b = &list->json;
+
+    if (line != NULL) {
+        buf_str(b, "\"usage\":{");
+        put_json_bool(b, "counted", line->counted, false);
+        put_json_u64(b, "bytes", line->count[META_COUNT_BYTES], false);
+        put_json_u64(b, "objects", line->count[META_COUNT_OBJECTS], false);
+        put_json_u64(b, "max_bytes", line->limit[META_LIMIT_BYTES], false);
+        put_json_u64(b, "max_objects", line->limit[META_LIMIT_OBJECTS], false);
+        put_json_bool(b, "warning", usage_warns(line), true);
+        buf_str(b, "},");
+    }
+}
+
+/* Appends @bucket to @list if the user may see it. */
 static int put_bucket(struct request *r, const struct meta_bucket *bucket,
-                      struct buf *out, struct err *err)
+                      struct bucket_list *list, struct err *err)
 {
     struct access_bucket *b = NULL;
+    struct buf *out = &list->json;
+    bool lists;
     int rc = access_bucket(r->store, bucket->name, &b, err);
 
     if (rc != 0) {
         return rc == ERR_NO_BUCKET ? 0 : rc; /* it was deleted meanwhile */
     }
-    if (may_list(r, bucket->name, b) || owns_visibly(r, bucket->name, b)) {
+    lists = may_list(r, bucket->name, b);
+    if (lists || owns_visibly(r, bucket->name, b)) {
         buf_str(out, out->len > 0 ? ",{" : "{");
         put_json_member(out, "name", bucket->name, false);
         put_json_u64(out, "created_ms", bucket->created_ms, false);
+        if (lists) { /* a listing would tell as much */
+            put_usage(list, bucket->name);
+        }
         put_json_bool(out, "public_policy", is_public_by_policy(b), false);
         put_json_bool(out, "public_acl", is_public_by_acl(b), true);
         buf_char(out, '}');
@@ -106,7 +145,7 @@ static int put_bucket(struct request *r, const struct meta_bucket *bucket,
     return 0;
 }
 
-static int put_all(struct request *r, struct buf *out, struct err *err)
+static int put_all(struct request *r, struct bucket_list *out, struct err *err)
 {
     char after[META_BUCKET_MAX + 1] = "";
     size_t count = BUCKETS_AT_ONCE;
@@ -128,7 +167,7 @@ static int put_all(struct request *r, struct buf *out, struct err *err)
 }
 
 /* A bucket that does not exist and one that is hidden give the same answer. */
-static int put_one(struct request *r, const char *name, struct buf *out,
+static int put_one(struct request *r, const char *name, struct bucket_list *out,
                    struct err *err)
 {
     struct meta_bucket bucket = {0};
@@ -146,21 +185,25 @@ static int put_one(struct request *r, const char *name, struct buf *out,
 void console_show_buckets(struct request *r)
 {
     const char *name = request_param(r, "bucket");
-    struct buf list = {0};
+    struct bucket_list list = {0};
     struct err err = {{0}};
 
     if (admin_is_ready(r)) {
-        int rc = name != NULL ? put_one(r, name, &list, &err)
+        int rc = usage_report_read(r->store, false, &list.usage, &err);
+        if (rc == 0) {
+            rc = name != NULL ? put_one(r, name, &list, &err)
                               : put_all(r, &list, &err);
+        }
         if (rc != 0) {
             reply_err(r, rc, &err);
         } else {
             reply_json(r);
             buf_str(&r->reply_body, "{\"buckets\":[");
-            buf_append(&r->reply_body, list.data, list.len);
+            buf_append(&r->reply_body, list.json.data, list.json.len);
             buf_str(&r->reply_body, "]}\n");
         }
     }
-    buf_free(&list);
+    usage_report_free(&list.usage);
+    buf_free(&list.json);
     request_done(r);
 }

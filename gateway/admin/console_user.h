@@ -16,8 +16,9 @@ struct request;
 void console_show_permissions(struct request *r);
 
 /* GET /-/console/buckets[?bucket=NAME]: the buckets that the user owns or may
- * list, and whether they are public. ListBuckets cannot serve here: as on AWS,
- * it needs s3:ListAllMyBuckets and shows only an account's own buckets. */
+ * list, their usage, and whether they are public. ListBuckets cannot serve
+ * here: as on AWS, it needs s3:ListAllMyBuckets and shows only an account's own
+ * buckets. */
 void console_show_buckets(struct request *r);
 
 #endif

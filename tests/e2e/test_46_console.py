@@ -482,6 +482,22 @@ def test_cors_tags_and_default_retention_have_forms(page, store):
     page.sees("retained for 2 years in governance mode")
 
 
+def test_the_list_shows_usage_and_limits(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="quota")
+    s3.put_object(Bucket="quota", Key="a", Body=bytes(2048))
+    page.go("#/bucket/quota")
+    page.press("Edit limits")
+    page.fill(gib="1.5", objects="1")
+    page.press("Save")
+    page.settled()
+    page.until(lambda: page.go("#/buckets") or
+               "Private\t1 of 1\t2.0 KiB of 1.5 GiB" in page.text("table"), "the usage")
+    page.go("#/overview")
+    page.sees("Bucket quota is at 100%.")
+    store.cli("limit", "rm", "s3://quota")
+
+
 def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="rules")

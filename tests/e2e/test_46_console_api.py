@@ -58,7 +58,10 @@ def test_users_see_the_buckets_that_they_own_or_may_list(store):
                        "open": {"Principal": "*"},
                        "locked": {"Principal": "*", "Effect": "Deny"}}.items():
         s3.put_bucket_policy(Bucket=name, Policy=allow("s3:*", f"arn:aws:s3:::{name}", **more))
-    assert list(buckets(ann)) == ["named", "shared"]
+    s3.put_object(Bucket="named", Key="a", Body=bytes(5))
+    assert {name: (b["usage"]["objects"], b["usage"]["bytes"])
+            for name, b in buckets(ann).items()} == {"named": (1, 5), "shared": (0, 0)}
+    assert "usage" not in buckets(store.raw())["locked"]
     assert list(buckets(bob)) == ["bobs"]
     assert {"bobs", "hidden", "locked", "open"} <= set(buckets(store.raw()))
     assert list(buckets(ann, bucket="named")) == ["named"]
