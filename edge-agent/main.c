@@ -135,7 +135,7 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
                                .code = c->code,
                                .gateway = c->gateway,
                                .insecure = c->insecure};
-    struct proxy proxy;
+    struct proxy proxy = {.socks = false};
     struct buf name = {0};
     int code;
 

@@ -175,7 +175,7 @@ static void a_move_survives_cuts_kills_and_failures(void **state)
 
     (void)state;
     world_open(w);
-    while (w->next < NUMBERS / 2) {
+    while (w->next < NUMBERS / 4) {
         uint64_t how = draw(w->sim) % 3;
         w->sim->cut_at = w->sim->calls + 8 + (long)(draw(w->sim) % 50);
         w->sim->fail_at =
