@@ -247,7 +247,7 @@ def test_what_must_be_sealed_is_or_is_refused(store, tmp_path):
     store.apply(tmp_path, policy)
     reply = store.put("sealed", "plain")
     assert (reply.status, reply.code) == (403, "AccessDenied")
-    assert b"wants it sealed: end-to-end by rule a" in reply.body
+    assert b"requires it to be sealed: end-to-end by rule a" in reply.body
 
 
 def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
@@ -308,7 +308,7 @@ def test_a_dry_run_lists_all_that_breaks_a_policy(server, s3, bucket, tmp_path):
     assert [v["key"] for a in answers for v in a["listed"]] == names
     assert len(answers) == 3 and answers[0]["unsealed"] == len(names)
     text = server.cli("policy", "dry-run", str(file)).stdout
-    assert text.count(b"not sealed as rule a wants it") == len(names)
+    assert text.count(b"not sealed as rule a requires") == len(names)
 
 
 def test_what_must_come_sealed_does_so_to_whom_is_named(s3, server, bucket,
