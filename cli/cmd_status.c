@@ -315,6 +315,24 @@ static void print_clock(const char *json)
     free(todo);
 }
 
+/* Names the buckets and accounts that are at a soft or hard limit. */
+static void print_limits(const char *json)
+{
+    for (const char *line = json_item(json, "limit_warnings", 0); line != NULL;
+         line = json_next(line)) {
+        char *bucket = json_text(line, "bucket");
+        char *account = json_text(line, "account");
+        printf(
+            "LIMIT      %s%s is at %llu%% of its limit: delete objects, or "
+            "raise it with godwit limit set\n",
+            *bucket != '\0' ? "s3://" : "account/",
+            *bucket != '\0' ? bucket : account,
+            (unsigned long long)json_u64(line, "percent"));
+        free(bucket);
+        free(account);
+    }
+}
+
 /* Gives false when the server serves nobody. */
 static bool print_ready(const char *json)
 {
@@ -349,6 +367,7 @@ static bool print_status(const char *endpoint, const char *json)
     well = print_ready(json) && well;
     well = print_room(json) && well;
     print_clock(json);
+    print_limits(json);
     bad = print_drives(json);
     printf(
         "\nCatalogue  %llu buckets, %llu objects, %llu uploads, %llu chunks "

@@ -137,6 +137,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} changes are refused by another store (godwit link ls)"
+      - alert: GodwitLimitNear
+        expr: max(godwit_limit_warnings) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} buckets or accounts are near their limit (godwit limit ls)"
       - alert: GodwitMemoryShort
         expr: godwit_pool_used_bytes > 0.95 * godwit_pool_budget_bytes
         for: 10m

@@ -136,6 +136,7 @@ def test_an_account_has_one_limit_for_its_buckets(store):
         assert own.put(bucket, "k", bytes(400)).status == 200
     assert warned() == [80]
     assert store.metrics()["godwit_limit_warnings"] >= 1
+    assert b"account/science is at 80% of its limit" in store.cli("status").stdout
     assert b"the bucket's account" in own.put("physics", "l", bytes(201)).body
     assert own.put("physics", "l", bytes(200)).status == 200
     assert (b"account/science: bytes 1000 B, warn-at 80% (100% used) WARNING\n"
