@@ -55,7 +55,8 @@
     X(NO_LOCK, 50, "the bucket has no Object Lock")             \
     X(RETAINED, 51, "the version is retained or held")          \
     X(BUCKET_STATE, 52, "the bucket's state does not allow it") \
-    X(POLICY, 53, "the bucket's policy forbids it")
+    X(POLICY, 53, "the bucket's policy forbids it")             \
+    X(QUOTA, 54, "a limit of the bucket or its account is reached")
 
 enum err_code {
 #define X(name, value, text) ERR_##name = value,

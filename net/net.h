@@ -45,6 +45,7 @@ enum net_service {
     NET_META = 3,    /* proposals and reads for the leader */
     NET_SHARD = 4,   /* the shard protocol */
     NET_CLUSTER = 5, /* heartbeats, status, the map */
+    NET_RATES = 6,   /* the demand for rate limits */
     NET_SERVICES = 8
 };
 

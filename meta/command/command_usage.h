@@ -85,10 +85,9 @@ void command_add_upload(struct buf *out, size_t start,
 /* Returns value number @i of a decoded LIMIT_SET or ALLOWANCE_*. */
 uint64_t command_amount(const struct command *c, unsigned i);
 
-/* A command that would exceed an allowance gets this status, which follows
- * those of base/err.h. The version of that answer says by how much the command
- * would grow its bucket: bytes, and one object at most. */
-#define ERR_QUOTA 54
+/* A command that would exceed an allowance gets ERR_QUOTA. The version of that
+ * answer says by how much the command would grow its bucket: bytes, and one
+ * object at most. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

@@ -14,8 +14,7 @@
 #include "store/limits/rates.h"
 #include "store/store.h"
 
-#define NET_RATES 6 /* follows the services of net/net.h */
-#define DEMAND 1    /* its only message */
+#define DEMAND 1 /* the only message of NET_RATES */
 
 struct sharing {
     struct store *store;
