@@ -181,12 +181,16 @@ def test_the_database_gives_back_what_deleted_rows_left(make_server):
     assert raw.request("PUT", "bkt").status == 200
     fill_and_delete(s, 8000)
     assert raw.put("bkt", "k", b"left").status == 200
+    # If it shrank in the middle of the deletes, up to 16 MiB are free again, which
+    # is too little for another time unless somebody asks.
+    wait_until(lambda c: c["database_bytes"] < 18 << 20 and not c["shrinking"],
+               s)
+    assert b"is shrinking" in s.cli("catalogue", "shrink").stdout
     wait_until(lambda c: c["database_bytes"] < 10 << 20 and not c["shrinking"],
                s)
     assert raw.get("bkt", "k").body == b"left"
     assert s.metrics()["godwit_catalogue_shrinking"] == 0
     assert s.metrics()["godwit_catalogue_database_free_bytes"] < 8 << 20
-    assert b"is shrinking" in s.cli("catalogue", "shrink").stdout
     s.stop()
     s.verify()
 
