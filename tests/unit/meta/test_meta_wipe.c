@@ -54,9 +54,11 @@ DIR *opendir(const char *path)
     return real(path);
 }
 
-/* All files of @dir, one behind the other. */
-static void read_all(const char *dir, struct buf *out)
+/* All files of @dir, one behind the other. Returns false if one was renamed or
+ * removed meanwhile: its bytes may have been missed. */
+static bool read_all(const char *dir, struct buf *out)
 {
+    bool whole = true;
     struct dirent *e;
     DIR *d = opendir(dir);
 
@@ -65,15 +67,18 @@ static void read_all(const char *dir, struct buf *out)
         char path[600];
         snprintf(path, sizeof path, "%s/%s", dir, e->d_name);
         if (e->d_type == DT_DIR && e->d_name[0] != '.') {
-            read_all(path, out);
+            whole = read_all(path, out) && whole;
         } else if (e->d_type == DT_REG) {
             struct buf file = {0};
-            assert_int_equal(fs_read(path, 1u << 30, &file, NULL), 0);
+            int rc = fs_read(path, 1u << 30, &file, NULL);
+            assert_true(rc == 0 || rc == ERR_NOT_FOUND);
+            whole = whole && rc == 0;
             buf_append(out, file.data, file.len);
             buf_free(&file);
         }
     }
     closedir(d);
+    return whole;
 }
 
 static size_t found(const char *dir, const struct object *objects, size_t first,
@@ -82,7 +87,9 @@ static size_t found(const char *dir, const struct object *objects, size_t first,
     struct buf all = {0};
     size_t n = 0;
 
-    read_all(dir, &all);
+    while (!read_all(dir, &all)) {
+        buf_clear(&all);
+    }
     for (size_t i = first; i < OBJECTS; i += step) {
         const struct object *o = &objects[i];
         /* Its start, middle and end: a page may have kept a part. */
