@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import select
 import threading
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from cluster import ACCESS, SECRET, Member
@@ -23,11 +24,12 @@ class Balancer:
     def __init__(self, members: list[Member], repeats: bool = False) -> None:
         self.members = members
         self.repeats = repeats
-        self.ready = list(members)
+        self.ready = dict.fromkeys(members, True)
         self.ending = threading.Event()
         self.done = 0
         self.failed: list[tuple[str, str, str]] = []
-        self.threads = [threading.Thread(target=self._look, daemon=True)]
+        self.threads = [threading.Thread(target=self._look, args=[m],
+                                         daemon=True) for m in members]
         self.threads += [threading.Thread(target=self._client, args=[n],
                                           daemon=True) for n in range(4)]
 
@@ -48,9 +50,10 @@ class Balancer:
         assert self.done > least
         return self.done
 
-    def _look(self) -> None:
+    def _look(self, member: Member) -> None:
+        """A server that answers slowly does not delay the news of another."""
         while not self.ending.wait(0.1):
-            self.ready = [m for m in self.members if m.health("ready") == 200]
+            self.ready[member] = member.health("ready") == 200
 
     def _client(self, number: int) -> None:
         wires = {m: Wire(ACCESS, SECRET, 30) for m in self.members}
@@ -88,9 +91,12 @@ class Balancer:
                 break
         return reply
 
-    def _order(self, at: int) -> list[Member]:
-        ready = self.ready
-        return [ready[(at + i) % len(ready)] for i in range(len(ready))]
+    def _order(self, at: int) -> Iterator[Member]:
+        """Those that are ready when their turn comes."""
+        for i in range(len(self.members)):
+            member = self.members[(at + i) % len(self.members)]
+            if self.ready[member]:
+                yield member
 
 
 def version_of(member: Member) -> tuple[str, list[int]]:
