@@ -199,7 +199,7 @@ def test_health_says_live_and_ready_and_metrics_are_prometheus_text(server):
 def test_first_endpoints_are_printed(make_server):
     s = make_server()
     # The server answers a little before it has said how to use it.
-    eventually(lambda: "s3 ls s3://photos" in s.log())
+    eventually(lambda: " ls s3://hello" in s.log())
     exports = re.findall(r"^  (export .*)", s.log(), re.M)
     assert subprocess.run(
         ["sh", "-ec", "\n".join(exports) + f"\n{GODWIT} status"],
