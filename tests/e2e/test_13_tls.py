@@ -255,7 +255,7 @@ def test_sighup_ends_no_server(tmp, flags):
     try:
         for times in (1, 2):
             os.kill(s.pid, signal.SIGHUP)
-            eventually(lambda: s.log(1000).count("anew") == times)
+            eventually(lambda: s.log(1000).count("reloading") == times)
         assert s.health("ready") == 200
     finally:
         s.close()
