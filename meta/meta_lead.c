@@ -281,8 +281,8 @@ static void pump(struct meta *m)
         }
         return; /* the next tick comes here again */
     }
-    while (weigh_flights(m) && !far_behind(m) &&
-           !meta_raft(m).handing_over && (e = take_queued(m)) != NULL) {
+    while (weigh_flights(m) && !far_behind(m) && !meta_raft(m).handing_over &&
+           (e = take_queued(m)) != NULL) {
         m->idle_ticks = 0;
         if (!propose_entry(m, e)) {
             return;
