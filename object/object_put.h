@@ -6,10 +6,10 @@
  *     opened -> writing -> committed -> closed
  *                      \-> aborted
  *
- * After commit the shards are durable but nothing names them; the caller puts
- * the manifest into the catalogue and then calls object_put_close. Between
- * commit and close the shards are guarded from orphan collection. abort (or a
- * crash) leaves orphans that are deleted at once (or collected).
+ * After commit the shards are durable, but nothing refers to them yet. The
+ * caller stores the manifest in the catalogue and then calls object_put_close;
+ * until then the shards are protected from orphan collection. abort deletes
+ * them at once; after a crash they are collected as orphans.
  */
 #ifndef GODWIT_OBJECT_OBJECT_PUT_H
 #define GODWIT_OBJECT_OBJECT_PUT_H
@@ -27,7 +27,7 @@ struct object_store;
 
 struct object_put *object_put_open(struct object_store *s);
 
-/* How a put is to be stored; zeros: as object_put_open has it. */
+/* Options of a put. All zeros give the defaults of object_put_open. */
 struct object_put_how {
     bool compress;           /* chunks that are shorter for it (pack.h) */
     struct ec_policy policy; /* k 0, or not known: that of the store */
@@ -39,13 +39,12 @@ struct object_put_how {
 struct object_put *object_put_open_as(struct object_store *s,
                                       const struct object_put_how *how);
 
-/* Code and send one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX) that stands
- * at the start of @buffer, a pool buffer of object_buffer_bytes(@buffer_for)
- * bytes with @buffer_for >= @bytes. Takes @buffer, and may compress what it
- * holds: it goes back to the pool when its shards are written. Returns when the
- * chunk is coded and queued, at most two chunks being in flight. On error (of
- * this or an earlier chunk) the buffer still is the caller's: ERR_UNAVAILABLE
- * (quorum lost), ERR_FULL, ERR_TIMEOUT. */
+/* Encodes and sends one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX). @buffer
+ * is a pool buffer of object_buffer_bytes(@buffer_for) bytes, with @buffer_for
+ * >= @bytes. The put takes ownership of it, may compress it in place, and
+ * returns it to the pool. The call returns once the chunk is queued; at most
+ * two are in flight. If this or an earlier chunk fails, with ERR_UNAVAILABLE
+ * (no quorum), ERR_FULL or ERR_TIMEOUT, the caller keeps the buffer. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
 /* The same for a caller that may have the CRC64NVME of the bytes already. If
@@ -54,15 +53,15 @@ int object_put_write_summed(struct object_put *p, void *buffer,
                             uint32_t buffer_for, uint32_t bytes,
                             const uint64_t *crc64, struct err *err);
 
-/* Wait until every chunk has its write quorum on stable media, then append the
- * manifest to @manifest. At least one chunk was written. @bytes is how many the
- * caller received for this put, counted apart from the writes: the process ends
- * if they are not exactly those written, before anybody is told of success. */
+/* Waits until every chunk has its write quorum on stable media, then appends
+ * the manifest to @manifest. At least one chunk must have been written. @bytes
+ * is the caller's own count of received bytes; if it differs from those
+ * written, the process stops before it acknowledges anything. */
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);
 
-/* After commit: the manifest is in the catalogue, or never will be when
- * @stored is false (then the shards are deleted). Frees @p. */
+/* Frees a committed put. @stored tells whether the manifest is in the
+ * catalogue; if it is not and never will be, the shards are deleted. */
 void object_put_close(struct object_put *p, int stored);
 
 /* Before commit, or when commit failed: delete what was written. Frees @p. */

@@ -1,8 +1,8 @@
 /* store.h: a whole store: catalogue, drives, objects, identities, keys and
  * jobs.
  *
- * It has never heard of HTTP: gateway/ serves it, and jobs work on it by
- * themselves.
+ * It knows nothing of HTTP: gateway/ serves it, and background jobs work on it
+ * directly.
  *
  *     store_new -> store_open -> store_begin -> store_leave -> store_end
  *
@@ -88,23 +88,25 @@ struct store {
 
 struct store *store_new(const struct server_options *options);
 void store_free(struct store *store);
-/* Open the folder, the catalogue and the drives, and read who root is. In a
- * cluster the objects are opened later, when the catalogue answers. On failure
- * store_end undoes what was done. */
+/* Opens the folder, the catalogue and the drives, and loads root's credentials.
+ * In a cluster, the objects are opened later, once the catalogue is readable.
+ * After a failure, call store_end to clean up. */
 int store_open(struct store *store, struct err *err);
-/* Let it be used: in a cluster by a thread that waits for the catalogue. Others
- * learn that S3 is served at @endpoint. */
+/* Makes the store ready; in a cluster, a thread first waits for the catalogue.
+ * Announces that S3 is served at @endpoint. */
 void store_begin(struct store *store, const char *endpoint);
-/* No request comes any more: wait for nothing that needs other servers. */
+/* Call it after the last request. From then on nothing waits for other servers.
+ */
 void store_leave(struct store *store);
-/* Deliver what requests have left, end all jobs, hand over the lead, close
- * everything and free @store. */
+/* Flushes buffered logs, stops all jobs, hands over leadership, closes
+ * everything and frees @store. */
 void store_end(struct store *store);
 
-/* Does this server do what one of the cluster does for all? */
+/* Returns true if this server is the leader, which runs the cluster-wide jobs.
+ */
 bool store_leads(const struct store *store);
-/* What is made now is dated so: by the own clock, but not before the cluster's
- * time, by which ages are counted. */
+/* Returns the time for new objects: the local clock, but never earlier than the
+ * cluster's time, by which ages are measured. */
 uint64_t store_date_ms(const struct store *store);
 
 #endif

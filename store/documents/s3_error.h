@@ -6,7 +6,7 @@
 #ifndef GODWIT_STORE_S3_ERROR_H
 #define GODWIT_STORE_S3_ERROR_H
 
-/* X(code, HTTP status, message); '_' of a code stands for '.'. */
+/* Each row is X(code, HTTP status, message). In a code, '_' stands for '.'. */
 #define S3_ERROR_TABLE(X)                                                      \
     X(AccessDenied, 403, "Access Denied")                                      \
     X(AccessForbidden, 403, "Access Forbidden")                                \
@@ -207,7 +207,7 @@ int s3_error_status(enum s3_error e);          /* 404 */
 const char *s3_error_code(enum s3_error e);    /* "NoSuchKey" */
 const char *s3_error_message(enum s3_error e); /* the table's sentence */
 
-/* The S3 error that answers one of ERR_*. */
+/* Maps an ERR_* code to the S3 error that the client gets. */
 enum s3_error s3_error_of(int err_code);
 
 #endif

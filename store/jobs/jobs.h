@@ -15,7 +15,7 @@
 struct store;
 struct jobs;
 
-/* In the order in which people see them. */
+/* All jobs, in the order in which they are displayed. */
 #define JOBS(X)   \
     X(janitor)    \
     X(strays)     \
@@ -36,14 +36,15 @@ struct jobs;
 JOBS(X)
 #undef X
 
-/* Start all, when the catalogue answers. */
+/* Starts all jobs. Call it once the catalogue is readable. */
 struct jobs *jobs_start(struct store *store);
-/* End those that deliver what requests have left. NULL is nothing. */
+/* Stops the jobs that flush what requests have buffered, such as logs. @jobs
+ * may be NULL. */
 void jobs_deliver(struct jobs *jobs);
-/* End all others, together. Frees @jobs. NULL is nothing. */
+/* Stops all other jobs in parallel, and frees @jobs, which may be NULL. */
 void jobs_stop(struct jobs *jobs);
 
-/* The job number @i, from 0; NULL past the last. */
+/* Returns job number @i, counted from 0, or NULL past the last. */
 struct job *jobs_at(const struct jobs *jobs, size_t i);
 /* The job of that name; NULL for none. */
 struct job *jobs_find(const struct jobs *jobs, const char *name);
