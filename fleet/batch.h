@@ -1,14 +1,14 @@
-/* batch.h: many small objects from a device in one request, and the answer.
+/* batch.h: the request that carries many small objects from a device.
  *
  * The body of POST /-/edge/v1/batch, little-endian:
  *
  *     offset  size  field
  *          0     4  magic "GWEB"
  *          4     1  version, 1
- *          5     1  S, segment headers that follow, at most BATCH_SEGMENTS_MAX
- *          6     2  N, objects, 1 to BATCH_OBJECTS_MAX
+ *          5     1  S, the number of segment headers, at most
+ * BATCH_SEGMENTS_MAX 6     2  N, the number of objects, 1 to BATCH_OBJECTS_MAX
  *          8     8  floor: the lowest sequence that the device may still send
- *         16     8  device clock as it was sent, ms since 1970
+ *         16     8  device time when it was sent, ms since 1970
  *         24     4  CRC32C of bytes 0 to 23
  *
  *     S times  u16 length (1 to BATCH_SEGMENT_MAX), bytes, u32 CRC32C of both
@@ -19,7 +19,7 @@
  *              u64 device time, ms since 1970
  *              u32 length of the object's bytes
  *              u8 flags, u8 class
- *              u8 segment: which header, from 0 (only of BATCH_SEALED)
+ *              u8 segment: which header, from 0 (only with BATCH_SEALED)
  *              u8 M, pairs of metadata, at most BATCH_META_MAX
  *              text bucket (none: the one the device was enrolled for),
  *              text key, text content type or none, M times text name, text
@@ -27,13 +27,14 @@
  *     text     u16 length with its NUL (0: none), bytes, NUL
  *
  * A sealed object's bytes are an envelope (crypto/seal.h) without its segment
- * header, which objects share. Objects stand in any order. The body ends with
- * the last one.
+ * header, which several objects can share. Objects may come in any order. The
+ * body ends with the last object.
  *
  *     answer   0  4  magic "GWBA"
  *              4  4  N
- *              8  9N u64 sequence, u8 status (enum batch_status), as asked
- *                 4  CRC32C of all before
+ *              8  9N u64 sequence, u8 status (enum batch_status), for each
+ *                    object in the order of the request
+ *                 4  CRC32C of all preceding bytes
  *
  * Threads: a writer and a reader belong to their caller.
  */
@@ -50,17 +51,17 @@ struct err;
 #define BATCH_VERSION 1
 #define BATCH_HEAD 28
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
-#define BATCH_OBJECTS_MAX 1000 /* one entry of the catalogue's log */
+#define BATCH_OBJECTS_MAX 1000 /* fits one Raft log entry */
 #define BATCH_SEGMENTS_MAX 64
 #define BATCH_SEGMENT_MAX 1024         /* crypto/seal_key.h needs 712 */
-#define BATCH_OBJECT_MAX (256U * 1024) /* larger ones go as uploads */
+#define BATCH_OBJECT_MAX (256U * 1024) /* larger objects are uploaded */
 #define BATCH_OBJECT_HEAD_MAX (16U * 1024)
 #define BATCH_META_MAX 64
 #define BATCH_ANSWER_MAX (12 + 9 * BATCH_OBJECTS_MAX)
 
 enum batch_flag {
-    BATCH_DELETE = 1, /* the key is to go; no bytes */
-    BATCH_SEALED = 2, /* an envelope */
+    BATCH_DELETE = 1, /* deletes the key; the object has no bytes */
+    BATCH_SEALED = 2, /* the bytes are an envelope */
 };
 #define BATCH_FLAGS_KNOWN (BATCH_DELETE | BATCH_SEALED)
 
@@ -74,15 +75,16 @@ struct batch_object {
     uint8_t flags;    /* enum batch_flag */
     uint8_t class_id;
     uint8_t pair_count;
-    const char *bucket; /* NULL: that of the device */
+    const char *bucket; /* NULL means the device's own bucket */
     const char *key;
     const char *content_type; /* may be NULL */
     struct batch_pair pairs[BATCH_META_MAX];
-    /* To be sent: the whole envelope, or other bytes. As it came: of an
-     * envelope all but the segment header, which stands apart. */
+    /* A writer passes all bytes, including the whole envelope if the object is
+     * sealed. A reader gets an envelope without its segment header, which is in
+     * @segment. */
     const void *data;
     size_t len;
-    const void *segment; /* as it came: NULL unless sealed */
+    const void *segment; /* set by the reader; NULL unless sealed */
     size_t segment_len;
 };
 
@@ -91,14 +93,16 @@ struct batch_object {
 struct batch_writer;
 
 struct batch_writer *batch_writer_new(void);
-void batch_writer_free(struct batch_writer *w); /* NULL is nothing */
-/* Nothing was added. */
+void batch_writer_free(struct batch_writer *w); /* accepts NULL */
+/* Returns true if no object has been added. */
 bool batch_writer_empty(const struct batch_writer *w);
-/* ERR_FULL: no room beside what is there; send that first. ERR_LIMIT: it is too
- * large for any batch. ERR_BAD_INPUT: sealed, and no envelope. */
+/* Adds an object. Returns ERR_FULL if it does not fit into this batch, which
+ * the caller must then send first; ERR_LIMIT if it is too large for any batch;
+ * ERR_BAD_INPUT if it is marked as sealed but is not an envelope. */
 int batch_add(struct batch_writer *w, const struct batch_object *o,
               struct err *err);
-/* Append the body to @out and begin anew. Something was added. */
+/* Appends the request body to @out and resets the writer. At least one object
+ * must have been added. */
 void batch_finish(struct batch_writer *w, uint64_t floor, uint64_t now_ms,
                   struct buf *out);
 
@@ -107,7 +111,7 @@ void batch_finish(struct batch_writer *w, uint64_t floor, uint64_t now_ms,
 struct batch_reader {
     uint64_t floor, sent_ms;
     size_t count; /* of objects */
-    /* the reader's */
+    /* The remaining fields are private to the reader. */
     const uint8_t *p, *end, *start;
     size_t left;
     const uint8_t *segments[BATCH_SEGMENTS_MAX];
@@ -115,26 +119,28 @@ struct batch_reader {
     size_t segment_count;
 };
 
-/* All of a body; it stays the caller's. Errors, of both: ERR_BAD_INPUT with
- * what is wrong and near which byte, ERR_MISMATCH (a checksum), ERR_VERSION. */
+/* Starts reading a complete body, which the caller continues to own. This and
+ * batch_next return ERR_BAD_INPUT with the reason and the approximate offset,
+ * ERR_MISMATCH for a wrong checksum, or ERR_VERSION. */
 int batch_open(struct batch_reader *r, const void *p, size_t len,
                struct err *err);
-/* The next object, whose fields borrow from the body; *@more false: there was
- * none, and the body ends here. */
+/* Reads the next object, whose fields point into the body. At the end of the
+ * body it sets *@more to false instead. */
 int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
                struct err *err);
-/* What is to be stored: the whole envelope of a sealed object, or the bytes. */
+/* Appends the bytes to store. For a sealed object this is the whole envelope,
+ * including its segment header. */
 void batch_content(const struct batch_object *o, struct buf *out);
 
 /* ---- the answer ---- */
 
-enum batch_status {                     /* values travel */
-                    BATCH_STORED = 0,   /* with this request */
-                    BATCH_REPEATED = 1, /* with an earlier one */
-                    BATCH_DENIED = 2, /* the device may not; never try again */
-                    BATCH_BAD = 3,    /* refused as it is; never try again */
-                    BATCH_RETRY = 4,  /* not stored; send it again later */
-                    BATCH_STATUS_END = 5 /* not one */
+enum batch_status {                      /* sent on the wire */
+                    BATCH_STORED = 0,    /* by this request */
+                    BATCH_REPEATED = 1,  /* stored by an earlier request */
+                    BATCH_DENIED = 2,    /* not permitted; never retry */
+                    BATCH_BAD = 3,       /* invalid; never retry */
+                    BATCH_RETRY = 4,     /* not stored; send it again later */
+                    BATCH_STATUS_END = 5 /* not a status */
 };
 
 void batch_answer_begin(struct buf *out, size_t count);
@@ -144,12 +150,13 @@ void batch_answer_end(struct buf *out);
 
 struct batch_answer {
     size_t count;
-    const uint8_t *p; /* of the rows */
+    const uint8_t *p; /* the first row */
 };
-/* ERR_BAD_INPUT, ERR_MISMATCH. Borrows from @p. */
+/* Opens an answer; @a then points into @p. Returns ERR_BAD_INPUT or
+ * ERR_MISMATCH if the answer is invalid. */
 int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
                       struct err *err);
-/* Row @i < a->count. */
+/* Reads row @i, which must be less than a->count. */
 void batch_answer_row(const struct batch_answer *a, size_t i,
                       uint64_t *sequence, enum batch_status *status);
 

@@ -1,18 +1,19 @@
-/* edge_policy.h: what a device is to do, as its operator says.
+/* edge_policy.h: the settings that an operator sends to a device.
  *
  * The operator writes a JSON object of at most EDGE_POLICY_MAX bytes;
- * docs/EDGE.md says what may stand in it. What it does not say stays as the
- * device has it. What is not known is refused, with the field's name, for a
- * device that leaves out half of what it is told does what nobody wants.
+ * docs/EDGE.md lists its fields. For an omitted field the device keeps its own
+ * setting. An unknown field is refused by name, because a device must not apply
+ * only part of a policy.
  *
- * It travels in a document that the cluster's CA has signed:
+ * The policy is sent in a document that the cluster's CA has signed:
  *
  *     {"device":NAME,"version":N,"policy":{...},"redact":{...}}
  *     signature: ECDSA by the CA's key (P-256, SHA-256, in DER) of
  *                PKI_POLICY_DOMAIN (crypto/pki.h) and the document's bytes
  *
- * So it is for that device, and a higher version than any before it. "redact"
- * is what the device's bucket wants left out besides, and may be missing.
+ * The document is valid only for the named device, and its version is higher
+ * than all earlier ones. The optional "redact" lists further data that the
+ * device's bucket requires it to remove.
  *
  * Threads: any; a policy belongs to its caller.
  */
@@ -29,8 +30,8 @@ struct buf;
 struct err;
 struct json_node;
 
-#define EDGE_POLICY_MAX (3U * 1024)    /* with its document in the settings */
-#define EDGE_POLICY_REDACT_BYTES 1024U /* of the bucket */
+#define EDGE_POLICY_MAX (3U * 1024)    /* its document must fit the settings */
+#define EDGE_POLICY_REDACT_BYTES 1024U /* the bucket's "redact" */
 #define EDGE_POLICY_DOCUMENT_MAX \
     (EDGE_POLICY_MAX + EDGE_POLICY_REDACT_BYTES + 256U)
 #define EDGE_CLASSES 10
@@ -58,52 +59,53 @@ enum edge_unreadable {
 };
 
 struct edge_policy_class {
-    uint8_t priority; /* the class's own number unless said */
-    uint8_t reserved; /* percent of the spool that is for it alone */
+    uint8_t priority; /* defaults to the number of the class */
+    uint8_t reserved; /* percent of the spool reserved for this class */
     enum edge_order order;
     uint64_t deadline_ms; /* 0: none */
 };
 
-/* Zero, or NULL, is what was not said, but for priorities. */
+/* A field that the policy omits is zero or NULL, except for priorities. */
 struct edge_policy {
     enum edge_full when_full;
     uint64_t max_bytes, max_objects;
     bool rate_said;
-    uint64_t rate;                      /* bytes a second; 0: no bound */
-    char *hours;                        /* "22-6"; "": at any */
-    uint64_t report_ms, idle_report_ms; /* with news; without */
+    uint64_t rate;                      /* bytes per second; 0: unlimited */
+    char *hours;                        /* such as "22-6"; "": at any hour */
+    uint64_t report_ms, idle_report_ms; /* with and without changes to report */
     bool zstd_said, zstd;
     bool local_read_said, local_read;
-    uint64_t flash_budget; /* bytes a day */
-    char *metered_file;    /* says whether the link is metered */
-    uint8_t metered_class; /* what goes then: of this priority or more */
+    uint64_t flash_budget; /* bytes per day */
+    char *metered_file;    /* tells whether the link is metered */
+    uint8_t metered_class; /* lowest priority sent on a metered link */
     struct config_list drop_metadata, drop_json;
     enum edge_unreadable unreadable;
     struct edge_policy_class classes[EDGE_CLASSES];
 };
 
-/* What says nothing. */
+/* Initializes @p as a policy that sets nothing. */
 void edge_policy_init(struct edge_policy *p);
 void edge_policy_free(struct edge_policy *p);
 
-/* The operator's part. ERR_BAD_INPUT: "classes.3.deadline: ..."; ERR_LIMIT:
- * over a bound. */
+/* Parses the JSON that the operator wrote. Returns ERR_BAD_INPUT with the
+ * field's name ("classes.3.deadline: ..."), or ERR_LIMIT if a limit is
+ * exceeded. */
 int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
                      struct err *err);
 
-/* Append the document of @policy, which edge_policy_read takes, and of what the
- * bucket has for @redact; empty: nothing. */
+/* Appends the document that holds @policy, which edge_policy_read must accept,
+ * and the bucket's redaction rules @redact, which may be empty. */
 void edge_policy_document(const char *device, uint64_t version,
                           const void *policy, size_t policy_len,
                           const struct buf *redact, struct buf *out);
-/* All of a document, whose signature was checked. *@version is also set when
- * it is the policy that is refused; 0 when there is none. ERR_DENIED: it is for
- * another device. */
+/* Parses a whole document, whose signature the caller has verified. Sets
+ * *@version even if the policy in it is refused, or to 0 if the document has no
+ * version. Returns ERR_DENIED if the document is for another device. */
 int edge_policy_open(const void *document, size_t len, const char *device,
                      uint64_t *version, struct edge_policy *out,
                      struct err *err);
 
-/* "22-6", hours of the day; false: it is none. */
+/* Parses a range of hours such as "22-6". Returns false if it is invalid. */
 bool edge_hours(const char *text, unsigned *from, unsigned *to);
 
 #endif
