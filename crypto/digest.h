@@ -1,9 +1,9 @@
-/* digest.h: one running digest of any kind.
+/* digest.h: one incremental interface for all hashes and CRCs.
  *
- * Hashes by libcrypto (measured 6x mbedtls on SHA-256) and libxxhash, CRCs by
- * isa-l, and
- * CRC64NVME by carry-less multiply of our own where the processor has it.
- * Results are in the byte order that S3 shows: big-endian for CRCs.
+ * Hashes come from libcrypto (measured at 6 times the speed of mbedtls on
+ * SHA-256) and libxxhash, and CRCs from isa-l. CRC64NVME is our own code, which
+ * uses carry-less multiplication if the processor has it. Results have the byte
+ * order that S3 uses, which is big-endian for CRCs.
  *
  * Source: RFC 1321, FIPS 180-4, RFC 3720 (CRC32C), "NVM Express NVM Command Set
  * Specification" (CRC64), AWS "Checking object integrity".
@@ -22,7 +22,7 @@ enum digest_kind {
     DIGEST_SHA256,
     DIGEST_SHA512,
     DIGEST_XXHASH64,
-    DIGEST_XXHASH3, /* of 64 bits */
+    DIGEST_XXHASH3, /* the 64-bit variant */
     DIGEST_XXHASH128,
     DIGEST_CRC32,
     DIGEST_CRC32C,
@@ -33,43 +33,47 @@ enum digest_kind {
 
 struct digest {
     enum digest_kind kind;
-    void *context; /* of a hash; those of libcrypto but MD5 are used again */
+    void *context; /* hashes only; libcrypto's are reused, except for MD5 */
     uint64_t crc;
 };
 
 void digest_init(struct digest *d, enum digest_kind kind);
 void digest_update(struct digest *d, const void *p, size_t len);
-/* The same for a digest of kind DIGEST_CRC64NVME. Returns the CRC of these
- * bytes alone, too, without a second pass over them. */
+/* Like digest_update for a DIGEST_CRC64NVME digest, but also returns the CRC of
+ * just these bytes, without a second pass over them. */
 uint64_t digest_update_crc64(struct digest *d, const void *p, size_t len);
-/* Write digest_size() bytes and release; gives the size. */
+/* Writes digest_size() bytes to @out, releases @d and returns the size. */
 size_t digest_final(struct digest *d, uint8_t *out);
-/* Release without a result; a final'd or zeroed digest is nothing. */
+/* Releases @d without a result. Does nothing if @d is finalized or zeroed. */
 void digest_free(struct digest *d);
 
 size_t digest_size(enum digest_kind kind);
-bool digest_is_crc(enum digest_kind kind); /* digest_crc_combine knows it */
-const char *digest_name(enum digest_kind kind); /* "CRC32C", as S3 has it */
-/* By S3's name, any case; false when unknown. */
+/* Returns true for the kinds that digest_crc_combine supports. */
+bool digest_is_crc(enum digest_kind kind);
+/* Returns the name that S3 uses, such as "CRC32C". */
+const char *digest_name(enum digest_kind kind);
+/* Parses an S3 name, ignoring case. Returns false if it is unknown. */
 bool digest_kind_parse(const char *name, enum digest_kind *out);
 
-/* One shot: writes digest_size() bytes and gives the size. */
+/* Hashes @p in one call. Writes digest_size() bytes and returns the size. */
 size_t digest_of(enum digest_kind kind, const void *p, size_t len,
                  uint8_t *out);
 
-/* For md5_queue.c, of a digest of the kind DIGEST_MD5: how many bytes are
- * missing to whole blocks; and its state, which the caller takes over the next
- * @len bytes, whole blocks that begin where blocks do. */
+/* These let md5_queue.c work on a DIGEST_MD5 digest. digest_md5_gap returns the
+ * number of bytes up to the next block boundary. digest_md5_skip counts @len
+ * bytes as hashed and returns the MD5 state, which the caller must update with
+ * those bytes. They must be whole blocks that start at a block boundary. */
 size_t digest_md5_gap(const struct digest *d);
 uint32_t *digest_md5_skip(struct digest *d, size_t len);
 
-/* CRCs of raw value in and out (0 starts), for formats of our own. */
+/* These continue the CRC @crc (0 to start) and return it as an integer.
+ * Godwit's own formats use them. */
 uint32_t crc32c(uint32_t crc, const void *p, size_t len);
 uint64_t crc64nvme(uint64_t crc, const void *p, size_t len);
 
-/* The CRC of A followed by B (@b_len bytes) from their CRCs, in the byte order
- * of digest_final: for full-object checksums of multipart uploads. @kind is one
- * of the CRCs. */
+/* Computes the CRC of A followed by B (@b_len bytes) from their two CRCs, all
+ * in the byte order of digest_final. Full-object checksums of multipart uploads
+ * need this. @kind must be a CRC. */
 void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
                         const uint8_t *b, uint64_t b_len, uint8_t *out);
 

@@ -1,18 +1,21 @@
-/* tls.h: TLS 1.3 between servers, by OpenSSL, without sockets.
+/* tls.h: TLS 1.3 between servers, using OpenSSL on memory buffers.
  *
- * A tls_context holds one identity; a tls_stream is one connection. The stream
- * never touches a socket: bytes of the wire go in and come out of memory, so
- * the owner of the socket decides when to read and write.
+ * A tls_context holds one identity, and a tls_stream is one connection. A
+ * stream never touches a socket: the socket's owner passes the encrypted bytes
+ * in and out, and so decides when to read and write.
  *
- *     wire -> tls_feed -> tls_read -> plain bytes
- *     plain bytes -> tls_write -> tls_take -> wire
+ *     wire -> tls_feed -> tls_read -> plaintext
+ *     plaintext -> tls_write -> tls_pending, tls_sent -> wire
  *
- * Both ends must show a certificate of the context's CA and cluster, but for a
- * stranger: a server's stream takes a client without a certificate (for joins)
- * and tls_peer says 0 of it. TLS 1.3 only; AES-256-GCM, AES-128-GCM, ChaCha20;
- * X25519 or P-256; no tickets, no early data, no renegotiation, no compression.
+ * Both ends must present a certificate of the context's CA and cluster. The
+ * exception is that a server accepts a client without a certificate (a
+ * "stranger"), so that it can join; tls_peer returns 0 for such a client.
  *
- * Source: RFC 8446. Threads: a context any; a stream one at a time.
+ * Only TLS 1.3 is allowed, with AES-256-GCM, AES-128-GCM or ChaCha20, and with
+ * X25519 or P-256. Tickets, early data, renegotiation and compression are off.
+ *
+ * Source: RFC 8446.
+ * Threads: any may use a context; one at a time may use a stream.
  */
 #ifndef GODWIT_CRYPTO_TLS_H
 #define GODWIT_CRYPTO_TLS_H
@@ -28,51 +31,58 @@ struct err;
 struct tls_context;
 struct tls_stream;
 
-/* @ca, @cert and @key are PEM. ERR_BAD_INPUT: not PEM, the key is not the
- * certificate's, or the certificate is not the CA's. */
+/* @ca, @cert and @key are PEM. Returns ERR_BAD_INPUT if one is not, if the key
+ * does not match the certificate, or if the CA did not issue the
+ * certificate. */
 int tls_context_new(const struct buf *ca, const struct buf *cert,
                     const struct buf *key, struct tls_context **out,
                     struct err *err);
-/* A client that joins: no certificate; trusts the one CA whose certificate has
- * this fingerprint, which the server sends along with its own. */
+/* Creates the context of a joining client, which has no certificate. It trusts
+ * only the CA certificate with the fingerprint @ca, which the server sends
+ * along with its own. */
 int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
                          struct tls_context **out, struct err *err);
-/* A client that is of the cluster of @ca, and has no certificate that is good.
- */
+/* Creates the context of a client that belongs to the cluster of @ca but has no
+ * valid certificate. */
 int tls_context_guest(const struct buf *ca, struct tls_context **out,
                       struct err *err);
-/* Streams keep what they need: a context may go before them, as when a renewed
- * certificate takes its place. */
+/* A context may be freed before its streams, for example when a renewed
+ * certificate replaces it. */
 void tls_context_free(struct tls_context *c);
 
 struct tls_stream *tls_stream_new(struct tls_context *c, bool server);
-/* What tls_take has not taken is lost. NULL is nothing. */
+/* Discards any output that has not been sent. Accepts NULL. */
 void tls_stream_free(struct tls_stream *s);
 
-/* Bytes from the wire; all are taken. */
+/* Passes received bytes to the stream, which always accepts all of them. */
 void tls_feed(struct tls_stream *s, const void *p, size_t len);
-/* Plain bytes: *@got of at most @max, 0 when more of the wire is needed. Drives
- * the handshake, too: call it after tls_feed, and once at first as a client,
- * then tls_take. ERR_CLOSED: the other end said goodbye. ERR_DENIED: the other
- * end's certificate is not good (says why), or it refused ours. ERR_CORRUPT:
- * the bytes are no TLS. After an error only tls_take and tls_stream_free. */
+/* Reads up to @max bytes of plaintext and sets *@got, which is 0 if more input
+ * is needed. It also drives the handshake: call it after tls_feed, and on a
+ * client once at the start, then send what tls_pending returns.
+ *
+ * Returns ERR_CLOSED if the peer closed the TLS session; ERR_DENIED, with the
+ * reason, if the peer's certificate is invalid or the peer refused ours;
+ * ERR_CORRUPT if the input is not TLS. After an error the caller may only send
+ * the pending output and call tls_stream_free. */
 int tls_read(struct tls_stream *s, void *out, size_t max, size_t *got,
              struct err *err);
-/* Encrypt; all are taken. Only once tls_ready. */
+/* Encrypts all @len bytes. Call it only after tls_ready has returned true. */
 void tls_write(struct tls_stream *s, const void *p, size_t len);
-/* Say goodbye. */
+/* Queues a close_notify alert for the peer. */
 void tls_close(struct tls_stream *s);
-/* Bytes for the wire, borrowed until the next call on @s; NULL when none. */
+/* Returns the bytes to send, or NULL if there are none. They stay valid until
+ * the next call on @s. */
 const void *tls_pending(struct tls_stream *s, size_t *len);
-/* How many there are. */
+/* Returns the number of bytes that are waiting to be sent. */
 size_t tls_unsent(const struct tls_stream *s);
-/* The first @len of them were sent. */
+/* Marks the first @len pending bytes as sent. */
 void tls_sent(struct tls_stream *s, size_t len);
 
 bool tls_ready(const struct tls_stream *s); /* the handshake is done */
-/* The other end's server id, once ready; 0: a stranger. */
+/* Returns the peer's server id after the handshake, or 0 for a stranger. */
 uint32_t tls_peer(const struct tls_stream *s);
-/* Until when its certificate is good, in seconds since 1970; 0: none. */
+/* Returns when the peer's certificate expires, in seconds since 1970, or 0 if
+ * it has no certificate. */
 uint64_t tls_peer_until(const struct tls_stream *s);
 
 #endif
