@@ -29,11 +29,16 @@ struct object_put *object_put_open(struct object_store *s);
 
 /* Options of a put. All zeros give the defaults of object_put_open. */
 struct object_put_how {
-    bool compress;           /* chunks that are shorter for it (pack.h) */
-    struct ec_policy policy; /* k 0, or not known: that of the store */
-    bool frees;              /* more than it takes (shard_store.h) */
-    uint32_t realm; /* not 0: within these zones (erasure/map.h), or not at all:
-                       while its groups are not known here, ERR_UNAVAILABLE */
+    bool compress; /* if that makes a chunk smaller (pack.h) */
+    struct ec_policy
+        policy; /* the store's default if k is 0 or it is unknown */
+    /* The put frees more space than it uses, so it may use the drives' reserve
+     * (shard_store.h). */
+    bool frees;
+    /* If not 0, shards go only to the zones of this realm (erasure/map.h). The
+     * put fails with ERR_UNAVAILABLE until this server knows the realm's
+     * placement groups. */
+    uint32_t realm;
 };
 
 struct object_put *object_put_open_as(struct object_store *s,
@@ -64,7 +69,8 @@ int object_put_commit(struct object_put *p, uint64_t bytes,
  * catalogue; if it is not and never will be, the shards are deleted. */
 void object_put_close(struct object_put *p, int stored);
 
-/* Before commit, or when commit failed: delete what was written. Frees @p. */
+/* Deletes what was written and frees @p. Call it before commit, or after commit
+ * has failed. */
 void object_put_abort(struct object_put *p);
 
 #endif
