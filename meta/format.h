@@ -1,22 +1,22 @@
-/* format.h: what this program can read and write, as a number.
+/* format.h: the format number, which says what a program can read and write.
  *
- * While a cluster is upgraded, servers of two versions read one log and speak
- * with each other. So each tells the registry its format, and the cluster's is
- * the lowest: what came with a higher one is written by nobody before all are
- * upgraded.
+ * During a rolling upgrade, servers of two versions share one log and talk to
+ * each other. So each server records its format in the registry, and the
+ * cluster's format is the lowest of them. No server uses a feature of a higher
+ * format until all are upgraded.
  *
- * - format_of_options names the format of each command with its options, and
- *   meta_propose refuses one above the cluster's.
- * - The cluster's format never gets lower: apply refuses a server that would
- *   lower it, and an older program ends with the reason. Until the last server
- *   is upgraded, each can go back to the older version.
- * - Apply never asks for the format, and the meaning of a command never
- *   changes: new behaviour is a new command or option. So every copy of the
- *   catalogue stays the same, whichever version applies the log.
- * - A database that only has more tables can still be read by the version
- *   before (META_FORMAT_SINCE), which may get a copy from a newer server.
- * - A server answers an unknown question with ERR_UNSUPPORTED, and ignores what
- *   follows the part of an answer that it knows.
+ * - format_of_options returns the format that a command with its options
+ *   needs, and meta_propose refuses a command above the cluster's format.
+ * - The cluster's format never decreases: apply refuses a server that would
+ *   lower it, and the older program exits with the reason. Until the last
+ *   server is upgraded, any server can be rolled back.
+ * - Apply never checks the format, and the meaning of a command never changes:
+ *   new behaviour needs a new command or option. So all copies of the catalogue
+ *   stay identical, whichever version applies the log.
+ * - The previous version can still read a database that only has more tables
+ *   (META_FORMAT_SINCE), because it may receive a copy from a newer server.
+ * - A server answers an unknown request with ERR_UNSUPPORTED, and ignores
+ *   unknown fields at the end of a reply.
  *
  * Pure functions. Threads: any.
  */
@@ -28,16 +28,16 @@
 struct command;
 struct meta_registry;
 
-/* The highest that this program knows; and its version, as text. */
+/* These return this program's highest format, and its version as text. */
 uint32_t format_own(void);
 const char *format_program(void);
 
-/* That a server must have to apply commands of @type (enum command_type). */
+/* Returns the format needed to apply commands of @type (enum command_type). */
 uint32_t format_of_command(int type);
-/* The same with the options that @c has. */
+/* The same for the command @c, including its options. */
 uint32_t format_of_options(const struct command *c);
 
-/* The cluster's; own when it has no servers. */
+/* Returns the cluster's format, or this program's if there are no servers. */
 uint32_t format_of_cluster(const struct meta_registry *r);
 
 #endif

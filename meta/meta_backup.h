@@ -1,4 +1,4 @@
-/* meta_backup.h: the catalogue as one file, to keep elsewhere.
+/* meta_backup.h: writes and reads a backup of the catalogue as one file.
  *
  * Header (128 bytes):
  *
@@ -14,8 +14,8 @@
  *      64    4  server that made it
  *      68    8  version 2: mark of the root key (crypto/root_key.h)
  *      76   32  version 2: salt
- *     108    2  partition, and
- *     110    2  of how many; 0 and 0: it is one
+ *     108    2  number of this partition
+ *     110    2  count of partitions; both are 0 if there is only one
  *     112   12  zero
  *     124    4  CRC32C of bytes 0..123
  *
@@ -25,18 +25,18 @@
  * bytes):
  *
  *       0    8  "GWCATEND"
- *       8   32  SHA-256 of all before the trailer
+ *       8   32  SHA-256 of all bytes before the trailer
  *      40    4  zero
  *      44    4  CRC32C of bytes 0..43
  *
- * Of a catalogue in partitions each follows the one before, the first first.
+ * A partitioned catalogue repeats all of this for each partition, in order.
  *
- * A file is whole when all checksums match, all partitions are there and
- * nothing follows the last trailer; whoever has it can tell, without the root
- * key. Without that key it opens to nobody: a backup ends with the root key of
- * its day, and what was erased since cannot come back from it.
+ * A file is intact if all checksums match, all partitions are present and
+ * nothing follows the last trailer. Checking this needs no root key, but
+ * reading a sealed backup does. So once the root key that sealed it is
+ * destroyed, data that was erased since cannot be recovered from the backup.
  *
- * Threads: any; a backup belongs to one at a time.
+ * Threads: any; only one at a time may use a backup.
  */
 #ifndef GODWIT_META_META_BACKUP_H
 #define GODWIT_META_META_BACKUP_H
@@ -73,52 +73,54 @@ struct meta_backup_info {
     uint16_t partition, partitions;
 };
 
-/* Copy the database at @from, which may be in use, to the new file @to, by
- * SQLite's own means. ERR_FULL, ERR_IO, ERR_CORRUPT; ERR_CLOSED: meta_leave was
- * called for the catalogue that has @r (may be NULL). */
+/* Copies the database at @from, which may be in use, to the new file @to, using
+ * SQLite itself. Returns ERR_FULL, ERR_IO, ERR_CORRUPT, or ERR_CLOSED if
+ * meta_leave was called on the catalogue that owns @r. @r may be NULL. */
 int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
                      struct err *err);
-/* The applied index that the database file at @path holds. */
+/* Gets the applied index of the database file at @path. */
 int meta_backup_applied(const char *path, uint64_t *out, struct err *err);
 
-/* Begin to read out a backup of @db, which may be in a read transaction: copies
- * it to @temp_path, which is unlinked before this returns. Of @who cluster and
- * server are used, and partitions. @root: ROOT_KEY bytes that seal it, or NULL;
- * @r as in meta_backup_copy. */
+/* Opens a backup of @db for reading. @db may be in a read transaction. It is
+ * copied to @temp_path, which is unlinked before this returns. Only the
+ * cluster, server and partitions of @who are used. @root is the key of ROOT_KEY
+ * bytes that seals the backup, or NULL. @r is as in meta_backup_copy. */
 int meta_backup_open(struct meta_db *db, const char *temp_path,
                      const struct meta_backup_info *who, const uint8_t *root,
                      struct meta_readers *r, struct meta_backup **out,
                      struct err *err);
-/* The same of an open catalogue, with all that was acknowledged before.
- * ERR_BUSY: another is being made; ERR_FULL: no room for a copy beside it;
- * ERR_UNAVAILABLE. */
+/* The same for an open catalogue; the backup includes every acknowledged write.
+ * Returns ERR_BUSY if another backup is being made, ERR_FULL if the disk has no
+ * space for a copy, or ERR_UNAVAILABLE. */
 int meta_backup_now(struct meta *m, const uint8_t cluster[16],
                     const uint8_t *root, struct meta_backup **out,
                     struct err *err);
-/* @more, of the next partition, follows @b; takes it. */
+/* Appends @more, the backup of the next partition, to @b, which then owns
+ * it. */
 void meta_backup_add(struct meta_backup *b, struct meta_backup *more);
 uint64_t meta_backup_bytes(const struct meta_backup *b); /* of the whole file */
 const struct meta_backup_info *meta_backup_info(const struct meta_backup *b);
-/* The next up to @size bytes; *@n is 0 at the end. ERR_IO. */
+/* Reads up to @size bytes; *@n is 0 at the end. May return ERR_IO. */
 int meta_backup_read(struct meta_backup *b, void *p, size_t size, size_t *n,
                      struct err *err);
-void meta_backup_free(struct meta_backup *b); /* NULL is nothing */
+void meta_backup_free(struct meta_backup *b); /* accepts NULL */
 
-/* Write all of it to the new file @path, durably; no file on failure.
- * ERR_EXISTS: there is one. */
+/* Writes the whole backup durably to the new file @path, and leaves no file if
+ * it fails. Returns ERR_EXISTS if @path exists. */
 int meta_backup_save(struct meta_backup *b, const char *path, struct err *err);
 
-/* @part, which is whole and durable, becomes the new file @path. ERR_EXISTS. */
+/* Renames the complete, durable file @part to @path. Returns ERR_EXISTS if
+ * @path exists. */
 int meta_backup_name(const char *part, const char *path, struct err *err);
 
-/* Is the file at @path whole? ERR_CORRUPT: no backup, torn or damaged, and
- * which; ERR_VERSION: of a newer Godwit; ERR_IO, ERR_NOT_FOUND. @out may be
- * NULL. */
+/* Checks that the file at @path is intact. ERR_CORRUPT says whether it is not a
+ * backup, incomplete or damaged. ERR_VERSION means that a newer Godwit wrote
+ * it. Other errors are ERR_IO and ERR_NOT_FOUND. @out may be NULL. */
 int meta_backup_check(const char *path, struct meta_backup_info *out,
                       struct err *err);
-/* The database of @partition becomes the new file @db_path, durably, if that is
- * whole. @roots may be NULL; ERR_DENIED: it is sealed by none of them; @out is
- * given then, too. */
+/* Writes the database of @partition durably to the new file @db_path, if it is
+ * intact. @roots may be NULL. Returns ERR_DENIED if the backup was sealed with
+ * none of those keys, but still fills @out. */
 int meta_backup_extract(const char *path, unsigned partition,
                         const char *db_path, const struct root_keys *roots,
                         struct meta_backup_info *out, struct err *err);

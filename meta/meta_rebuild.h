@@ -1,13 +1,12 @@
-/* meta_rebuild.h: a catalogue's folder made anew, in which this server is the
- * only voter.
+/* meta_rebuild.h: rebuilds the catalogue with this server as the only voter.
  *
- * For a stopped server: from a backup, or from what it has itself when the
- * majority is lost. The new folder is made whole beside the old one and then
- * takes its place; the old one stays as DIR.aside-<milliseconds>. The new
- * catalogue is of a new era (meta_era.h), and its log begins with a snapshot,
- * so every other member must take a copy of it.
+ * The server must be stopped. The source is a backup or, if the majority is
+ * permanently lost, the server's own copy. The new folder is built completely
+ * beside the old one and then replaces it; the old one is kept as
+ * DIR.aside-<milliseconds>. The new catalogue starts a new era (meta_era.h) and
+ * its log begins with a snapshot, so every other member must fetch a full copy.
  *
- * Threads: one, and nobody else has the folder.
+ * Threads: one, with exclusive use of the folder.
  */
 #ifndef GODWIT_META_META_REBUILD_H
 #define GODWIT_META_META_REBUILD_H
@@ -22,36 +21,36 @@ struct err;
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
-    uint32_t server;               /* 1 when alone */
-    bool member;                   /* of a cluster: it must know this server */
-    const char *from;              /* a backup; NULL: what stands in dir */
-    const struct root_keys *roots; /* that may have sealed it; or NULL */
+    uint32_t server;  /* 1 on a single server */
+    bool member;      /* in a cluster: its registry must list this server */
+    const char *from; /* a backup, or NULL to use the catalogue in dir */
+    const struct root_keys *roots; /* keys to unseal the backup, or NULL */
     bool replace;                  /* a catalogue in dir may be set aside */
-    unsigned partitions;           /* that dir has; 0: as the backup has them */
-    uint64_t log_unread; /* out: entries of the log that came on top */
+    unsigned partitions; /* number in dir; 0: take it from the backup */
+    uint64_t log_unread; /* out: log entries replayed on top of the database */
     uint64_t applied;    /* out */
-    uint64_t made_ms;    /* out: of the backup */
-    char *aside;         /* out: where the old folder is now, free(); or NULL */
+    uint64_t made_ms;    /* out: when the backup was made */
+    char *aside;         /* out: the old folder's path, to free(); or NULL */
 };
 
-/* ERR_EXISTS: dir has a catalogue and not @replace; ERR_MISMATCH: the backup is
- * of another cluster; ERR_PRECONDITION: it does not know this server (any
- * more); ERR_NOT_FOUND: there is no catalogue to recover. Others as
- * meta_backup_extract and meta_open give them. Before the last step nothing has
- * changed. */
+/* Returns ERR_EXISTS if dir has a catalogue and @replace is false; ERR_MISMATCH
+ * if the backup is from another cluster; ERR_PRECONDITION if the catalogue does
+ * not list this server, or no longer does; ERR_NOT_FOUND if there is no
+ * catalogue to recover; or an error of meta_backup_extract or meta_open.
+ * Nothing is changed before the last step. */
 int meta_rebuild(struct meta_rebuild *r, struct err *err);
 
-/* Put the folder aside: this server will take a copy of another's catalogue. */
+/* Moves the folder aside, so that this server fetches the catalogue from
+ * another server. */
 int meta_set_aside(const char *dir, char **aside, struct err *err);
 
-/* A folder that was set aside and is still there, of several any; also one that
- * a power cut left as DIR.new. free(); NULL: there is none. */
+/* Finds any one folder that was set aside, or that a power cut left as DIR.new.
+ * Sets *@aside to its path, which the caller must free(), or to NULL. */
 int meta_find_aside(const char *dir, char **aside, struct err *err);
 
-/* A backup of the catalogue in @dir, whose server is stopped, with all its
- * @partitions. With @log what
- * the log holds on top is in it, which is right where this server is the only
- * voter. @root as in meta_backup_open. */
+/* Opens a backup of all @partitions of the stopped server's catalogue in @dir.
+ * With @log it includes the log entries not yet applied, which is correct if
+ * this server is the only voter. @root is as in meta_backup_open. */
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
                         unsigned partitions, bool log, const uint8_t *root,
                         struct meta_backup **out, struct err *err);

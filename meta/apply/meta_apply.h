@@ -1,13 +1,13 @@
-/* meta_apply.h: commands to rows.
+/* meta_apply.h: the state machine, which applies commands to the database.
  *
- * Apply is a function of the database and the command alone: no clock, no
- * randomness. The same log gives the same rows in every database, however its
- * entries are grouped in transactions. Conditions are judged here, so that they
- * hold under races.
+ * Apply depends only on the database and the command; it uses no clock and no
+ * randomness. So the same log produces the same rows in every database, however
+ * its entries are grouped into transactions. Conditions are evaluated here, so
+ * that they hold even for concurrent requests.
  *
- * A command that is refused changes nothing: each is checked whole before its
- * first write. Ids are the Raft index * 1024 + the place in the entry, and say
- * the partition (meta/command/partition.h).
+ * A refused command changes nothing, because each is fully checked before its
+ * first write. An id is the Raft index * 1024 + the command's position in the
+ * entry, and also encodes the partition (meta/command/partition.h).
  *
  * Threads: the apply thread.
  */
@@ -23,7 +23,7 @@
 struct command;
 struct err;
 
-/* The bucket that puts of one transaction name one after the other. */
+/* Caches the bucket that consecutive puts of one transaction refer to. */
 struct apply_bucket {
     uint8_t name[64];
     size_t len; /* 0: none */
@@ -32,11 +32,11 @@ struct apply_bucket {
 
 struct meta_apply {
     struct meta_db *db;
-    unsigned partition; /* that the database is of */
+    unsigned partition; /* the partition that the database holds */
     struct meta_state state;
     uint64_t commands;       /* applied since start */
-    uint64_t access_changes; /* ... that meta_access_revision tells */
-    uint64_t events;         /* recorded, and changes of targets */
+    uint64_t access_changes; /* the counter of meta_access_revision */
+    uint64_t events;         /* events recorded, plus changes of targets */
     uint64_t layouts;        /* set since start */
     uint64_t owed;           /* rows that can be sent, since start */
     uint64_t erased; /* index of the last entry that ended a pass of erasure */
@@ -45,36 +45,39 @@ struct meta_apply {
 };
 
 struct meta_result {
-    int status;    /* 0 or what meta/command/command.h names for the command */
-    uint64_t body; /* of OBJECT_PUT, OBJECT_COPY, UPLOAD_COMPLETE; the id that
-                      the registry gives; with a refusal, its reason */
-    uint64_t version; /* of META_VERSION_*: what a put made, what a delete made
-                         (with META_VERSION_MARKER) or removed; with ERR_QUOTA,
-                         command_need_pack */
-    uint8_t *codes;   /* in: room for META_DELETE_MAX codes or NULL */
+    int status; /* 0, or an error listed in meta/command/command.h */
+    /* The body id from OBJECT_PUT, OBJECT_COPY or UPLOAD_COMPLETE, the id that
+     * a registry command assigned, or the reason for a refusal. */
+    uint64_t body;
+    /* The version (see META_VERSION_*) that a put created, or that a delete
+     * created (with META_VERSION_MARKER) or removed. For ERR_QUOTA, see
+     * command_need_pack. */
+    uint64_t version;
+    uint8_t *codes; /* in: room for META_DELETE_MAX codes or NULL */
 };
 
-/* Read the state; @db is kept. Of partition 0, unless it is set after. */
+/* Reads the state from @db, which must stay valid. The partition is 0 unless
+ * the caller sets it afterwards. */
 int meta_apply_init(struct meta_apply *a, struct meta_db *db, struct err *err);
 
-/* All between begin and commit is one transaction. What these return other
- * than 0 is a failure of the database: the caller rolls back or stops, it
- * does not go on. */
+/* Everything between begin and commit is one transaction. An error from these
+ * functions means that the database failed: the caller must roll back or
+ * stop. */
 int meta_apply_begin(struct meta_apply *a, struct err *err);
 int meta_apply_commit(struct meta_apply *a, struct err *err);
-/* What commit does before COMMIT: the row of table state, and the counts of
- * buckets. */
+/* Writes the row of table state and the counters of buckets, as
+ * meta_apply_commit does before COMMIT. */
 int meta_apply_write_state(struct meta_apply *a, struct err *err);
-/* Forget what begin began; the state is read anew. */
+/* Rolls the transaction back and reads the state again. */
 int meta_apply_rollback(struct meta_apply *a, struct err *err);
 
-/* Apply one entry of commands; entries at or below the applied index are
- * skipped. @results (may be NULL) has a place for each command. A command that
- * cannot be decoded has ERR_BAD_INPUT as its result and changes nothing; an
- * entry that is no batch is ERR_CORRUPT. */
+/* Applies one log entry, unless its index is at or below the applied index.
+ * @results is NULL or has room for each command. A command that cannot be
+ * decoded gets the result ERR_BAD_INPUT and changes nothing. Returns
+ * ERR_CORRUPT if the entry is not a batch of commands. */
 int meta_apply_entry(struct meta_apply *a, uint64_t index, const void *entry,
                      size_t len, struct meta_result *results, struct err *err);
-/* An entry without commands (barrier, configuration). */
+/* Applies an entry without commands: a barrier or a configuration change. */
 void meta_apply_empty(struct meta_apply *a, uint64_t index);
 
 #endif

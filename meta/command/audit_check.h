@@ -1,16 +1,15 @@
-/* audit_check.h: is an exported audit log whole, and as it was made?
+/* audit_check.h: checks that an exported audit log is complete and unaltered.
  *
- * It is, when:
- *   1. every line is one that audit_entry.h writes, the first is the head;
- *   2. numbers follow on each other without a gap, from 1 or from behind the
- *      checkpoint that stands right after the head;
- *   3. such a checkpoint is of the number that the last CUT entry names;
- *   4. each entry's hash is that of the chain, and cluster time never goes
- *      back;
- *   5. every checkpoint has the number and hash of the entry before it, and is
- *      signed by one of the keys that are trusted; by one key, when none is
- *      named;
- *   6. the last line is a checkpoint, so that nothing is missing behind.
+ * A log passes if:
+ *   1. every line has a form that audit_entry.h writes, and the first is the
+ *      head;
+ *   2. the entry numbers are consecutive, and start at 1 or after a checkpoint
+ *      that directly follows the head;
+ *   3. such a checkpoint has the number that the last CUT entry names;
+ *   4. each entry's hash continues the chain, and cluster time never decreases;
+ *   5. every checkpoint has the number and hash of the preceding entry, and is
+ *      signed by a trusted key; if no key is given, one key must sign them all;
+ *   6. the last line is a checkpoint, so that nothing is missing at the end.
  *
  * Threads: a check belongs to its caller.
  */
@@ -28,24 +27,24 @@ struct err;
 #define AUDIT_CHECK_KEYS_MAX 16
 
 struct audit_check {
-    uint8_t keys[AUDIT_CHECK_KEYS_MAX][AUDIT_KEY]; /* that are trusted */
-    size_t key_count; /* 0: the first that signs is, and it is added */
-    /* what was found */
+    uint8_t keys[AUDIT_CHECK_KEYS_MAX][AUDIT_KEY]; /* the trusted keys */
+    size_t key_count; /* if 0, the first signer's key is added and trusted */
+    /* Results: */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* numbers of entries */
     uint64_t lost;        /* decisions that gateways dropped and counted */
-    /* its own */
-    bool named; /* the keys are the caller's */
+    /* Private state: */
+    bool named; /* the caller supplied the keys */
     uint8_t cluster[16];
     uint8_t hash[AUDIT_HASH];
     uint64_t base, cut, clock_ms;
     bool at_checkpoint;
 };
 
-/* Zeroed but for the keys. */
+/* Starts a check. @c must be zeroed, except for the keys. */
 void audit_check_begin(struct audit_check *c);
-/* The next line, without its newline. ERR_CORRUPT says which, and what is
- * wrong; then there is no going on. */
+/* Checks the next line, without its newline. ERR_CORRUPT names the line and the
+ * problem; the check cannot continue after it. */
 int audit_check_line(struct audit_check *c, const char *line, size_t len,
                      struct err *err);
 int audit_check_end(struct audit_check *c, struct err *err);

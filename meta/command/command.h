@@ -1,15 +1,13 @@
-/* command.h: what can be asked of the catalogue, as bytes.
+/* command.h: the commands that change the catalogue, and their encoding.
  *
- * A command carries everything that apply needs: ids and times are made by the
- * proposer, conditions travel inside and are judged in apply, so that the same
- * log gives the same bytes everywhere. docs/DISK.md gives the encoding by
- * offset. Up to COMMAND_BATCH_MAX commands are one log entry.
+ * A command carries everything that apply needs, so that the same log gives the
+ * same rows everywhere: the proposer chooses ids and times, and apply evaluates
+ * the conditions. Up to COMMAND_BATCH_MAX commands form one log entry.
  *
- * attrs are the object's headers in the gateway's own encoding; the catalogue
- * keeps them and never looks inside.
- *
- * Encoders append one command to a buf. Text arguments are NUL-terminated;
- * keys are 1..1024 bytes of UTF-8 without NUL.
+ * Each encoder appends one command to a buf (docs/DISK.md gives the encoding).
+ * Its comment describes what applying the command does, and the errors in the
+ * answer. Strings are NUL-terminated; keys are 1..1024 bytes of UTF-8 without
+ * NUL. "attrs" are an object's headers, in an encoding only the gateway reads.
  * Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_H
@@ -30,20 +28,19 @@ struct meta_master_key; /* values.h */
 #define META_KEY_MAX 1024
 #define META_BUCKET_MAX 63
 #define META_ATTRS_MAX (16 << 10)
-#define META_INLINE_MAX 4096 /* bytes of an object kept in its row */
+#define META_INLINE_MAX 4096 /* bytes of an object stored in its row */
 #define META_ETAG_MAX 64
 #define META_CHECK_MAX 192 /* of a part */
 #define META_PARTS_MAX 10000
 #define META_DELETE_MAX 1000
 #define META_COMMAND_MAX (16 << 20)
-#define META_CONFIG_MAX \
-    (1 << 20) /* of one kind, of a bucket: 1,000 rules of a lifecycle */
-#define META_UPLOAD_ID 16        /* bytes */
-#define META_TAGS_MAX (16 << 10) /* of one object, in the gateway's coding */
+#define META_CONFIG_MAX (1 << 20) /* per kind; fits 1,000 lifecycle rules */
+#define META_UPLOAD_ID 16         /* bytes */
+#define META_TAGS_MAX (16 << 10)  /* per object, as the gateway encodes it */
 
-#define META_USER_MAX 128 /* ACCOUNT/NAME, of users of an account */
+#define META_USER_MAX 128 /* an account's users are named ACCOUNT/NAME */
 #define META_USER_POLICY_MAX (20 << 10)
-#define META_GROUPS_OF_USER_MAX 10 /* as IAM has it */
+#define META_GROUPS_OF_USER_MAX 10 /* as in AWS IAM */
 #define META_ACCESS_KEY_MIN 3
 #define META_ACCESS_KEY_MAX 128
 #define META_SECRET_KEY_MIN 8
@@ -51,19 +48,19 @@ struct meta_master_key; /* values.h */
 
 #define META_MASTER_NAME_MAX 64
 #define META_MASTER_WRAPPED_MAX 256
-#define META_ROOT_MARK 8           /* bytes that tell what wraps them */
-#define META_MASTER_KEYS_MAX 10000 /* numbers; servers have all opened */
+#define META_ROOT_MARK 8           /* bytes that identify a root key */
+#define META_MASTER_KEYS_MAX 10000 /* all numbers; servers unwrap them all */
 #define META_DEVICE_MAX 64         /* bytes of a device's name */
-#define META_DEVICE_SETTINGS_MAX (8 << 10) /* what it is told to do */
-#define META_DEVICE_REPORT_MAX (4 << 10)   /* what it said last */
+#define META_DEVICE_SETTINGS_MAX (8 << 10) /* bytes of its settings */
+#define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of its last report */
 #define META_CODE_HASH 32                  /* SHA-256 of a code's secret */
 #define META_ERASE_FIELD_MAX 128           /* name of a metadata field */
 #define META_ERASE_VALUE_MAX 1024          /* ... and its value */
 #define META_ERASE_REASON_MAX 1024
 #define META_ERASE_BY_MAX 256
-#define META_ERASE_OPEN_MAX 10000   /* requests that are not done */
-#define META_ERASE_LISTED_MAX 10000 /* versions that a request names */
-#define META_DELIVERED_MAX ((uint64_t)1 << 20) /* that a floor lags behind */
+#define META_ERASE_OPEN_MAX 10000              /* unfinished requests */
+#define META_ERASE_LISTED_MAX 10000            /* versions listed per request */
+#define META_DELIVERED_MAX ((uint64_t)1 << 20) /* limit of sequence - floor */
 
 #define META_AUDIT_BATCH_MAX 500 /* entries of one command */
 
@@ -74,7 +71,7 @@ struct meta_master_key; /* values.h */
 #define META_EVENT_SECRET_MAX 256
 #define META_EVENT_TROUBLE_MAX 255
 
-/* Of the registry; sizes of ids and digests in bytes. */
+/* Limits of the registry. The sizes of ids and digests are in bytes. */
 #define META_CLUSTER_ID 16
 #define META_FINGERPRINT 32 /* SHA-256 of a server's public key */
 #define META_TOKEN_HASH 32  /* SHA-256 of a join token's secret */
@@ -84,10 +81,10 @@ struct meta_master_key; /* values.h */
 #define META_ADDRESS_MAX 255
 #define META_NOTE_MAX 255
 #define META_USES_MAX 100000
-#define META_TOKENS_MAX 1000       /* a person makes them */
-#define META_SERVER_DRIVES_MAX 64  /* living drives of one server */
-#define META_SERVERS_MAX 256       /* living; each keeps the catalogue */
-#define META_DRIVES_MAX 10000      /* living; as placement has it */
+#define META_TOKENS_MAX 1000       /* operators create them by hand */
+#define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
+#define META_SERVERS_MAX 256       /* active; each stores the catalogue */
+#define META_DRIVES_MAX 10000      /* active; the limit of placement */
 #define META_SERVER_ID_MAX 0xffffu /* placement's node is 16 bits */
 #define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
 #define META_ZONE_ID_MAX 0xffffu
@@ -98,58 +95,59 @@ enum command_type {
 #undef X
 };
 
-/* A user: made (@create; ERR_EXISTS), or its policy replaced (ERR_NOT_FOUND).
- * The policy is the gateway's own bytes; none: @policy_len 0. */
+/* Creates a user if @create is set (ERR_EXISTS), or else replaces its policy
+ * (ERR_NOT_FOUND). Only the gateway parses @policy; @policy_len 0 means
+ * none. */
 void command_user_put(struct buf *out, const char *name, bool create,
                       const void *policy, size_t policy_len, uint64_t time_ms);
-/* The same of one whose policy is still @read, else ERR_PRECONDITION. */
+/* Replaces a user's policy if it still equals @read, else ERR_PRECONDITION. */
 void command_user_replace(struct buf *out, const char *name, const void *read,
                           size_t read_len, const void *policy,
                           size_t policy_len, uint64_t time_ms);
-/* With its keys, another name. ERR_NOT_FOUND; ERR_EXISTS. */
+/* Renames a user, who keeps all access keys. ERR_NOT_FOUND, ERR_EXISTS. */
 void command_user_rename(struct buf *out, const char *name, const char *to);
-/* Behind what gives a name to a user or a group: ERR_EXISTS, too, when another
- * of the account (up to the '/') has it but for its case. Before the actor. */
+/* Makes the command at @start, which names a user or group, fail with
+ * ERR_EXISTS if another in the same account (up to the '/') has that name,
+ * ignoring case. Call it before command_add_actor. */
 void command_add_alone(struct buf *out, size_t start);
-/* With all its keys, and groups of its users (NAME/...). ERR_NOT_FOUND;
- * ERR_PRECONDITION: it owns buckets, or there are such users. */
+/* Removes a user, its keys and its account's groups (NAME/...). ERR_NOT_FOUND;
+ * ERR_PRECONDITION if it owns buckets or its account still has users. */
 void command_user_remove(struct buf *out, const char *name);
-/* Groups of users, whose policy their members have, too; as with users. */
+/* These work as for users. A group's policy applies to all its members. */
 void command_group_put(struct buf *out, const char *name, bool create,
                        const void *policy, size_t policy_len, uint64_t time_ms);
 void command_group_replace(struct buf *out, const char *name, const void *read,
                            size_t read_len, const void *policy,
                            size_t policy_len, uint64_t time_ms);
-/* With its members. ERR_NOT_FOUND; ERR_EXISTS. */
+/* Renames a group, which keeps its members. ERR_NOT_FOUND, ERR_EXISTS. */
 void command_group_rename(struct buf *out, const char *name, const char *to);
 void command_group_remove(struct buf *out, const char *name);
-/* Let a user be @in a group, or not any more. ERR_NOT_FOUND: there is no such
- * group or user, or he is not in it; ERR_LIMIT. */
+/* Adds a user to a group if @in is set, or else removes the user from it.
+ * ERR_LIMIT; ERR_NOT_FOUND if the group, user or membership does not exist. */
 void command_group_member(struct buf *out, const char *group, const char *user,
                           bool in);
-/* ERR_NOT_FOUND: no such user; ERR_EXISTS: the access key is taken. */
+/* ERR_NOT_FOUND if there is no such user; ERR_EXISTS if the key is taken. */
 void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms);
 /* ERR_NOT_FOUND. */
 void command_key_remove(struct buf *out, const char *access_key);
-/* Root's account is called @name from now on, whatever keys root has. Said
- * once: ERR_EXISTS. */
+/* Permanently names the root account @name, whatever access keys root has. A
+ * second such command gets ERR_EXISTS. */
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 
-/* The key @number of @name, wrapped by what is not in the catalogue. Numbers of
- * a name are 1, 2, ...: ERR_EXISTS when it is there, ERR_NOT_FOUND when one
- * before it is not, ERR_PRECONDITION when the name is disabled, ERR_LIMIT over
- * META_MASTER_KEYS_MAX. */
+/* Adds key @number (1, 2, ...) of @name, wrapped by the external root key.
+ * ERR_EXISTS; ERR_NOT_FOUND if an earlier number is missing; ERR_PRECONDITION
+ * if @name is disabled; ERR_LIMIT beyond META_MASTER_KEYS_MAX. */
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
-/* All numbers of @name are to be used, or not. ERR_NOT_FOUND. */
+/* Disables or enables all keys of @name. ERR_NOT_FOUND. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
-/* What wraps them is another from now on: here are all keys, wrapped anew. What
- * is wrapped begins with the mark of what wraps it, and from then on keys of
- * another mark are refused (MASTER_KEY_PUT: ERR_MISMATCH). @revision: of the
- * registry when all its servers had the new one, or 0. ERR_PRECONDITION: the
- * keys, servers or @from are not these any more. */
+/* Replaces the root key; @keys are all master keys, rewrapped. A wrapped key
+ * starts with its root key's mark, and MASTER_KEY_PUT then refuses other marks
+ * with ERR_MISMATCH. @revision is 0, or the registry revision at which all
+ * servers had the new key. ERR_PRECONDITION if keys, servers or @from
+ * changed. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -157,77 +155,77 @@ void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
 
 /* ---- the audit log: audit_entry.h ---- */
 
-/* Append entries, and (@set not NULL) let the settings be these, which is an
- * entry too. @drafts: @count of them as command_audit_draft wrote them. Their
- * numbers, the time and the hashes are made in apply. */
+/* Appends the @count entries that command_audit_draft wrote to @drafts; apply
+ * adds numbers, time and hashes. A non-NULL @set changes the settings, which is
+ * logged as an entry too. */
 void command_audit_append(struct buf *out, const struct audit_settings *set,
                           const void *drafts, size_t len, uint32_t count);
 void command_audit_draft(struct buf *out, const struct audit_entry *e);
-/* Keep a signed checkpoint, and let go of what is older than the settings say,
- * up to a checkpoint. The signature is not looked at here: who verifies the
- * log does. ERR_PRECONDITION: the entry is not there, or has another hash. */
+/* Stores a signed checkpoint and drops entries older than the settings allow,
+ * up to a checkpoint. Only the log's verifier checks the signature, not apply.
+ * ERR_PRECONDITION if the entry is missing or has another hash. */
 void command_audit_checkpoint(struct buf *out,
                               const struct audit_checkpoint *c);
 
-/* Who had a command proposed, for the entry of the change that it makes. */
+/* Who requested a command, for the audit entry of the change that it makes. */
 struct command_actor {
     uint32_t server;
     const char *request, *user, *access_key, *address; /* or NULL */
 };
-/* Say it of the command that begins at @start of @out and ends there; the last
- * that is said. One that is said already stays. */
+/* Adds @actor to the last command in @out, which begins at @start, unless it
+ * already has one. Add all other options first. */
 void command_add_actor(struct buf *out, size_t start,
                        const struct command_actor *actor);
 
-/* ---- devices: who delivers, and what was delivered ----
- * A device has a number from its enrolment on, a fresh one with each, since
- * what it sends counts from 1 again. It is told by its public key. */
+/* ---- devices and their deliveries ----
+ * A device is identified by its public key. Each enrolment gives it a new
+ * number, because its sequence numbers then restart at 1. */
 
-/* Make a device or change it: its policy (IAM) and settings are these. With a
- * code (its hash, and when it ends) it is to be enrolled, again if it was; till
- * then it stays what it is. @code_hash NULL: no enrolment; what waits for one
- * still does. ERR_EXISTS: another device has this code. */
+/* Creates a device, or replaces its IAM policy and settings. @code_hash sets a
+ * code with which the device can enrol, or enrol again, before @expires_ms;
+ * until it does, its state is unchanged. NULL keeps any pending code.
+ * ERR_EXISTS if another device has this code. */
 void command_device_put(struct buf *out, const char *name, const void *policy,
                         size_t policy_len, const void *settings,
                         size_t settings_len, const uint8_t *code_hash,
                         uint64_t expires_ms, uint64_t time_ms);
-/* The answer's body is its number. ERR_NOT_FOUND: no such code, or it was used;
- * ERR_TIMEOUT: it has ended; ERR_EXISTS: the key is another device's. The
- * answer's version, here and when it is revoked or removed, is the number that
- * delivers no more, or 0. */
+/* Enrols a device; the answer's body is its number. ERR_NOT_FOUND if the code
+ * is unknown or used; ERR_TIMEOUT if it expired; ERR_EXISTS if another device
+ * has the key. Here and for revoke and remove, the answer's version is the
+ * device number that became invalid, or 0. */
 void command_device_enroll(struct buf *out,
                            const uint8_t code_hash[META_CODE_HASH],
                            const uint8_t fingerprint[META_FINGERPRINT],
                            uint64_t time_ms);
-/* Another key from now on. ERR_DENIED: it is not enrolled, or revoked;
- * ERR_EXISTS. */
+/* Replaces a device's public key. ERR_DENIED if the device is not enrolled or
+ * was revoked; ERR_EXISTS if another device has the key. */
 void command_device_key(struct buf *out, uint64_t number,
                         const uint8_t fingerprint[META_FINGERPRINT],
                         uint64_t time_ms);
-/* It is let in no more, until it is enrolled again. ERR_NOT_FOUND. */
+/* Denies the device access until it is enrolled again. ERR_NOT_FOUND. */
 void command_device_revoke(struct buf *out, const char *name, uint64_t time_ms);
-/* Forget it; what it delivered stays. ERR_NOT_FOUND. */
+/* Removes the device but keeps the objects that it delivered. ERR_NOT_FOUND. */
 void command_device_remove(struct buf *out, const char *name);
-/* What it says of itself takes the place of what it said. ERR_DENIED. */
+/* Replaces the device's last status report. ERR_DENIED. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
                            size_t len, uint64_t time_ms);
-/* For other partitions than the first: nobody has this number any more. */
+/* Tells a partition other than the first that @number is no longer valid. */
 void command_device_end(struct buf *out, uint64_t number);
 
-/* Conditions on the object that the key names now (unset fields are NULL).
- * Both may be "*" or an ETag without quotes. if_match on a missing key is
- * ERR_NO_KEY; a condition that does not hold is ERR_PRECONDITION. */
+/* Conditions on the key's current object: each is NULL, "*" or an unquoted
+ * ETag. ERR_PRECONDITION if one fails; ERR_NO_KEY for if_match without a
+ * key. */
 struct meta_condition {
     const char *if_match;
     const char *if_none_match;
 };
 
-/* A version of an object is named by a number. Those that are kept beside each
- * other have one of their own, which grows with time; the null version of a key
- * is the one that was made while its bucket did not keep versions. */
-#define META_VERSION_CURRENT 0 /* whichever is newest */
+/* Each version in a versioned bucket has its own number, which grows with time.
+ * A key's null version is the one written while versioning was not enabled. */
+#define META_VERSION_CURRENT 0 /* the newest version */
 #define META_VERSION_NULL 1
-#define META_VERSION_MARKER ((uint64_t)1 << 63) /* in answers: a marker */
+/* Set in an answer's version if that version is a delete marker. */
+#define META_VERSION_MARKER ((uint64_t)1 << 63)
 
 enum meta_lock_mode {
     META_LOCK_NONE,
@@ -235,8 +233,8 @@ enum meta_lock_mode {
     META_LOCK_COMPLIANCE,
 };
 
-/* Bytes of an object or part: exactly one of inline bytes and a manifest
- * (both NULL with size 0: an empty object). */
+/* The content of an object or part: either inline bytes or a manifest. For an
+ * empty object both are NULL and the size is 0. */
 struct meta_content {
     uint64_t size_bytes;
     const void *inline_bytes; /* size_bytes of them, <= META_INLINE_MAX */
@@ -244,67 +242,67 @@ struct meta_content {
     size_t manifest_len;
 };
 
-/* What is to be erased, of a bucket. */
+/* Selects what an erasure request erases in a bucket. */
 enum meta_erase_selector {
     META_ERASE_VERSION = 1, /* one version of a key */
     META_ERASE_KEY,         /* all versions of a key */
-    META_ERASE_PREFIX,      /* ... of all keys that begin so */
+    META_ERASE_PREFIX,      /* ... of all keys with this prefix */
     META_ERASE_SUBJECT,     /* ... whose metadata field has this value */
     META_ERASE_DEVICE,      /* ... that this device delivered */
-    META_ERASE_POLICY,      /* what the bucket's policy has ended */
+    META_ERASE_POLICY,      /* versions that the bucket's policy has expired */
     META_ERASE_SELECTORS
 };
 struct command_erase {
     const char *bucket;
     enum meta_erase_selector selector;
     const char *key;           /* VERSION, KEY; PREFIX: the prefix; else "" */
-    uint64_t version;          /* VERSION; else what was there: meta_position */
+    uint64_t version;          /* for VERSION; else the current meta_position */
     const char *field, *value; /* SUBJECT; DEVICE: the value; else "" */
-    const char *reason, *by;   /* why, and who asked */
+    const char *reason, *by;   /* the reason and the requester */
 };
 
 /* How a version's bytes became unreadable. */
 enum meta_erased_how {
     META_ERASED_KEY = 1, /* its key was destroyed */
-    META_ERASED_BYTES,   /* it had none: its bytes were released */
+    META_ERASED_BYTES,   /* it had no key; its bytes were released */
     META_ERASED_MARKER,  /* a delete marker: it had no bytes */
-    META_ERASED_SHARED,  /* they did not: a copy has them, and their key. Not in
-                            commands: who applies them sees it */
+    /* Still readable, because a copy shares its bytes and their key. Commands
+     * never carry this value; apply detects the case. */
+    META_ERASED_SHARED,
     META_ERASED_HOWS
 };
 struct command_erased {
     const char *key;
     uint64_t version;                 /* a number or META_VERSION_NULL */
-    uint64_t modified_ms, size_bytes; /* as they were seen */
+    uint64_t modified_ms, size_bytes; /* as the proposer read them */
     enum meta_erased_how how;
 };
 
-/* What a command may say beside its fields; zeroed: nothing. */
+/* Optional fields of a command. A zeroed struct sets none of them. */
 struct command_more {
-    uint64_t version;         /* OBJECT_DELETE, OBJECT_TAGS, OBJECT_RETAIN,
-                                 OBJECT_HOLD, OBJECT_ATTRS; OBJECT_COPY: the
-                                 source's */
+    /* For OBJECT_DELETE, _TAGS, _RETAIN, _HOLD, _ATTRS, or a copy's source. */
+    uint64_t version;
     const uint64_t *versions; /* OBJECTS_DELETE: one for each key, or NULL */
-    /* Of what a put, a copy or an upload makes; OBJECT_TAGS, OBJECT_RETAIN and
-     * OBJECT_HOLD: of what is there. */
-    const void *tags; /* not NULL: these (OBJECT_COPY: else the source's) */
+    /* These apply to the version that a put, copy or upload creates, or to the
+     * existing version for OBJECT_TAGS, OBJECT_RETAIN and OBJECT_HOLD. */
+    const void *tags; /* if NULL, OBJECT_COPY keeps the source's tags */
     size_t tags_len;
     enum meta_lock_mode lock; /* NONE: the bucket's default */
-    uint64_t retain_ms;       /* until when */
+    uint64_t retain_ms;       /* retain until this time */
     bool hold;
-    bool bypass; /* GOVERNANCE does not hold: the one who asks may do that */
-    bool locked; /* BUCKET_CREATE: with Object Lock, and versions kept */
-    bool posted, copied; /* OBJECT_PUT: by a form, of other bytes that are in
-                            the store; its event says so */
-    /* OBJECT_PUT, OBJECT_DELETE, UPLOAD_COMPLETE: the device that delivers it
-     * (0: none does), the sequence that it has there (from 1), and the lowest
-     * that may still come; all below @floor counts as delivered. ERR_EXISTS: it
-     * was delivered, and nothing is changed; ERR_DENIED: there is no such
-     * device, or it was revoked; ERR_LIMIT: META_DELIVERED_MAX above @floor. */
+    bool bypass; /* the requester may bypass GOVERNANCE retention */
+    bool locked; /* BUCKET_CREATE: enable Object Lock and versioning */
+    /* OBJECT_PUT: it came from a POST form, or was copied from bytes in the
+     * store. Its event reports that. */
+    bool posted, copied;
+    /* For OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE: the sending device (or
+     * 0), its sequence number (from 1), and the lowest that it may still send.
+     * Lower ones count as delivered. A repeated delivery changes nothing and
+     * gets ERR_EXISTS. ERR_DENIED if the device is unknown or revoked;
+     * ERR_LIMIT if @sequence is META_DELIVERED_MAX or more above @floor. */
     uint64_t device, sequence, floor;
 };
-/* Say it of the command that was begun at byte @start of @out and ends there.
- * Once for a command. */
+/* Adds @more, at most once, to the last command in @out, at offset @start. */
 void command_add_more(struct buf *out, size_t start,
                       const struct command_more *more);
 
@@ -314,12 +312,12 @@ void command_bucket_create(struct buf *out, const char *bucket,
 /* ERR_NO_BUCKET, ERR_BUCKET_NOT_EMPTY (objects or uploads in progress). */
 void command_bucket_delete(struct buf *out, const char *bucket);
 
-/* What a bucket is told to be, a kind each: X(name, wire value). Values are the
- * gateway's own bytes but for those that apply itself obeys: VERSIONING is one
- * byte, 1 enabled or 2 suspended; OBJECT_LOCK is META_LOCK_CONFIG bytes: u8
- * mode of the default retention (0: none), u8 unit (1 days, 2 years), u16 zero,
- * u32 how many; STORE_POLICY is a document of policy/store_policy.h, of this
- * bucket, and ERR_POLICY where it would weaken what compliance retains. */
+/* The kinds of bucket configuration: X(name, wire value). Apply reads these,
+ * and the gateway encodes the rest. VERSIONING is one byte: 1 enabled, 2
+ * suspended. OBJECT_LOCK is the default retention in META_LOCK_CONFIG bytes: u8
+ * mode (0: none), u8 unit (1 days, 2 years), u16 zero, u32 count. STORE_POLICY
+ * is this bucket's document (policy/store_policy.h); it gets ERR_POLICY if it
+ * would weaken compliance retention. */
 #define META_CONFIG_TABLE(X) \
     X(VERSIONING, 1)         \
     X(OBJECT_LOCK, 2)        \
@@ -355,69 +353,64 @@ enum meta_config_kind {
 #define META_LOCK_CONFIG 8
 #define META_LOCK_DAYS 1
 #define META_LOCK_YEARS 2
-#define META_LOCK_COUNT_MAX 36500 /* AWS: days of a default retention */
+#define META_LOCK_COUNT_MAX 36500 /* days of default retention, as in AWS */
 
-/* ERR_NO_BUCKET. @len 0: as if it was never set; VERSIONING and OBJECT_LOCK,
- * once set, cannot be so. ERR_BUCKET_STATE: Object Lock where versions are not
- * kept, or the other way round. NOTIFICATION begins with rules (event.h);
- * ERR_NOT_FOUND: they name a target that is not there. REPLICATION begins with
- * the name of a remote (command_link.h): ERR_NOT_FOUND likewise, and
- * ERR_BUCKET_STATE where versions are not kept. */
+/* Sets a configuration; @len 0 removes it, except VERSIONING and OBJECT_LOCK.
+ * NOTIFICATION starts with rules (event.h), and REPLICATION with a remote's
+ * name (command_link.h); ERR_NOT_FOUND if a target or the remote is unknown.
+ * ERR_BUCKET_STATE if Object Lock or REPLICATION would be set without
+ * versioning. ERR_NO_BUCKET. */
 void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
-/* ERR_NO_BUCKET, ERR_PRECONDITION, ERR_NO_KEY. Replaces what the key named,
- * whose bytes become garbage when nothing else refers to them, unless its
- * bucket keeps versions. ERR_NO_LOCK: it asks for what only a bucket with
- * Object Lock has; ERR_RETAINED: what it would replace is. */
+/* Stores an object. Without versioning it replaces the old one, whose bytes
+ * become garbage unless shared. ERR_NO_BUCKET, ERR_PRECONDITION, ERR_NO_KEY;
+ * ERR_NO_LOCK if it needs Object Lock and the bucket has none; ERR_RETAINED if
+ * the version that it would replace is locked. */
 void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
                         const void *attrs, size_t attrs_len, uint64_t time_ms);
-/* The same bytes, stored anew: @content, a manifest, takes the place of the one
- * of the run @hi, @lo (low 24 bits clear) in the body, or in its part @part
- * (0: it has none); @hi and @lo 0: in the place of bytes that stand in the row.
- * ERR_PRECONDITION: that is no longer what it has, as it was
- * replaced, deleted or recoded meanwhile. What it had becomes garbage when
- * nothing else refers to it. */
+/* Points @body, or its part @part if not 0, to the manifest @content of the
+ * same bytes stored anew. It replaces the run @hi, @lo (low 24 bits clear), or
+ * inline bytes if both are 0. The old run becomes garbage unless it is shared.
+ * ERR_PRECONDITION if the body was replaced, deleted or recoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
-/* A missing key or version is no error (unless if_match). Without a version in
- * a bucket that keeps them: makes a delete marker. ERR_NO_BUCKET,
- * ERR_RETAINED. */
+/* Deletes a version; if none is named in a versioned bucket, it creates a
+ * delete marker. A missing key or version is an error only with if_match.
+ * ERR_NO_BUCKET, ERR_RETAINED. */
 void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            const struct meta_condition *condition,
                            uint64_t time_ms);
-/* Up to META_DELETE_MAX keys; @etags[i] is a condition or NULL; the result
- * has a code for each, to which these are added: */
-#define META_CODE_MADE_MARKER                                                \
-    0x80                          /* the answer's version + i; or it is null \
-                                   */
-#define META_CODE_WAS_MARKER 0x40 /* the version that was removed */
+/* Deletes up to META_DELETE_MAX keys; @etags[i] is a condition or NULL. The
+ * answer has a code for each key, which holds a status and these flags: */
+#define META_CODE_MADE_MARKER 0x80 /* its id: answer's version + i, or null */
+#define META_CODE_WAS_MARKER 0x40  /* the removed version was a marker */
 #define META_CODE_STATUS 0x3f
 void command_objects_delete(struct buf *out, const char *bucket,
                             const char *const *keys, const char *const *etags,
                             size_t count, uint64_t time_ms);
-/* Share the source's bytes under a new name. @body is the source's body id as
- * read by the proposer: when it changed since, ERR_PRECONDITION and the
- * proposer reads again. @attrs and @etag are the new object's. */
+/* Creates an object with @attrs and @etag that shares the source's bytes. @body
+ * is the source's body id as the proposer read it. If that has changed, the
+ * answer is ERR_PRECONDITION and the proposer must read it again. */
 void command_object_copy(struct buf *out, const char *src_bucket,
                          const char *src_key, uint64_t body, const char *bucket,
                          const char *key,
                          const struct meta_condition *condition,
                          const char *etag, const void *attrs, size_t attrs_len,
                          uint64_t time_ms);
-/* Set what @type says (OBJECT_TAGS, OBJECT_RETAIN, OBJECT_HOLD) of a version,
- * as in @more. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER,
- * ERR_NO_LOCK, ERR_RETAINED: it would be held shorter or less strictly than it
- * is, and must not; ERR_BAD_INPUT: until a time that is past. */
+/* Sets a version's tags, retention or hold (@type OBJECT_TAGS, _RETAIN, _HOLD)
+ * from @more. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER,
+ * ERR_NO_LOCK; ERR_RETAINED if it would shorten or weaken a retention without
+ * the right to; ERR_BAD_INPUT if the retention ends in the past. */
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
-/* Let the version @which have other attrs, if it still has those that were
- * read. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER;
- * ERR_PRECONDITION: it has others now. */
+/* Replaces the attrs of version @which if they still equal @read, else
+ * ERR_PRECONDITION. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION,
+ * ERR_IS_MARKER. */
 void command_object_attrs(struct buf *out, const char *bucket, const char *key,
                           uint64_t which, const void *read, size_t read_len,
                           const void *attrs, size_t attrs_len,
@@ -427,22 +420,22 @@ void command_upload_create(struct buf *out, const char *bucket, const char *key,
                            const uint8_t upload[META_UPLOAD_ID],
                            const void *attrs, size_t attrs_len,
                            uint64_t time_ms);
-/* ERR_NO_UPLOAD. @number 1..META_PARTS_MAX. A part put again replaces. @check
- * (may be NULL) is the part's checksum text, shown in listings. */
+/* Stores or replaces part @number (1..META_PARTS_MAX). @check is NULL or the
+ * part's checksum as text, which listings show. ERR_NO_UPLOAD. */
 void command_part_put(struct buf *out, const uint8_t upload[META_UPLOAD_ID],
                       uint32_t number, const struct meta_content *content,
                       const char *etag, const char *check, uint64_t time_ms);
 
 struct command_part {
     uint32_t number;
-    const char *etag; /* as the part must have it */
+    const char *etag; /* the ETag that the part must have */
 };
 
-/* Join parts into the object; parts not listed become garbage. @etag and
- * @attrs are the object's, computed by the proposer from the parts that it
- * read; apply checks that they still have these etags. ERR_NO_UPLOAD (also when
- * bucket or key differ), ERR_BAD_PART, ERR_PART_ORDER, ERR_PART_TOO_SMALL (a
- * part but the last under @part_min bytes), ERR_PRECONDITION. */
+/* Joins the parts into an object; unlisted parts become garbage. The proposer
+ * computes the object's @etag and @attrs from the parts, and apply checks that
+ * their ETags are unchanged. ERR_NO_UPLOAD (also for a wrong bucket or key),
+ * ERR_BAD_PART, ERR_PART_ORDER, ERR_PRECONDITION; ERR_PART_TOO_SMALL if a part
+ * other than the last has fewer than @part_min bytes. */
 void command_upload_complete(
     struct buf *out, const char *bucket, const char *key,
     const uint8_t upload[META_UPLOAD_ID], const struct command_part *parts,
@@ -452,20 +445,18 @@ void command_upload_complete(
 void command_upload_abort(struct buf *out, const char *bucket, const char *key,
                           const uint8_t upload[META_UPLOAD_ID],
                           uint64_t time_ms);
-/* The runs of these garbage rows are gone from the drives. */
+/* Removes garbage rows whose runs have been deleted from the drives. */
 void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
 
-/* The drives and placement groups; @layout is opaque here (see
- * store/open/layout.h) but for its epoch, which must be one more than that of
- * the layout in place, else ERR_PRECONDITION. */
+/* Sets the layout (store/open/layout.h), which apply does not parse. @epoch
+ * must be the current layout's epoch plus one, else ERR_PRECONDITION. */
 void command_layout_set(struct buf *out, uint32_t epoch, const void *layout,
                         size_t len);
 
-/* ---- the registry: which servers, drives and join tokens there are ----
- * With a refusal the answer's body is an enum command_refusal, which says more
- * than the status. Commands but CLUSTER_INIT are ERR_PRECONDITION before a
- * cluster was made. Those that change a server or a drive raise the registry's
- * revision. */
+/* ---- the registry of servers, drives and join tokens ----
+ * If a command is refused, the answer's body is an enum command_refusal with
+ * the exact reason. Before CLUSTER_INIT, all others get ERR_PRECONDITION. Each
+ * change of a server or drive raises the registry's revision. */
 
 enum meta_server_role {
     META_SERVER_GATEWAY = 1,
@@ -515,7 +506,7 @@ enum meta_drive_state {
     X(OLDER, 29,                                                           \
       "all servers of the cluster have a newer Godwit by now: it needs "   \
       "theirs")
-/* ... and of policies of buckets: meta/apply/apply_policy.c. */
+/* Refusals that bucket policies cause (meta/apply/apply_policy.c). */
 #define COMMAND_POLICY_REFUSALS(X)                                             \
     X(UNSEALED, 24, "the bucket's policy wants it sealed otherwise")           \
     X(WEAKER, 25, "what a policy retains by compliance, it goes on to retain") \
@@ -534,15 +525,14 @@ enum command_refusal {
 #undef X
 };
 
-/* The text for an answer's body; NULL when it is no refusal of the table. */
+/* Returns the message for an answer's body, or NULL if it is not a refusal. */
 const char *command_refusal_text(uint64_t body);
 
-/* As CLUSTER_INIT and SERVER_JOIN take them: META_NAME_MAX, META_ZONE_MAX. */
+/* These check names as apply does; see META_NAME_MAX and META_ZONE_MAX. */
 bool command_is_server_name(const char *text);
 bool command_is_zone(const char *text);
 
-/* A drive of a server. The uuid is drawn by the proposer: the same one again is
- * the same drive asked for twice. */
+/* The proposer picks a random uuid, so that apply can recognize a retry. */
 struct command_drive {
     uint32_t weight; /* MiB, > 0 */
     uint8_t uuid[META_DRIVE_UUID];
@@ -555,74 +545,73 @@ struct command_server {
     const char *zone;
     uint32_t roles; /* of enum meta_server_role, at least one */
     const uint8_t *fingerprint;
-    uint32_t format; /* what it can read and write, > 0 */
-    /* At most META_SERVER_DRIVES_MAX, none but of a node. */
+    uint32_t format; /* the highest format it supports, > 0 */
+    /* At most META_SERVER_DRIVES_MAX, and only if the server is a node. */
     const struct command_drive *drives;
     size_t drive_count;
 };
 
-/* Make the cluster and its first server (id 1, role meta at least), whose
- * drives are 0, 1, ... The same again is no error; ERR_EXISTS for another.
- * Gives the server's id. */
+/* Creates the cluster and its first server, which needs the role meta and gets
+ * id 1 and drive ids 0, 1, ... Answers with the server's id. Repeating it is
+ * not an error, but a different cluster gets ERR_EXISTS. */
 void command_cluster_init(struct buf *out,
                           const uint8_t cluster[META_CLUSTER_ID],
                           const struct command_server *server,
                           uint64_t time_ms);
-/* Let @uses servers join before @expires_ms (> @time_ms). ERR_EXISTS: the same
- * was made before; ERR_LIMIT over META_TOKENS_MAX that can still be used. */
+/* Creates a token that lets @uses servers join before @expires_ms (> @time_ms).
+ * ERR_EXISTS for a duplicate; ERR_LIMIT beyond META_TOKENS_MAX usable
+ * tokens. */
 void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
                           uint32_t uses, uint64_t expires_ms, const char *note,
                           uint64_t time_ms);
 /* ERR_NOT_FOUND. */
 void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
-/* ERR_DENIED: the token is not known, expired at @time_ms or used up, or the
- * fingerprint is a removed server's. ERR_EXISTS: a living server has the name
- * or address, or one of the drives is known. ERR_LIMIT. Gives the server's id.
- *
- * A fingerprint that has joined gets the same id again, and nothing is changed,
- * whatever else the command says; for that the token must not have expired,
- * and have a use left or be the one that it joined with. */
+/* Adds a server and answers with its id. ERR_DENIED if the token is unknown,
+ * expired at @time_ms or used up, or the fingerprint is a removed server's.
+ * ERR_EXISTS if an active server has the name or address, or a drive is known.
+ * ERR_LIMIT. A fingerprint that has already joined gets its id again and
+ * nothing changes, whatever the other fields say. Its token must then be
+ * unexpired, and either have a use left or be the one that it joined with. */
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
-/* What is to become other: NULL and 0 leave it as it is. */
+/* New values for a server. NULL or 0 leaves a field unchanged. */
 struct command_server_update {
     const char *address, *endpoint, *zone;
     uint32_t roles, format;
 };
-/* ERR_NOT_FOUND, ERR_EXISTS (address), ERR_LIMIT, ERR_PRECONDITION: it was
- * removed, would not be a node and has drives, or would not keep the catalogue
- * and is the last that does. */
+/* ERR_NOT_FOUND, ERR_EXISTS (address), ERR_LIMIT; ERR_PRECONDITION if it was
+ * removed, would lose the role node while it has drives, or would lose the role
+ * meta as the last server with it. */
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update);
-/* Joined or draining. ERR_NOT_FOUND, ERR_PRECONDITION: it was removed. The
- * states of its drives stay: those of a draining server are to be emptied. */
+/* Sets JOINED or DRAINING. Its drives keep their states, but those of a
+ * draining server are drained. ERR_NOT_FOUND; ERR_PRECONDITION if removed. */
 void command_server_state(struct buf *out, uint32_t server,
                           enum meta_server_state state);
-/* ERR_NOT_FOUND, ERR_PRECONDITION: drives of it are not removed, unless @force,
- * with which they are removed too; or it is the last that keeps the catalogue.
- * Again is no error. */
+/* Removes a server, and with @force its drives too. It is idempotent.
+ * ERR_NOT_FOUND; ERR_PRECONDITION if it still has drives and @force is not set,
+ * or if it is the last server with the role meta. */
 void command_server_remove(struct buf *out, uint32_t server, bool force);
-/* Gives the drive's id; the same again the same id. ERR_NOT_FOUND (server),
- * ERR_EXISTS (uuid), ERR_LIMIT, ERR_PRECONDITION: the server was removed or is
- * no node. */
+/* Answers with the drive's id (idempotent). ERR_NOT_FOUND (server), ERR_EXISTS
+ * (uuid), ERR_LIMIT; ERR_PRECONDITION if the server is removed or not a
+ * node. */
 void command_drive_add(struct buf *out, uint32_t server,
                        const struct command_drive *drive, uint64_t time_ms);
-/* ERR_NOT_FOUND, ERR_PRECONDITION: it was removed. To be removed, no group of
- * the layout may name it: the proposer has seen to that in the layout of
- * @epoch (0: there is none), and when that is no longer the one in place,
- * ERR_PRECONDITION, unless @force. Removed again is no error. */
+/* Sets a drive's state. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed, but
+ * removal is idempotent. Before a removal the proposer checks that no placement
+ * group in layout @epoch (0: no layout) uses the drive. If that layout is no
+ * longer current, the answer is ERR_PRECONDITION unless @force is set. */
 void command_drive_state(struct buf *out, uint16_t drive,
                          enum meta_drive_state state, uint32_t epoch,
                          bool force);
-/* ERR_NOT_FOUND, ERR_PRECONDITION: it was removed. @weight > 0. */
+/* @weight must be > 0. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed. */
 void command_drive_weight(struct buf *out, uint16_t drive, uint32_t weight);
-/* What the rules of a bucket have ended: of up to META_DELETE_MAX versions, by
- * ids of META_VERSION_*. One is only let go when it is still what was seen, of
- * that time and size; when the cluster's time has reached @due_ms; and when
- * nothing retains it. META_VERSION_CURRENT deletes what the key names, as its
- * bucket has it; any other one is removed for good, if the key does not name
- * it. ERR_NO_BUCKET; all else is left as it is, without a word. */
+/* Expires up to META_DELETE_MAX versions under a bucket's rules. It silently
+ * skips a version whose time or size has changed, that is locked, or whose
+ * @due_ms the cluster time has not reached. META_VERSION_CURRENT acts like a
+ * delete without a version id. Any other version is removed permanently, unless
+ * it is the current one. ERR_NO_BUCKET. */
 struct command_expiry {
     const char *key;
     uint64_t version;
@@ -632,20 +621,20 @@ struct command_expiry {
 void command_expire(struct buf *out, const char *bucket,
                     const struct command_expiry *items, size_t count,
                     uint64_t time_ms);
-/* From now on the bucket has an index of when to look at each key (meta_due.h):
- * first META_DUE_FILLING, while it is not whole yet, then the rules that @rules
- * stands for. Whoever fills it began at @position (meta_position);
- * ERR_PRECONDITION: somebody else has begun since, or the bucket is another of
- * that name. META_DUE_NONE: it is to have none; removes up to META_DELETE_MAX
- * times, and gives as the body whether more are left. ERR_NO_BUCKET. */
+/* Sets the state of a bucket's due index (meta_due.h): META_DUE_FILLING while
+ * it is being built, then a value that identifies the rules. @position is the
+ * meta_position at which the build began; ERR_PRECONDITION if another has begun
+ * since or the bucket was recreated. META_DUE_NONE drops the index, up to
+ * META_DELETE_MAX rows at a time; the answer's body says whether more remain.
+ * ERR_NO_BUCKET. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
                        uint64_t position);
-/* When to look at up to META_DELETE_MAX keys again; 0: not before they change.
- * With them all changes up to number @changes (0: none) have been seen.
- * ERR_PRECONDITION: somebody else has looked at keys later than at @position
- * (meta_position), where this begins. ERR_NO_BUCKET. */
+/* Sets when to check up to META_DELETE_MAX keys again (0: when they change),
+ * and marks changes up to number @changes (0: none) as seen. @position is the
+ * meta_position at which the caller began to read; ERR_PRECONDITION if another
+ * caller has read keys at a later one. ERR_NO_BUCKET. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -653,73 +642,70 @@ struct command_due {
 void command_due_times(struct buf *out, const char *bucket, uint64_t position,
                        uint64_t changes, const struct command_due *items,
                        size_t count);
-/* Ask for an erasure; gives its number as the body. ERR_NO_BUCKET, ERR_LIMIT:
- * too many are not done. */
+/* Requests an erasure; the answer's body is its number. ERR_NO_BUCKET;
+ * ERR_LIMIT if too many requests are unfinished. */
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
-/* A pass of erasure @request over what its bucket has: with @begin what kept
- * the pass before from its end is forgotten. Up to META_DELETE_MAX versions are
- * removed for good, if they are still what was seen. One that is on hold, or
- * retained (by whichever mode), stays and is counted: hold beats retention
- * beats erasure. With @end the request is done, unless something stayed.
- * ERR_NOT_FOUND; ERR_PRECONDITION: it is done or was cancelled. */
+/* One step of a pass of erasure @request: permanently removes up to
+ * META_DELETE_MAX versions, if unchanged. Versions under legal hold or any
+ * retention are kept and counted: hold beats retention, which beats erasure.
+ * @begin resets those counts; @end completes the request unless a version was
+ * kept. ERR_NOT_FOUND; ERR_PRECONDITION if it is complete or cancelled. */
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* The command ERASE_SOME @some for one partition of several, with those items
- * only of which @of[i] is @which; the first has the request, the others a row
- * of what they did for it. The answer's body says how many versions stayed
- * there; @kept: in any of the others, which the first is to know. */
+/* Encodes the share of the ERASE_SOME @some for one partition: the items whose
+ * @of[i] is @which. The first partition holds the request, and each other one a
+ * row of its own results. The answer's body counts the versions kept there.
+ * @kept tells the first partition that another one kept a version. */
 void command_erase_share(struct buf *out, const struct command *some,
                          const char *bucket, const uint16_t *of, unsigned which,
                          bool kept);
-/* For each partition but the first: what it has by now was there when erasure
- * @request was asked for, and what comes later was not. Said again it changes
- * nothing. */
+/* Makes a partition other than the first record that its present versions, and
+ * no later ones, existed when erasure @request was made. It is idempotent. */
 void command_erase_place(struct buf *out, const char *bucket, uint64_t request);
-/* What was not erased stays. ERR_NOT_FOUND, ERR_PRECONDITION as above. */
+/* Cancels a request and keeps what is left. Errors are as for ERASE_SOME. */
 void command_erase_cancel(struct buf *out, uint64_t request);
-/* Server @server has nothing left of what was erased up to log index @upto. */
+/* Records that @server has no trace of erasures up to log index @upto. */
 void command_erase_clean(struct buf *out, uint32_t server, uint64_t upto);
-/* What the clocks of servers say, in order of their ids; alone one, of any id.
- * The cluster's time becomes what a majority of the living servers that keep
- * the catalogue have reached, if that is later. ERR_PRECONDITION: no majority
- * of them is named. */
+/* Reports the servers' clocks, ordered by id; a single server reports one, with
+ * any id. The cluster time advances to the time that a majority of the active
+ * meta servers have reached. ERR_PRECONDITION if no majority is listed. */
 struct command_clock {
     uint32_t server;
     uint64_t time_ms;
 };
 void command_clock_vote(struct buf *out, const struct command_clock *votes,
                         size_t count);
-/* The same, but the time also follows a majority whose clocks were set back.
- * The latest that it has been is remembered: what is retained for some days
- * from now on counts them from there. */
+/* The same, but the time also goes back if a majority of clocks did. The
+ * highest time so far is remembered, and new retention periods count from
+ * it. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* An operator says that the clocks are right and that the time was ahead, up to
- * @latest_ms: forget the latest that it has been. */
+/* Forgets the highest time so far, after an operator has confirmed that the
+ * clocks are right and that the time was wrongly ahead, up to @latest_ms. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
-/* As LAYOUT_SET, of a layout that was planned for the registry of @revision;
- * ERR_PRECONDITION also when that has changed since: else a layout could name
- * a drive that was removed while it was planned. */
+/* Like LAYOUT_SET, but also gets ERR_PRECONDITION if the registry is no longer
+ * at @revision. So a layout cannot use a drive removed while it was planned. */
 void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
                            const void *layout, size_t len);
 
 /* ---- partitions: partition.h ----
- * Other partitions than the first have shadows of buckets: whether versions are
- * kept, and what the lock is. */
+ * Each partition except the first holds a "shadow" of every bucket: a copy of
+ * settings such as versioning and Object Lock. */
 
 enum meta_shadow_state {
-    META_SHADOW_GONE,   /* there is no such bucket */
-    META_SHADOW_OPEN,   /* ... there is */
-    META_SHADOW_CLOSED, /* ... it is being deleted: if nothing is in it here,
-                           nothing comes, and what asks gets ERR_BUSY */
+    META_SHADOW_GONE, /* there is no such bucket */
+    META_SHADOW_OPEN, /* the bucket exists */
+    /* The bucket is being deleted. If this partition holds nothing of it,
+     * nothing can be added, and requests get ERR_BUSY. */
+    META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
-/* What the first partition has of a bucket when it has applied @revision.
- * ERR_PRECONDITION: this one was told of a later revision: read anew. CLOSED
- * gives 1 when something is in it; GONE is then ERR_BUCKET_NOT_EMPTY. */
+/* A bucket as the first partition has it at @revision. ERR_PRECONDITION if the
+ * shadow is newer; the proposer must then read again. If this partition holds
+ * data of the bucket, CLOSED answers 1 and GONE gets ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
     const char *bucket;
     uint64_t revision;
@@ -730,42 +716,41 @@ struct command_shadow {
     size_t rules_len;
     const void *policy; /* STORE_POLICY's value, or NULL */
     size_t policy_len;
-    const char *owner; /* NULL leaves it as it is */
+    const char *owner; /* NULL leaves it unchanged */
 };
 void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
-/* In the first partition: begin to delete a bucket (@ticket 0) and give the
- * ticket for it, ERR_BUSY when somebody else has begun; or let go of @ticket,
- * which is no error when it was. */
+/* For the first partition. With @ticket 0 it starts to delete a bucket and
+ * answers with a ticket, or ERR_BUSY if a deletion is already running.
+ * Otherwise it releases @ticket, which is idempotent. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
-/* The command BUCKET_DELETE at @p once more, for who has @ticket: else it is
+/* Copies the BUCKET_DELETE at @p and adds @ticket; a wrong one gets
  * ERR_BUSY. */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
-/* Say of the command AUDIT_APPEND that was begun at @start of @out and ends
- * there, that its entries are those of another partition behind number @after
- * up to @upto. ERR_PRECONDITION: others come next, as these were appended. */
+/* Marks the last command in @out, an AUDIT_APPEND at @start, as holding entries
+ * @after + 1 to @upto of another partition. It gets ERR_PRECONDITION if those
+ * are not the next ones, because they were already appended. */
 void command_of_partition(struct buf *out, size_t start, unsigned partition,
                           uint64_t after, uint64_t upto);
-/* The command at @p, of type OBJECTS_DELETE, EXPIRE or GARBAGE_DONE, once more
- * with those items only of which @of[i] is @which. */
+/* Copies the OBJECTS_DELETE, EXPIRE or GARBAGE_DONE at @p, keeping only the
+ * items whose @of[i] is @which. */
 void command_select(struct buf *out, const void *p, size_t len,
                     const uint16_t *of, unsigned which);
 /* ---- events: event.h ---- */
 
-/* Where events are sent, signed by @secret (NULL: the one that it has), and how
- * many may wait. ERR_BAD_INPUT: it is new and has no secret; ERR_LIMIT. */
+/* Sets a target's URL, its signing @secret (NULL keeps it) and its queue size
+ * @room. ERR_BAD_INPUT if a new target has no secret; ERR_LIMIT. */
 void command_event_target(struct buf *out, const char *name, const char *url,
                           const char *secret, uint64_t room, uint64_t time_ms);
-/* With all that waits for it. ERR_NOT_FOUND; ERR_PRECONDITION: the rules of a
- * bucket name it. */
+/* Removes a target and its queued events. ERR_NOT_FOUND; ERR_PRECONDITION if
+ * the rules of a bucket use it. */
 void command_event_target_remove(struct buf *out, const char *name);
-/* The target took all events up to number @upto (0: none), or did not: @trouble
- * says why ("": there is none). */
+/* Records that the target accepted all events up to number @upto (0: none).
+ * @trouble says why a delivery failed, or is "". */
 void command_event_sent(struct buf *out, const char *name, uint64_t upto,
                         const char *trouble, uint64_t time_ms);
 
-/* ---- decoding ----
- * A decoded command borrows from the bytes that it was decoded from. */
+/* ---- decoding: a decoded command points into the encoded bytes ---- */
 
 struct command_bytes {
     const uint8_t *p; /* NULL: not given */
@@ -785,8 +770,8 @@ struct command {
     struct command_bytes etag, attrs, check;
     enum command_content kind;
     uint64_t size_bytes;
-    struct command_bytes content; /* inline bytes, manifest, layout, value;
-                                     OBJECT_ATTRS: the attrs that were read */
+    /* Inline bytes, a manifest, a layout, a value, or OBJECT_ATTRS's @read. */
+    struct command_bytes content;
     uint64_t time_ms;
     uint64_t body;         /* OBJECT_COPY, BODY_RECODE */
     uint64_t part_min;     /* UPLOAD_COMPLETE */
@@ -797,7 +782,7 @@ struct command {
     /* OBJECTS_DELETE, UPLOAD_COMPLETE, GARBAGE_DONE, CLUSTER_INIT,
      * SERVER_JOIN: read with command_item */
     struct command_bytes items;
-    /* The registry's. */
+    /* Fields of the registry's commands. */
     struct command_bytes name, address, endpoint, zone, note;
     const uint8_t *cluster;     /* META_CLUSTER_ID bytes */
     const uint8_t *from, *to;   /* ROOT_KEY: META_ROOT_MARK bytes */
@@ -816,23 +801,22 @@ struct command {
     /* struct command_more */
     uint64_t version;
     struct command_bytes versions; /* u64 each; NULL: all current */
-    struct command_bytes tags;     /* NULL: not said */
+    struct command_bytes tags;     /* NULL: not given */
     enum meta_lock_mode lock;
     uint64_t retain_ms;
     bool hold, bypass, locked, posted, copied;
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor;
     struct command_bytes settings; /* DEVICE_PUT; its policy is content */
-    struct command_bytes field, value, reason, by; /* ERASE_BEGIN; by is
-                                                      GROUP_MEMBER's user */
-    uint64_t request;                              /* all others of ERASE */
-    bool begin, end;                               /* ERASE_SOME, _SHARE */
-    bool sees_copies;                              /* ... as all do by now */
-    bool kept;                                     /* ERASE_SHARE */
-    const uint8_t *code; /* META_CODE_HASH bytes, or NULL;
-                            AUDIT_CHECKPOINT: the hash */
-    /* AUDIT_APPEND. AUDIT_CHECKPOINT has its number as revision, its key as
-     * fingerprint and its signature as content. */
+    /* These are for ERASE_BEGIN. GROUP_MEMBER has its user in @by. */
+    struct command_bytes field, value, reason, by;
+    uint64_t request;    /* the other ERASE_* commands */
+    bool begin, end;     /* ERASE_SOME, _SHARE */
+    bool sees_copies;    /* ... detect shared bytes; new commands always do */
+    bool kept;           /* ERASE_SHARE */
+    const uint8_t *code; /* META_CODE_HASH bytes or NULL; a checkpoint's hash */
+    /* These are for AUDIT_APPEND. AUDIT_CHECKPOINT has its number in @revision,
+     * its key in @fingerprint and its signature in @content. */
     bool audit_set;
     struct audit_settings audit;
     struct command_bytes actor; /* read with command_read_actor */
@@ -840,48 +824,47 @@ struct command {
     uint8_t flags;              /* BUCKET_SHADOW; its lock is content */
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
     const uint8_t *amounts;     /* read with command_amount */
-    /* EVENT_TARGET: address is its URL, revision its room. EVENT_SENT: revision
-     * is the number, reason the trouble. */
-    /* REMOTE_PUT: address is its URL, field its region, by its users.
-     * OWED_TOLD: revision is the number, after when to try again, number the
-     * failures, reason the trouble. OWED_WALK: revision is the walk, value what
-     * it has reached. */
-    unsigned partition;   /* AUDIT_APPEND; 0: of the gateway */
-    uint64_t after, upto; /* ... of it; DUE_TIMES: position and changes;
-                             DUE_RULES: position; CLOCK_SET_BACK: the latest */
+    /* These commands reuse fields. EVENT_TARGET: @address (URL), @revision
+     * (room). EVENT_SENT: @revision (number), @reason (trouble). REMOTE_PUT:
+     * @address (URL), @field (region), @by (users). OWED_TOLD: @revision
+     * (number), @after (retry time), @number (failures), @reason (trouble).
+     * OWED_WALK: @revision (walk id), @value (key reached). */
+    unsigned partition; /* AUDIT_APPEND: the source; 0 for a gateway */
+    /* AUDIT_APPEND: the range in @partition. DUE_TIMES: position and changes.
+     * DUE_RULES: position. CLOCK_SET_BACK: latest_ms. */
+    uint64_t after, upto;
 };
 
 struct command_item {
-    struct command_bytes key;  /* OBJECTS_DELETE, EXPIRE; AUDIT_APPEND: the
-                                  draft; ROOT_KEY: a name */
-    struct command_bytes etag; /* OBJECTS_DELETE, UPLOAD_COMPLETE; ROOT_KEY:
-                                  the key as it is wrapped */
-    uint32_t number;           /* UPLOAD_COMPLETE; CLOCK_VOTE, CLOCK_FOLLOW:
-                                  server; ROOT_KEY */
-    uint64_t id;               /* GARBAGE_DONE; CLOCK_VOTE, _FOLLOW: its time */
-    uint32_t weight;           /* CLUSTER_INIT, SERVER_JOIN */
-    const uint8_t *uuid;       /* CLUSTER_INIT, SERVER_JOIN */
-    uint64_t version, modified_ms, size_bytes, due_ms; /* EXPIRE, ERASE_SOME;
-                                                          DUE_TIMES: due_ms */
-    uint8_t how;                                       /* ERASE_SOME */
+    /* OBJECTS_DELETE, EXPIRE; the draft of AUDIT_APPEND; a name in ROOT_KEY. */
+    struct command_bytes key;
+    /* OBJECTS_DELETE, UPLOAD_COMPLETE; the wrapped key in ROOT_KEY. */
+    struct command_bytes etag;
+    uint32_t
+        number;  /* UPLOAD_COMPLETE, ROOT_KEY; CLOCK_VOTE, _FOLLOW: server */
+    uint64_t id; /* GARBAGE_DONE; CLOCK_VOTE, _FOLLOW: its time */
+    uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
+    const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
+    /* These are for EXPIRE and ERASE_SOME; DUE_TIMES uses only @due_ms. */
+    uint64_t version, modified_ms, size_bytes, due_ms;
+    uint8_t how; /* ERASE_SOME */
 };
 
-/* Decode one whole command, items included; ERR_BAD_INPUT says what is wrong
- * and where. */
+/* Decodes a command and its items. ERR_BAD_INPUT says what is bad and where. */
 int command_decode(const void *p, size_t len, struct command *out,
                    struct err *err);
-/* The next item; call it at most @c->count times on a decoded command, with
- * *@at 0 at first. */
+/* Reads the next item of @c. Start with *@at 0, and stop after @c->count. */
 void command_item(const struct command *c, size_t *at,
                   struct command_item *out);
-/* Request, user, access key and address of who had it proposed; false: that is
- * not known. */
+/* Gets the actor's request id, user, access key and address. Returns false if
+ * the command has no actor. */
 bool command_read_actor(const struct command *c, uint32_t *server,
                         struct command_bytes out[4]);
-/* The type of an encoded command without decoding it; 0 when empty. */
+/* Returns the type of an encoded command without decoding it, or 0 if empty. */
 int command_peek(const void *p, size_t len);
 const char *command_name(int type);
-/* Does it add something, so that it is refused when space is short? */
+/* Returns true if the command adds data, and so is refused when space is
+ * low. */
 bool command_adds(int type);
 
 /* ---- many commands as one log entry ---- */
@@ -889,7 +872,7 @@ bool command_adds(int type);
 #define COMMAND_BATCH_MAX 1000
 #define COMMAND_BATCH_BYTES_MAX (4 << 20)
 
-/* Bytes that @count commands of @bytes in all take in an entry. */
+/* Returns the size of an entry with @count commands that total @bytes. */
 size_t command_batch_size(size_t count, size_t bytes);
 
 struct command_batch {
@@ -897,14 +880,14 @@ struct command_batch {
     size_t left;
     uint32_t count; /* commands not yet read */
 };
-/* Write the head of an entry at @p; gives where the first command goes. */
+/* Writes an entry's header at @p, and returns where the first command goes. */
 uint8_t *command_batch_head(uint8_t *p, size_t count);
-/* Write one command at @at; gives where the next one goes. */
+/* Writes one command at @at, and returns where the next one goes. */
 uint8_t *command_batch_put(uint8_t *at, const void *command, size_t len);
-/* ERR_CORRUPT when the entry is not one. */
+/* Starts reading an entry. Returns ERR_CORRUPT if it is not a valid batch. */
 int command_batch_open(struct command_batch *b, const void *p, size_t len,
                        struct err *err);
-/* The next command's bytes; false at the end. */
+/* Gets the bytes of the next command. Returns false at the end. */
 bool command_batch_next(struct command_batch *b, struct command_bytes *out);
 
 #endif

@@ -1,9 +1,10 @@
-/* command_link.h: commands about other stores and what they must still hear.
+/* command_link.h: commands for replicating buckets to other stores.
  *
- * A remote is another store: an address and a key. A bucket with a value of
- * META_CONFIG_REPLICATION is linked to a bucket of one. Every change of its
- * versions is then *owed*: it has a row from the transaction of the change
- * until the remote has confirmed it (docs/DISK.md).
+ * A *remote* is another store, given by an address and an access key. A bucket
+ * with META_CONFIG_REPLICATION set is *linked* to a bucket of a remote. Every
+ * change of its versions is then *owed*: the change's transaction adds a row,
+ * which stays until the remote has confirmed the change (docs/DISK.md). A
+ * *walk* scans the bucket for versions that are older than the link.
  *
  * Pure functions. Threads: any.
  */
@@ -22,48 +23,50 @@ struct buf;
 #define META_REMOTE_NAME_MAX 63
 #define META_REMOTE_URL_MAX 1024
 #define META_REMOTE_REGION_MAX 63
-#define META_REMOTE_SECRET_MAX 256 /* as it is sealed */
+#define META_REMOTE_SECRET_MAX 256 /* bytes after sealing */
 #define META_REMOTE_USERS_MAX 4096
 #define META_OWED_TROUBLE_MAX 255
 
-/* What is owed of a version, as a set. */
+/* Flags that say which parts of a version must still be replicated. */
 enum meta_owed_what {
-    META_OWED_NEW = 1,  /* it was made: bytes and all that is said of it */
-    META_OWED_TAGS = 2, /* the tags that it has now */
+    META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
+    META_OWED_TAGS = 2, /* its current tags */
     META_OWED_LOCK = 4, /* its retention and its legal hold */
-    META_OWED_WALK = 8, /* it is older than the link: the remote may have it */
+    META_OWED_WALK = 8, /* older than the link; the remote may have it */
 };
 
 struct command_remote {
     const char *name, *url, *region, *access_key;
-    const void *secret; /* sealed by the store: apply keeps it as it is */
+    const void *secret; /* already sealed; apply stores it unchanged */
     size_t secret_len;
-    const char *users; /* whose buckets may be linked to it, by commas */
+    const char *users; /* comma-separated users whose buckets may link to it */
 };
-/* Make a remote, or change it. ERR_LIMIT. */
+/* Creates or changes a remote. Fails with ERR_LIMIT if there are too many. */
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms);
-/* ERR_NOT_FOUND; ERR_PRECONDITION: a bucket is linked to it. */
+/* Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if a bucket is linked to it. */
 void command_remote_remove(struct buf *out, const char *name);
 
-/* What became of a row of what is owed. It was read at @number: a change since
- * then stays owed. @again_ms 0: the remote has it; else it is to be tried again
- * then, and @trouble says why. ERR_NO_BUCKET. */
+/* The result of trying to replicate an owed row. @number is the row's number
+ * when it was read; any later change stays owed. @again_ms is 0 if the remote
+ * confirmed the change. Otherwise it is the time of the next attempt, and
+ * @trouble says why this one failed. The command can fail with
+ * ERR_NO_BUCKET. */
 struct command_owed {
     const char *key;
     uint64_t version; /* a number or META_VERSION_NULL */
     uint64_t number;
     uint64_t again_ms;
-    uint32_t fails; /* in a row */
+    uint32_t fails; /* consecutive failures */
     const char *trouble;
 };
 void command_owed_told(struct buf *out, const char *bucket,
                        const struct command_owed *o);
 
-/* Versions that were there before the link are owed from now on, up to
- * META_DELETE_MAX, if their keys still name them. The walk @id has reached the
- * key @reached, or (@end) the last one. ERR_NO_BUCKET; ERR_PRECONDITION: the
- * bucket is not linked. One partition's: of its own keys. */
+/* Marks up to META_DELETE_MAX versions from before the link as owed, if they
+ * are still current. It also records that walk @id has reached the key
+ * @reached, or the last key if @end is set. All keys must be in one partition.
+ * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
 struct command_walked {
     const char *key;
     uint64_t version;
@@ -73,10 +76,11 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
 
-/* A value of META_CONFIG_REPLICATION: u64 since when the bucket is linked, u8
- * length and name of the remote, then the document. */
+/* Begins a value of META_CONFIG_REPLICATION, which consists of the u64 time
+ * when the bucket was linked, the u8 length and name of the remote, and then
+ * the document. */
 void command_link_begin(struct buf *out, const char *remote);
-/* Gives the length of what is before the document; 0: it is none. */
+/* Returns the offset of the document in @value, or 0 if it is malformed. */
 size_t command_link_remote(const void *value, size_t len,
                            struct command_bytes *remote);
 uint64_t command_link_since(const void *value);

@@ -1,7 +1,7 @@
 /* command_usage.h: commands that count what buckets hold, and limit it.
  *
- * A limit has a subject: the name of a bucket, or "account/" and the owner of
- * buckets. The first partition keeps the limits. Apply does not read them,
+ * A limit has a subject: the name of a bucket, or "account/" followed by a
+ * bucket owner. The first partition stores the limits. Apply never reads them,
  * because no command spans partitions: it enforces the *allowance* that each
  * partition has for the subject. meta/meta_limit.h keeps the sum of the
  * allowances within the limit.
@@ -21,11 +21,11 @@ struct buf;
 
 #define META_ACCOUNT_PREFIX "account/"
 #define META_SUBJECT_MAX (sizeof META_ACCOUNT_PREFIX - 1 + META_USER_MAX)
-#define META_COUNT_ROWS_MAX 10000 /* nothing else is applied meanwhile */
-/* The bucket that the count has reached when it is complete. */
+#define META_COUNT_ROWS_MAX 10000 /* a count blocks other commands */
+/* Stored as the position of the count once all buckets are counted. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
-/* What is counted of a bucket. */
+/* The counters of a bucket. */
 enum meta_count {
     META_COUNT_BYTES,        /* of all versions and of parts of open uploads */
     META_COUNT_OBJECTS,      /* current versions and open uploads */
@@ -36,17 +36,17 @@ enum meta_count {
     META_COUNTS
 };
 
-/* What a subject can be limited in. 0 means no limit. */
+/* The limits that a subject can have. A value of 0 means no limit. */
 enum meta_limit_kind {
     META_LIMIT_BYTES = META_COUNT_BYTES,
     META_LIMIT_OBJECTS = META_COUNT_OBJECTS,
-    META_LIMIT_WARN,     /* percent of the two above */
-    META_LIMIT_REQUESTS, /* a second */
-    META_LIMIT_UPLOAD,   /* bytes a second */
-    META_LIMIT_DOWNLOAD, /* bytes a second */
+    META_LIMIT_WARN,     /* warning threshold, in percent of those two */
+    META_LIMIT_REQUESTS, /* per second */
+    META_LIMIT_UPLOAD,   /* bytes per second */
+    META_LIMIT_DOWNLOAD, /* bytes per second */
     META_LIMIT_KINDS
 };
-/* What the admin API and the audit log call them. */
+/* The names of the limits in the admin API and the audit log. */
 extern const char *const meta_limit_names[META_LIMIT_KINDS];
 /* Apply enforces the first two limits against the first two counts. */
 #define META_QUOTAS 2
@@ -59,26 +59,27 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
  * on, programs that do not count refuse to open the database. */
 void command_usage_count(struct buf *out, uint32_t rows);
 
-/* Changes the limits of @subject. ERR_NO_BUCKET; ERR_BAD_INPUT: it sets
- * META_LIMIT_WARN, but neither bytes nor objects are limited. */
+/* Changes the limits of @subject. Fails with ERR_NO_BUCKET, or with
+ * ERR_BAD_INPUT if it sets META_LIMIT_WARN without a limit on bytes or
+ * objects. */
 void command_limit_set(struct buf *out, const char *subject,
                        const uint64_t value[META_LIMIT_KINDS],
                        uint64_t time_ms);
 
 /* Begins @turn in one partition: lowers the allowance of @subject to @amount
  * where it is higher. The answer's body and version are the bytes and objects
- * that the partition may now hold, or holds if that is more. ERR_PRECONDITION:
- * this turn or a later one has begun. ERR_NO_BUCKET. */
+ * that the partition may now hold, or its usage if that is higher. Fails with
+ * ERR_NO_BUCKET, or ERR_PRECONDITION if this turn or a later one has begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
-/* Ends @turn: sets the allowance to @amount. ERR_PRECONDITION: another turn has
- * begun since. ERR_NO_BUCKET. */
+/* Ends @turn by setting the allowance to @amount. Fails with ERR_NO_BUCKET, or
+ * ERR_PRECONDITION if another turn has begun since. */
 void command_allowance_set(struct buf *out, const char *subject, uint64_t turn,
                            const uint64_t amount[META_QUOTAS]);
 
-/* Makes the OBJECT_PUT that begins at @start of @out take the place of an open
- * upload of its key, which ends in the same step. ERR_NO_UPLOAD. Call it after
- * command_add_more. */
+/* Makes the OBJECT_PUT at offset @start of @out atomically replace an open
+ * upload of its key; it fails with ERR_NO_UPLOAD if there is none. Call this
+ * after command_add_more. */
 void command_add_upload(struct buf *out, size_t start,
                         const uint8_t upload[META_UPLOAD_ID]);
 

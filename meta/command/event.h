@@ -1,9 +1,9 @@
-/* event.h: what buckets tell of their objects, as bytes.
+/* event.h: the encoding of event notifications and their rules.
  *
- * Rules say which events of a bucket go to which target; they stand at the
- * beginning of the bucket's META_CONFIG_NOTIFICATION, and apply obeys them. An
- * event is recorded with the change that it tells of, in the same transaction,
- * and stays until its target has taken it. docs/DISK.md gives both by offset.
+ * Rules say which events of a bucket go to which target. They are stored at the
+ * start of the bucket's META_CONFIG_NOTIFICATION, and apply evaluates them. An
+ * event is recorded in the same transaction as its change, and is kept until
+ * its target has accepted it. docs/DISK.md gives both encodings.
  *
  * Threads: any.
  */
@@ -18,10 +18,10 @@
 
 struct buf;
 
-#define EVENT_RULES_MAX 100 /* AWS: of a bucket */
+#define EVENT_RULES_MAX 100 /* per bucket, as in AWS */
 #define EVENT_ID_MAX 255    /* bytes of a rule's id */
 
-/* X(name, what S3 calls it behind "s3:"); their order is kept in rows. */
+/* X(name, S3's name after "s3:"). Rows store the index, so keep the order. */
 #define EVENT_TABLE(X)                                           \
     X(PUT, "ObjectCreated:Put")                                  \
     X(POST, "ObjectCreated:Post")                                \
@@ -34,7 +34,7 @@ struct buf;
     X(TAGGED, "ObjectTagging:Put")                               \
     X(UNTAGGED, "ObjectTagging:Delete")                          \
     X(ACL, "ObjectAcl:Put")                                      \
-    X(TEST, "TestEvent") /* the bucket was told to send to the target */
+    X(TEST, "TestEvent") /* the bucket was set to use the target */
 
 enum event_type {
 #define X(name, text) EVENT_##name,
@@ -43,17 +43,18 @@ enum event_type {
         EVENT_TYPES
 };
 const char *event_name(enum event_type type);
-/* Those that "s3:ObjectCreated:*" or "s3:ObjectCreated:Put" names, as a set of
- * 1 << type; 0: there is no such event here. */
+/* Returns the events that a name such as "s3:ObjectCreated:*" or
+ * "s3:ObjectCreated:Put" matches, as bits 1 << type; 0 if it is not
+ * supported. */
 uint32_t event_set(const char *name);
 
 /* ---- rules ---- */
 
 struct event_rule {
-    uint32_t events; /* a set */
+    uint32_t events; /* bits 1 << type */
     struct command_bytes target, id, prefix, suffix;
 };
-/* Begin with the number of rules, at most EVENT_RULES_MAX, then each. */
+/* Write the count of rules first (at most EVENT_RULES_MAX), then each rule. */
 void event_rules_begin(struct buf *out, size_t count);
 void event_rules_add(struct buf *out, const struct event_rule *rule);
 
@@ -62,14 +63,14 @@ struct event_rules {
     const uint8_t *p;
     size_t left;
 };
-/* Judges all of them; false: they are none. What is behind the last rule is the
- * document of the gateway: see event_rules_end. */
+/* Validates all rules, and returns false if they are malformed. The gateway's
+ * document follows the last rule; see event_rules_end. */
 bool event_rules_open(const void *p, size_t len, struct event_rules *out);
 bool event_rules_next(struct event_rules *r, struct event_rule *out);
-/* Bytes of the rules, of what event_rules_open takes; 0: they are none. */
+/* Returns the length of the rules at the start of @p, or 0 if malformed. */
 size_t event_rules_end(const void *p, size_t len);
 
-/* A test is for every rule. */
+/* Returns true if @rule matches the event. EVENT_TEST matches every rule. */
 bool event_rule_fits(const struct event_rule *rule, enum event_type type,
                      const struct command_bytes *key);
 
@@ -79,12 +80,12 @@ struct event {
     enum event_type type;
     uint64_t time_ms;
     uint64_t size_bytes;
-    uint64_t version; /* META_VERSION_NULL or a number; 0: keeps none */
+    uint64_t version; /* META_VERSION_NULL or a number; 0: unversioned */
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
 };
 void event_put(struct buf *out, const struct event *e);
-/* Borrows from @p; false: it is none. */
+/* Decodes an event, which then points into @p. Returns false if malformed. */
 bool event_read(const void *p, size_t len, struct event *out);
 
 #endif

@@ -1,17 +1,17 @@
-/* partition.h: which partition of the catalogue has what.
+/* partition.h: maps keys and ids to the partitions of the catalogue.
  *
- * A catalogue is one group, or several: each has its own log, database and
- * leader. Partition 0 has all that is no object, and the truth about buckets.
- * What is of a key (its versions, uploads, parts, bodies and garbage) is in the
- * partition of bucket and key, for ever: how many there are is chosen when the
- * catalogue is made.
+ * A catalogue consists of one or more Raft groups, called partitions, each with
+ * its own log, database and leader. Partition 0 holds everything other than
+ * objects, including the authoritative bucket records. A key's versions,
+ * uploads, parts, bodies and garbage are in the partition given below. That
+ * never changes, because the count is fixed when the catalogue is created.
  *
  *     partition = crc64nvme(bucket "/" key) mod partitions
  *
- * Ids of bodies and garbage say their partition in bits 54..61, ids of uploads
- * in their first byte, so who has one needs no search.
+ * Body and garbage ids hold their partition in bits 54..61, and upload ids in
+ * their first byte, so a lookup by id needs no search.
  *
- * Pure. Threads: any.
+ * Pure functions. Threads: any.
  */
 #ifndef GODWIT_META_PARTITION_H
 #define GODWIT_META_PARTITION_H
@@ -21,11 +21,11 @@
 
 #define META_PARTITIONS_MAX 256
 
-/* Of 0..@count-1. */
+/* Returns the key's partition, from 0 to @count - 1. */
 unsigned partition_of_key(const void *bucket, size_t bucket_len,
                           const void *key, size_t key_len, unsigned count);
 
-/* @id, below 2^54, with the partition said in it, and back. */
+/* These store a partition in an @id below 2^54, read it, and remove it. */
 uint64_t partition_mark(uint64_t id, unsigned partition);
 unsigned partition_of_id(uint64_t id);
 uint64_t partition_unmark(uint64_t id);

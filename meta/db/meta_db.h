@@ -1,10 +1,10 @@
 /* meta_db.h: one SQLite connection with its prepared statements.
  *
- * Every statement of the catalogue stands in one table in meta_db.c and is
- * prepared when a connection opens. There is one writer (the
- * apply thread's) and a few readers, all in one process, in WAL mode with
- * synchronous=NORMAL: a power cut may lose the last commits, which the Raft log
- * replays. docs/DISK.md gives the schema.
+ * One table in meta_db.c lists every statement of the catalogue, and each is
+ * prepared when a connection opens. One process has one writer, on the apply
+ * thread, and a few readers. They use WAL mode with synchronous=NORMAL: a power
+ * cut may lose the last commits, which are then replayed from the Raft log.
+ * docs/DISK.md gives the schema.
  *
  * Threads: a connection belongs to one thread at a time.
  */
@@ -20,19 +20,19 @@
 
 struct err;
 
-#define META_DB_BUSY_MS 10000 /* that a connection waits for another */
-/* Bytes of a page of a new database; an older one has 8192 until it is copied.
- * A body of 4 KiB fills one overflow page, and little of another. */
+#define META_DB_BUSY_MS 10000 /* how long a connection waits for another */
+/* The page size of a new database; an older one keeps 8192 until it is copied.
+ * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
 #define META_FORMAT 9
-/* The oldest program that can go on with a database of META_FORMAT: each format
- * since then has tables and indexes more, and columns that are 0 until a
- * command comes which no older program has to apply (format.h); else nothing.
- * While a cluster is upgraded its servers copy their databases to each other,
- * whatever their versions. user_version has it above the format, 16 bits each,
- * when it is another. */
+/* The oldest format whose programs can use a database of META_FORMAT. Later
+ * formats only add tables, indexes, and columns that stay 0 until a command
+ * arrives that no older program has to apply (format.h). This matters because
+ * servers of any version copy databases to each other during an upgrade. If it
+ * differs from the format, user_version holds it in the 16 bits above the
+ * format's 16 bits. */
 #define META_FORMAT_SINCE 4
-/* The first that keeps the counts of table usage. */
+/* The first format that maintains the counters in table usage. */
 #define META_FORMAT_USAGE 9
 
 /* Names of the statements in meta_db.c. */
@@ -329,30 +329,32 @@ enum meta_statement {
         STMT_COUNT
 };
 
-/* Of column flags of version and history. */
+/* Bits of the column flags in the tables version and history. */
 enum {
-    VERSION_IS_NULL = 1, /* in the text of a partial index, too */
+    VERSION_IS_NULL = 1, /* also hard-coded in the SQL of a partial index */
     VERSION_IS_MARKER = 2,
     VERSION_HELD = 4,
-    VERSION_HOLD_SAID = 8, /* that it is held, or that it is not */
+    VERSION_HOLD_SAID = 8, /* the legal hold was set explicitly, on or off */
 };
-/* Above them: until when governance retains it besides its lock; ms. */
+/* The higher bits hold the time in ms until which governance mode retains the
+ * version, in addition to its lock. */
 #define VERSION_GOVERNED_SHIFT 16
 #define VERSION_GOVERNED_MAX (INT64_MAX >> VERSION_GOVERNED_SHIFT)
 #define VERSION_FLAGS ((UINT64_C(1) << VERSION_GOVERNED_SHIFT) - 1)
 
-/* Of column flags of bucket; none of the first two: never kept versions. */
+/* Bits of the column flags in the table bucket. If neither of the first two is
+ * set, the bucket was never versioned. */
 enum {
     BUCKET_VERSIONED = 1,
     BUCKET_SUSPENDED = 2,
     BUCKET_LOCKED = 4,
-    BUCKET_CLOSED = 8,  /* a shadow's, of a bucket that is being deleted */
-    BUCKET_TELLS = 16,  /* events of it go somewhere: meta/command/event.h */
-    BUCKET_RULED = 32,  /* it has a policy of the store's own */
-    BUCKET_LINKED = 64, /* what is changed is owed: apply_link.c */
+    BUCKET_CLOSED = 8,  /* a shadow of a bucket that is being deleted */
+    BUCKET_TELLS = 16,  /* it has event rules: meta/command/event.h */
+    BUCKET_RULED = 32,  /* it has a STORE_POLICY */
+    BUCKET_LINKED = 64, /* its changes are replicated: apply_link.c */
 };
 
-/* Columns that VERSION_GET and HISTORY_GET* give. */
+/* The columns that VERSION_GET and HISTORY_GET* return. */
 enum {
     VERSION_COLUMN_SIZE,
     VERSION_COLUMN_ETAG,
@@ -367,9 +369,9 @@ enum {
 };
 
 struct meta_policy;
-void meta_policy_free(struct meta_policy *p); /* NULL is nothing */
+void meta_policy_free(struct meta_policy *p); /* accepts NULL */
 
-/* The bucket that a connection of a pool read last in its present snapshot. */
+/* Caches the bucket that a pooled connection last read in its snapshot. */
 struct meta_db_bucket {
     char name[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t id, flags;
@@ -378,42 +380,45 @@ struct meta_db_bucket {
 struct meta_db {
     sqlite3 *sqlite;
     sqlite3_stmt *statements[STMT_COUNT];
-    uint64_t used[STMT_COUNT / 64 + 1]; /* bits of those that were asked for */
+    uint64_t
+        used[STMT_COUNT / 64 + 1]; /* a bit for each statement that was used */
     struct meta_db_bucket bucket;
-    unsigned lane;              /* of a pool: whose it is */
-    bool reading;               /* of a pool: in a read transaction */
-    uint64_t generation;        /* of a pool: when that began */
-    struct meta_policy *policy; /* of apply_policy.c */
+    unsigned lane;              /* in a pool: the lane that owns it */
+    bool reading;               /* in a pool: a read transaction is open */
+    uint64_t generation;        /* in a pool: when that transaction began */
+    struct meta_policy *policy; /* used by apply_policy.c */
 };
 
 enum meta_db_role { META_DB_WRITER, META_DB_READER };
 
-/* Open the database at @path. The writer makes it when missing, checks its
- * format and brings an older one up to ours, whole or not at all. ERR_VERSION,
+/* Opens the database at @path. The writer creates it if it is missing, checks
+ * its format, and upgrades an older format atomically. Errors: ERR_VERSION,
  * ERR_CORRUPT, ERR_IO. */
 int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
                  struct err *err);
-void meta_db_close(struct meta_db *db); /* nothing when never opened */
-/* The same, for who counts on the file. ERR_FULL: the disk did not take all
- * that was committed, and the rest is lost (meta_wal.h). */
+void meta_db_close(struct meta_db *db); /* safe if it was never opened */
+/* Like meta_db_close, for a caller that needs the file to be complete. Returns
+ * ERR_FULL if committed data did not fit on the disk and is lost
+ * (meta_wal.h). */
 int meta_db_finish(struct meta_db *db, struct err *err);
 
-/* From the transaction under way on, only programs that know @format open this
- * database. */
+/* Marks the database, in the current transaction, so that only programs that
+ * know @format will open it. */
 int meta_db_require_format(struct meta_db *db, int format, struct err *err);
 
-/* The statement, ready to be bound: reset, all parameters NULL. */
+/* Returns the statement, reset and with all parameters NULL, ready to bind. */
 sqlite3_stmt *meta_db_stmt(struct meta_db *db, enum meta_statement s);
-/* Let go of what a SELECT holds. */
+/* Releases the resources that a SELECT holds. */
 void meta_db_done(struct meta_db *db, enum meta_statement s);
 
-/* "<what>: <SQLite's message>"; ERR_CORRUPT, ERR_FULL, ERR_NOMEM or ERR_IO. */
+/* Sets @err to "<what>: <SQLite's message>" and returns ERR_CORRUPT, ERR_FULL,
+ * ERR_NOMEM or ERR_IO. */
 int meta_db_error(struct meta_db *db, const char *what, struct err *err);
 
-/* Run @sql, any number of statements. */
+/* Runs @sql, which may hold any number of statements. */
 int meta_db_exec(struct meta_db *db, const char *sql, struct err *err);
 
-/* Binding, by position. */
+/* These bind parameters and read columns by position. */
 void bind_u64(sqlite3_stmt *s, int at, uint64_t v);
 void bind_bytes(sqlite3_stmt *s, int at, const void *p, size_t len);
 void bind_text(sqlite3_stmt *s, int at, const void *p, size_t len);
@@ -423,8 +428,8 @@ uint64_t column_u64(sqlite3_stmt *s, int at);
 struct meta_state {
     uint64_t applied; /* Raft index of the last entry applied */
     uint64_t buckets, objects, uploads, garbage; /* rows */
-    uint64_t clock_ms;  /* of table clock; 0: it was never told */
-    uint64_t latest_ms; /* that clock_ms has been; never less than it */
+    uint64_t clock_ms;  /* the cluster time, from table clock; 0 if never set */
+    uint64_t latest_ms; /* the highest value that clock_ms has had */
 };
 int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err);
 

@@ -1,13 +1,12 @@
-/* meta_reserve.h: disk space that is kept for the catalogue's own needs.
+/* meta_reserve.h: disk space that is reserved for the catalogue.
  *
- * Deleting has to write first: to the Raft log, to the database's WAL, to the
- * database. On a disk that others have filled there would be no room for that,
- * so none could be made by deleting either. Therefore each catalogue folder has
- * a file that only takes space. Who writes there and is told that the disk is
- * full takes what it needs from that file and writes again. The file grows back
- * when the disk has room.
+ * A delete must first write to the Raft log, the WAL and the database. So if
+ * other programs filled the disk, deleting could not free any space. To prevent
+ * that, each catalogue folder has a file that only occupies space. A writer
+ * that finds the disk full shrinks this file by what it needs, and retries. The
+ * file grows back when the disk has space again.
  *
- * Nothing is kept in memory: the file says how much is left.
+ * No state is kept in memory; the file's size is the remaining reserve.
  * Threads: any.
  */
 #ifndef GODWIT_META_META_RESERVE_H
@@ -18,15 +17,15 @@
 
 struct err;
 
-/* Give up to @bytes back to the file system that has @dir. False when nothing
- * was left to give: writing again makes no sense then. */
+/* Releases up to @bytes of the reserve in @dir to the file system. Returns
+ * false if the reserve was empty, in which case retrying a write is useless. */
 bool meta_reserve_give(const char *dir, uint64_t bytes);
 
-/* See that the file of @dir has @bytes, or as much of that as there is room
- * for. ERR_FULL, ERR_READ_ONLY, ERR_IO. */
+/* Grows the reserve in @dir to @bytes, or as far as the disk allows. Errors:
+ * ERR_FULL, ERR_READ_ONLY, ERR_IO. */
 int meta_reserve_fill(const char *dir, uint64_t bytes, struct err *err);
 
-/* What the file of @dir has; 0 when there is none. */
+/* Returns the size of the reserve in @dir, or 0 if there is none. */
 uint64_t meta_reserve_left(const char *dir);
 
 #endif

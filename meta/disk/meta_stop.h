@@ -1,7 +1,7 @@
-/* meta_stop.h: the end of a process that can no longer keep its promises.
+/* meta_stop.h: stops the process after a fatal error of the catalogue.
  *
- * A failed log write or a database that cannot apply leaves no way to answer
- * truthfully: the process says why and ends; the next start replays the log.
+ * If a log write fails or the database cannot apply an entry, the server cannot
+ * give correct answers. It logs why and exits; the next start replays the log.
  *
  * Threads: any.
  */
@@ -10,7 +10,7 @@
 
 #define META_STOP_EXIT 70 /* EX_SOFTWARE of sysexits.h */
 
-/* Log "<what>: <text>" as an error and end the process at once. */
+/* Logs "<what>: <text>" as an error and exits at once. */
 _Noreturn void meta_stop(const char *what, const char *text);
 
 #endif

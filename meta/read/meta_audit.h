@@ -1,7 +1,7 @@
-/* meta_audit.h: reads of the audit log.
+/* meta_audit.h: reads the audit log.
  *
- * Threads: any. The *_local functions see what this member has applied and wait
- * for nobody.
+ * Threads: any. The *_local functions read the local, possibly stale copy and
+ * do not wait for other servers.
  */
 #ifndef GODWIT_META_META_AUDIT_H
 #define GODWIT_META_META_AUDIT_H
@@ -16,10 +16,10 @@ struct meta;
 
 struct meta_audit_state {
     uint64_t number; /* of the last entry */
-    uint64_t base;   /* all up to this one were removed */
+    uint64_t base;   /* entries up to this number were removed */
     uint8_t hash[AUDIT_HASH];
     struct audit_settings set;
-    uint64_t checkpoint, checkpoint_ms; /* the last; 0: none */
+    uint64_t checkpoint, checkpoint_ms; /* the latest checkpoint; 0 if none */
 };
 int meta_audit_state(struct meta *m, struct meta_audit_state *out,
                      struct err *err);
@@ -31,16 +31,18 @@ struct meta_audit_row {
     uint8_t *content; /* read with audit_entry_read */
     size_t len;
 };
-/* Up to @max entries after number @after; free each content, then the array. */
+/* Lists up to @max entries after number @after. Free each content, then the
+ * array. */
 int meta_audit_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_audit_row **out, size_t *count,
                     struct err *err);
-/* Up to @max checkpoints of entries from number @from on; free(). */
+/* Lists up to @max checkpoints, starting at entry number @from. Free the array
+ * with free(). */
 int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
                            struct audit_checkpoint **out, size_t *count,
                            struct err *err);
-/* The number of the last checkpoint before @clock_ms: what came later stands
- * behind it. 0: none. */
+/* Gets the entry number of the last checkpoint before @clock_ms, or 0 if there
+ * is none. All entries from @clock_ms on have higher numbers. */
 int meta_audit_before(struct meta *m, uint64_t clock_ms, uint64_t *number,
                       struct err *err);
 

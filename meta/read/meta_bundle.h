@@ -1,4 +1,4 @@
-/* meta_bundle.h: which chunks that bodies share are hollow, and who is left.
+/* meta_bundle.h: finds shared chunks with dead space, and their live bodies.
  *
  * Threads: any that may wait for the catalogue.
  */
@@ -13,11 +13,11 @@ struct meta;
 
 struct meta_hollow {
     uint64_t hi, lo; /* the run */
-    uint64_t share;  /* hundredths that are nobody's, or META_HOLLOW_ERASED */
+    uint64_t share;  /* percent of dead space, or META_HOLLOW_ERASED */
 };
 
-/* Those of @one partition (meta_partition) of which @share is nobody's or more,
- * the worst first, @max at most; free(). */
+/* Lists up to @max chunks of partition @one (meta_partition) with at least
+ * @share percent of dead space, worst first. Free the array with free(). */
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err);
 
@@ -27,7 +27,7 @@ struct meta_bundled {
     size_t manifest_len;
 };
 
-/* Who has a slice of the run; meta_bundled_free. */
+/* Lists the bodies with a slice of the run. Free with meta_bundled_free. */
 int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count,
                       struct err *err);

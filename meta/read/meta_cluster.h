@@ -1,12 +1,12 @@
-/* meta_cluster.h: reads of the registry: servers, drives, join tokens.
+/* meta_cluster.h: reads the registry of servers, drives and join tokens.
  *
- * The commands that write it stand in meta/command/command.h. Reads see every
- * write acknowledged before they began, but for meta_registry_local. Rows of
- * what was removed are given too, with that state.
+ * The commands that change it are in meta/command/command.h. Except for
+ * meta_registry_local, a read sees every write acknowledged before it began.
+ * Results include removed servers and drives, in the state REMOVED.
  *
- * Arrays are ordered by id (tokens by age), given, and freed with free();
- * an empty one may be NULL.
- * Threads: any, as the reads of meta/meta.h.
+ * Arrays are ordered by id, but tokens by age. The caller frees an array with
+ * free(); an empty one may be NULL.
+ * Threads: any, as for the reads in meta/meta.h.
  */
 #ifndef GODWIT_META_META_CLUSTER_H
 #define GODWIT_META_META_CLUSTER_H
@@ -32,7 +32,7 @@ struct meta_server {
     char address[META_ADDRESS_MAX + 1];
     char endpoint[META_ADDRESS_MAX + 1];
     char zone[META_ZONE_MAX + 1];
-    uint16_t zone_id; /* 1.., the same for ever for one text */
+    uint16_t zone_id; /* from 1; a zone name keeps its id for ever */
     uint32_t roles;   /* of enum meta_server_role */
     enum meta_server_state state;
     uint64_t joined_ms;
@@ -55,13 +55,13 @@ struct meta_token {
     uint8_t hash[META_TOKEN_HASH];
     uint64_t created_ms;
     uint64_t expires_ms;
-    uint32_t uses; /* left */
+    uint32_t uses; /* remaining uses */
     char note[META_NOTE_MAX + 1];
 };
 
-/* ERR_NOT_FOUND: no cluster was made. */
+/* Returns ERR_NOT_FOUND if no cluster has been created. */
 int meta_cluster_get(struct meta *m, struct meta_cluster *out, struct err *err);
-/* ERR_NOT_FOUND. */
+/* Returns ERR_NOT_FOUND if there is no such server. */
 int meta_server_get(struct meta *m, uint32_t id, struct meta_server *out,
                     struct err *err);
 int meta_servers(struct meta *m, struct meta_server **out, size_t *count,
@@ -71,7 +71,7 @@ int meta_drives(struct meta *m, struct meta_drive **out, size_t *count,
 int meta_token_list(struct meta *m, struct meta_token **out, size_t *count,
                     struct err *err);
 
-/* All that a layout is planned from, as of one moment. */
+/* A consistent snapshot of everything needed to plan a layout. */
 struct meta_registry {
     struct meta_cluster cluster;
     struct meta_server *servers;
@@ -81,18 +81,19 @@ struct meta_registry {
     uint32_t epoch; /* of the layout; 0: there is none */
     struct buf layout;
 };
-/* ERR_NOT_FOUND: no cluster was made. */
+/* Returns ERR_NOT_FOUND if no cluster has been created. */
 int meta_registry_get(struct meta *m, struct meta_registry *out,
                       struct err *err);
-/* As this member's database has it, which may be older than what was
- * acknowledged; asks nobody. For addresses at a start. */
+/* Reads the local, possibly stale copy without asking other servers. A starting
+ * server uses it to find their addresses. */
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
-void meta_registry_free(struct meta_registry *r); /* zeroed or freed too */
+void meta_registry_free(struct meta_registry *r); /* may be zeroed or freed */
 
-/* Call @fn on the apply thread when this member's database got another layout:
- * it must be quick. NULL: it is not called any more once this has returned.
- * Nothing is said of a layout that came with a copy of the whole database. */
+/* Registers @fn, which is called on the apply thread when a new layout is
+ * applied here, and must be quick. It is not called for a layout that arrives
+ * in a snapshot of the whole database. After a call with NULL has returned, the
+ * previous @fn is no longer called. */
 void meta_on_layout(struct meta *m, void (*fn)(void *arg), void *arg);
 
 #endif

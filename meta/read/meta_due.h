@@ -1,14 +1,14 @@
-/* meta_due.h: which keys of a bucket to look at, and when.
+/* meta_due.h: the index of when each key of a bucket is due to be checked.
  *
- * A bucket whose rules end something has two lists: of keys that have changed,
- * in the order of the log, which apply writes whenever a version of a key
- * comes, goes or is told something (meta/apply/apply_due.c); and of keys with
- * the time when the next of their versions is due. Who goes by the rules
- * (store/jobs/lifecycle_walk.h) reads the first, and writes the second.
- * So what is due is read from an index, however many objects the bucket has,
- * and all of it is gone through only when the rules change.
+ * A bucket with expiry rules has two lists. The first holds the changed keys in
+ * log order; apply adds a key whenever one of its versions is created, removed
+ * or modified (meta/apply/apply_due.c). The second holds keys with the time
+ * when their next version is due. The lifecycle job
+ * (store/jobs/lifecycle_walk.h) reads the first list and writes the second. So
+ * it finds due versions by index, whatever the size of the bucket, and scans
+ * the whole bucket only when the rules change.
  *
- * All of this is of one partition alone (meta_partition).
+ * Each function works on a single partition (meta_partition).
  * Threads: any.
  */
 #ifndef GODWIT_META_META_DUE_H
@@ -19,22 +19,25 @@
 
 #include "meta/meta.h"
 
-/* The number of the @count-th change, or of the last one; 0: there is none. */
+/* Gets the number of the @count-th change, or of the last if there are fewer,
+ * or 0 if there is none. */
 int meta_due_changes(struct meta *one, const char *bucket, size_t count,
                      uint64_t *number, struct err *err);
 
 enum meta_due_by { META_DUE_BY_TIME, META_DUE_BY_CHANGE };
 
-/* Behind what was read; zeroed: the beginning. */
+/* A cursor that points past what was read. Zero it to start at the
+ * beginning. */
 struct meta_due_place {
-    uint64_t at; /* time, or number */
+    uint64_t at; /* a due time or a change number */
     char key[META_KEY_MAX + 1];
-    uint64_t version; /* 0: the key is through */
+    uint64_t version; /* 0 if all versions of the key were read */
 };
-/* Up to @max versions of the keys whose time is @until or before, or with
- * changes up to number @until, in the order of the last of those; all of a key,
- * as meta_list_versions gives them. One that was put later stands with that
- * change alone. None: that was all. Truncated: the last key has more. */
+/* Lists up to @max versions. Depending on @by, they belong to the keys whose
+ * due time or change number is at most @until, ordered by that time or by their
+ * last change. All versions of a key are listed, as by meta_list_versions. A
+ * key that was put again later appears only at that later change. An empty list
+ * means the end, and "truncated" means that the last key has more versions. */
 int meta_due_list(struct meta *one, const char *bucket, enum meta_due_by by,
                   uint64_t until, size_t max, struct meta_due_place *place,
                   struct meta_list *out, struct err *err);

@@ -1,4 +1,4 @@
-/* meta_event.h: targets of events, and what waits to be sent to them.
+/* meta_event.h: reads event targets and the events queued for them.
  *
  * Threads: any.
  */
@@ -18,33 +18,33 @@ struct meta_event_target {
     char name[META_EVENT_NAME_MAX + 1];
     char *url, *secret;
     uint64_t created_ms;
-    uint64_t room;          /* how many may wait */
-    uint64_t waiting, sent; /* how many do, and were */
-    uint64_t lost;          /* found no room */
-    uint64_t sent_ms;       /* when the last was sent; 0: never */
-    char *trouble;          /* why the last try failed; "": it did not */
-    uint64_t trouble_ms;    /* since when it does */
+    uint64_t room;          /* capacity of the queue */
+    uint64_t waiting, sent; /* events queued, and events sent */
+    uint64_t lost;          /* events dropped because the queue was full */
+    uint64_t sent_ms;       /* time of the last delivery; 0: never */
+    char *trouble;       /* why the last attempt failed; "" if it succeeded */
+    uint64_t trouble_ms; /* when the failures began */
 };
-/* All of them, in order of their names, with what they have in all partitions,
- * or in the one that @m is; meta_event_targets_free. */
+/* Lists all targets in name order. The counts cover all partitions, or only @m
+ * if that is a single partition. Free them with meta_event_targets_free. */
 int meta_event_targets(struct meta *m, struct meta_event_target **out,
                        size_t *count, struct err *err);
 void meta_event_targets_free(struct meta_event_target *list, size_t count);
 
 struct meta_event {
-    uint64_t number; /* grows with time, for each key, too */
+    uint64_t number; /* increases over time, also for each key */
     uint8_t *content;
     size_t len; /* for event_read */
 };
-/* The first @max that wait for @target, in order; meta_events_free. @m is one
- * partition, as it is for EVENT_SENT. */
+/* Lists the first @max events queued for @target, in order. @m must be a single
+ * partition, as for EVENT_SENT. Free them with meta_events_free. */
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);
 
-/* Call @fn on the apply thread when events were recorded here, or a target
- * changed: it must be quick. Before the first proposal, or with NULL after the
- * last. */
+/* Registers @fn, which is called on the apply thread when events are recorded
+ * here or a target changes, and must be quick. Register it before the first
+ * proposal, and pass NULL after the last. */
 void meta_on_events(struct meta *m, void (*fn)(void *arg), void *arg);
 
 #endif

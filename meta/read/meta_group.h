@@ -1,8 +1,8 @@
-/* meta_group.h: groups of users, whose policies are their members' too.
+/* meta_group.h: reads groups of users. A group's policy applies to its members.
  *
- * A group has what a user has (struct meta_user): a name, a policy in the
- * gateway's own bytes, and when it was made. Those that are given are freed
- * with meta_user_free each, then free().
+ * A group is returned as a struct meta_user: a name, a policy in the gateway's
+ * own encoding, and a creation time. To free a list, call meta_user_free on
+ * each element, then free() on the array.
  *
  * Threads: any.
  */
@@ -13,16 +13,16 @@
 
 #include "meta/read/meta_user.h"
 
-/* All, in order of their names. */
+/* Lists all groups in name order. */
 int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
                 struct err *err);
-/* ERR_NOT_FOUND. */
+/* Returns ERR_NOT_FOUND if there is no such group. */
 int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
                    struct err *err);
-/* Who is in it. Of no such group there is nobody. */
+/* Lists the members. The list is empty if the group does not exist. */
 int meta_group_members(struct meta *m, const char *group,
                        struct meta_user **out, size_t *count, struct err *err);
-/* The groups that a user is in. @local: as meta_key_local. */
+/* Lists the groups of a user. With @local it reads the local copy. */
 int meta_groups_of(struct meta *m, const char *user, bool local,
                    struct meta_user **out, size_t *count, struct err *err);
 

@@ -2,8 +2,8 @@
  *
  * Counts are exact in each partition at every commit, so reading them costs one
  * row for each bucket and partition, however many objects there are. With
- * @local a function reads this server's copy and waits for nobody; otherwise it
- * sees everything that was acknowledged before.
+ * @local a function reads the local, possibly stale copy without waiting;
+ * otherwise it sees every write that was acknowledged before.
  *
  * Threads: any.
  */
@@ -26,7 +26,7 @@ struct meta_usage {
     bool counted; /* false while the counts may still be too low */
     uint64_t count[META_COUNTS];
 };
-/* Gives all buckets in the order of their names; free() the array. */
+/* Lists all buckets in name order; free() the array. */
 int meta_usage(struct meta *m, bool local, struct meta_usage **out,
                size_t *count, struct err *err);
 /* Sets *@all if every partition has counted all its rows. */
@@ -36,18 +36,18 @@ struct meta_limit {
     char subject[META_SUBJECT_MAX + 1];
     uint64_t value[META_LIMIT_KINDS];
 };
-/* Gives all subjects that have a limit, in byte order; free() the array. */
+/* Lists all subjects that have a limit, in byte order; free() the array. */
 int meta_limits(struct meta *m, bool local, struct meta_limit **out,
                 size_t *count, struct err *err);
-/* Gives the limits of one subject, which are all 0 if it has none. */
+/* Gets the limits of one subject, which are all 0 if it has none. */
 int meta_limit_get(struct meta *m, bool local, const char *subject,
                    struct meta_limit *out, struct err *err);
-/* Gives those of a bucket and of its account. ERR_NO_BUCKET. */
+/* Gets the limits of a bucket and of its account, or returns ERR_NO_BUCKET. */
 int meta_limits_of_bucket(struct meta *m, bool local, const char *bucket,
                           struct meta_limit out[2], struct err *err);
 
-/* Gives the subjects for which the partition @one has an allowance, with all
- * values 0, from this server's copy; free() the array. */
+/* Lists the subjects for which the partition @one has an allowance, from the
+ * local copy. All their values are 0. Free the array with free(). */
 int meta_allowed_local(struct meta *one, struct meta_limit **out, size_t *count,
                        struct err *err);
 /* Fills one entry of @out for each partition. */

@@ -1,12 +1,12 @@
-/* meta_user.h: reads of users, their access keys, and what access goes by.
+/* meta_user.h: reads users, access keys and other data for access control.
  *
- * A user is known by its name; a bucket's owner is the name of one, or of
- * root's account. Secrets stand in the catalogue as they are: a signature needs
- * them, and who reads the catalogue's disk reads the objects' too; what was
- * removed is overwritten (secure_delete).
+ * A user is identified by name. A bucket's owner is the name of a user or of
+ * the root account. Secret keys are stored in plaintext, because checking a
+ * signature needs them, and anyone who can read the catalogue's disk can read
+ * the objects' disks too. Deleted rows are overwritten (secure_delete).
  *
- * Threads: any. The *_local functions see what this member has applied and wait
- * for nobody.
+ * Threads: any. The *_local functions read the local, possibly stale copy and
+ * do not wait for other servers.
  */
 #ifndef GODWIT_META_META_USER_H
 #define GODWIT_META_META_USER_H
@@ -35,43 +35,45 @@ struct meta_key {
     uint64_t created_ms;
 };
 
-/* All users in order of their names; free each, then the array. */
+/* Lists all users in name order. Free each element, then the array. */
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err);
-/* ERR_NOT_FOUND. */
+/* Returns ERR_NOT_FOUND if there is no such user. */
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
                   struct err *err);
 void meta_user_free(struct meta_user *u);
-/* All keys of a user; free() and wipe the array. */
+/* Lists all keys of a user. The caller must wipe the array and free() it. */
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,
               size_t *count, struct err *err);
-/* As meta_user_get. */
+/* Like meta_user_get, but reads the local copy. */
 int meta_user_local(struct meta *m, const char *name, struct meta_user *out,
                     struct err *err);
-/* A key and its user. ERR_NOT_FOUND. */
+/* Gets a key and its user, or returns ERR_NOT_FOUND. */
 int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
                    struct meta_user *user, struct err *err);
-/* What root's account is called. ERR_NOT_FOUND: it was not said yet. */
+/* Gets the name of the root account, or ERR_NOT_FOUND if it has none yet. */
 int meta_root_account_local(struct meta *m, char name[META_USER_MAX + 1],
                             struct err *err);
-/* As meta_bucket_get. */
+/* Like meta_bucket_get, but reads the local copy. */
 int meta_bucket_local(struct meta *m, const char *bucket,
                       struct meta_bucket *out, struct err *err);
 
-/* All in order of names and numbers; free(). @local: as meta_key_local. */
+/* Lists all master keys by name and number; free() the array. With @local it
+ * reads the local copy. */
 int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
                      size_t *count, struct err *err);
 
-/* What wraps them, since it took the place of another. ERR_NOT_FOUND: it never
- * did. @entry: index of the log. */
+/* Describes the root key that wraps the master keys, and when it replaced the
+ * previous one; @entry is the log index of that change. meta_root_key returns
+ * ERR_NOT_FOUND if the root key was never replaced. */
 struct meta_root_key {
     uint8_t mark[META_ROOT_MARK];
     uint64_t changed_ms, entry;
 };
 int meta_root_key(struct meta *m, struct meta_root_key *out, struct err *err);
 
-/* Changes whenever a user, a key, a master key, or a bucket's owner or
- * configuration does. */
+/* Returns a number that changes whenever a user, a key, a master key, or a
+ * bucket's owner or configuration changes. */
 uint64_t meta_access_revision(struct meta *m);
 
 #endif
