@@ -9,7 +9,8 @@
 
 struct err;
 
-/* "http://host:port", "https://[::1]:9000", a trailing '/' allowed. */
+/* A parsed URL such as "http://host:port" or "https://[::1]:9000". The URL may
+ * end in '/'. */
 struct http_endpoint {
     char *host;      /* without brackets */
     char *port;      /* "80" or "443" when not given */

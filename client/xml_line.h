@@ -1,6 +1,5 @@
-/* xml_line.h: the line where an expat parser is, for messages. expat 2.9 has a
- * function of its own for it, and warns of the one that older versions have.
- */
+/* xml_line.h: returns the current line of an expat parser, for messages. expat
+ * 2.9 has a new function for this, and warns if the old one is used. */
 #ifndef GODWIT_CLIENT_XML_LINE_H
 #define GODWIT_CLIENT_XML_LINE_H
 
