@@ -1,10 +1,11 @@
 /* aead.h: AES-256-GCM over segments.
  *
- * A long text is sealed in segments of a fixed size, each with its own nonce
- * and tag, so that ranges open by themselves and truncation and reordering are
- * seen: nonce = 7 bytes of prefix, u32 big-endian segment number, 1 byte that
- * is 1 for the last segment (the construction of Tink's AES-GCM-HKDF
- * streaming). By libcrypto on servers (measured 15x mbedtls).
+ * A long plaintext is encrypted in segments of a fixed size, each with its own
+ * nonce and tag. So a range can be decrypted on its own, and truncation and
+ * reordering are detected. The nonce is 7 bytes of prefix, the u32 big-endian
+ * segment number, and 1 byte that is 1 for the last segment, as in Tink's
+ * AES-GCM-HKDF streaming. Servers use libcrypto (measured at 15 times the speed
+ * of mbedtls).
  *
  * Source: NIST SP 800-38D; Tink "AES-GCM-HKDF streaming AEAD".
  * Threads: a context belongs to its caller.

@@ -1,8 +1,9 @@
 /* age.h: standard age files to and from X25519 keys.
  *
- * What "age -r age1..." writes and "age -d -i FILE" opens, as a stream. Other
- * kinds of recipients in a file (ssh, plugins) are passed over; a file by
- * passphrase (scrypt) is refused. Armor is not read.
+ * This streams the format that "age -r age1..." writes and "age -d -i FILE"
+ * reads. Other kinds of recipients in a file (ssh, plugins) are skipped. A file
+ * encrypted with a passphrase (scrypt) is refused, and ASCII armor is not
+ * supported.
  *
  *     age-encryption.org/v1\n
  *     -> X25519 <enc>\n<sealed file key>\n      for each recipient

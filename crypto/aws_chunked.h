@@ -47,11 +47,11 @@ struct aws_chunked *aws_chunked_new(const struct sigv4_auth *auth,
                                     const char *trailers);
 void aws_chunked_free(struct aws_chunked *c);
 
-/* Take *@len bytes at @in; write payload to @out (at most @out_max) and its
- * length to *@out_len. *@len becomes what was consumed: less than given only
- * when @out is full. ERR_BAD_INPUT: framing (the sentence says what), or bytes
- * after the end; ERR_MISMATCH: a chunk or trailer signature. After a failure
- * the decoder fails for good. */
+/* Decodes the *@len bytes at @in. Writes up to @out_max bytes of payload to
+ * @out, and their count to *@out_len. Sets *@len to the bytes consumed, which
+ * is less than given only if @out is full. Returns ERR_BAD_INPUT, with the
+ * reason, for bad framing or bytes after the end, and ERR_MISMATCH for a wrong
+ * chunk or trailer signature. After an error every later call fails too. */
 int aws_chunked_decode(struct aws_chunked *c, const void *in, size_t *len,
                        void *out, size_t out_max, size_t *out_len,
                        struct err *err);

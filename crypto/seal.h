@@ -1,9 +1,10 @@
 /* seal.h: objects sealed so that only their recipients open them.
  *
- * The text is cut into segments of SEAL_CHUNK bytes, each sealed with its own
- * nonce (the construction of Tink's AES-GCM-HKDF streaming), so ranges open by
- * themselves, and a text that was cut, reordered or mixed does not open. An
- * envelope is self-contained: a store keeps it as one object and knows nothing.
+ * The plaintext is cut into segments of SEAL_CHUNK bytes, each encrypted with
+ * its own nonce (the construction of Tink's AES-GCM-HKDF streaming). So a range
+ * can be decrypted on its own, and truncated, reordered or mixed data fails to
+ * decrypt. An envelope is self-contained: a store keeps it as one opaque
+ * object.
  *
  *     envelope = head, segment header (crypto/seal_key.h), body
  *     head     0  4  "GWSE"
@@ -16,11 +17,11 @@
  *     key (32), prefix (7) = HKDF(key i, salt, "godwit seal 1 body" || flags)
  *     nonce = prefix, u32 big-endian chunk number, 1 byte: 1 for the last
  *
- * All chunks but the last have SEAL_CHUNK bytes; the last is empty only when
- * the text is. So an envelope for one recipient is 124 bytes longer than its
- * text and 16 more for each 64 KiB begun (at least one). Who stores many bodies
- * of one segment may keep the header once: any joint of head, header and body
- * made later is the same envelope.
+ * All chunks but the last have SEAL_CHUNK bytes; the last is empty only if the
+ * plaintext is. So an envelope for one recipient is 124 bytes longer than its
+ * plaintext, plus 16 for each started 64 KiB (at least one). Bodies of the same
+ * segment can share one stored header: joining head, header and body later
+ * gives the same envelope.
  *
  * Not sealed: length (but for compression), recipients' ids, and the name that
  * an object is stored under.
@@ -58,8 +59,8 @@ int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err);
 
 /* ---- sealing ---- */
 
-/* Write head and segment header of an envelope; gives their length, at most
- * SEAL_HEAD + SEAL_HEADER_MAX. */
+/* Writes the head and segment header of an envelope. Returns their length,
+ * which is at most SEAL_HEAD + SEAL_HEADER_MAX. */
 size_t seal_head_write(uint8_t flags, uint32_t link, const void *header,
                        size_t header_len, uint8_t *out);
 
@@ -76,7 +77,7 @@ void seal_writer_free(struct seal_writer *w); /* wipes; accepts NULL */
 /* Starts a new body, discards an unfinished one, and wipes @key. */
 void seal_writer_init(struct seal_writer *w, struct seal_key *key,
                       uint8_t flags);
-/* Room that seal_writer_update with @len bytes may need. */
+/* The most output that seal_writer_update can produce for @len bytes. */
 #define SEAL_UPDATE_MAX(len) (SEAL_SALT + CHUNK_UPDATE_MAX(len))
 #define SEAL_FINAL_MAX (SEAL_SALT + SEAL_CHUNK_SEALED)
 /* Seals more bytes into @out, which must not overlap @in, and sets *@out_len.
