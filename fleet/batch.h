@@ -5,8 +5,8 @@
  *     offset  size  field
  *          0     4  magic "GWEB"
  *          4     1  version, 1
- *          5     1  S, the number of segment headers, at most
- * BATCH_SEGMENTS_MAX 6     2  N, the number of objects, 1 to BATCH_OBJECTS_MAX
+ *          5     1  S, count of segment headers, at most BATCH_SEGMENTS_MAX
+ *          6     2  N, count of objects, 1 to BATCH_OBJECTS_MAX
  *          8     8  floor: the lowest sequence that the device may still send
  *         16     8  device time when it was sent, ms since 1970
  *         24     4  CRC32C of bytes 0 to 23
