@@ -213,8 +213,8 @@ void command_device_report(struct buf *out, uint64_t number, const void *report,
 void command_device_end(struct buf *out, uint64_t number);
 
 /* Conditions on the key's current object: each is NULL, "*" or an unquoted
- * ETag. ERR_PRECONDITION if one fails; ERR_NO_KEY for if_match without a
- * key. */
+ * ETag. A failed condition gives ERR_PRECONDITION, but if_match on a missing
+ * key gives ERR_NO_KEY. */
 struct meta_condition {
     const char *if_match;
     const char *if_none_match;
