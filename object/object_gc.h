@@ -44,7 +44,7 @@ struct object_store;
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
 
-/* Is a put of this run under way here? Does not block. */
+/* Returns true if this server is still writing the run. It does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
 /* Deletes orphans from all local drives and returns their number. For each

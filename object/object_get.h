@@ -1,10 +1,11 @@
-/* object_get.h: read a range of one run of chunks.
+/* object_get.h: reads a range of one run of chunks.
  *
- * open, read (until the range is at its end), close. Reads ask the data shards
- * that the range needs; when one is missing, bad or slower than hedge_ms, the
- * others of its chunk are asked and the piece is decoded. A shard found missing
- * or bad is rebuilt and written again (read-repair), in the background. Blocks,
- * with a deadline: for workers. One thread at a time uses a get.
+ * Call open, then read until the end of the range, then close. A read fetches
+ * the data shards that the range needs. If one is missing, damaged or slower
+ * than hedge_ms, it fetches the other shards of that chunk and decodes the
+ * piece. A missing or damaged shard is rebuilt and rewritten in the background
+ * (read repair). Calls block until a deadline, so use them on workers. One
+ * thread at a time may use a get.
  */
 #ifndef GODWIT_OBJECT_OBJECT_GET_H
 #define GODWIT_OBJECT_OBJECT_GET_H
