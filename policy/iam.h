@@ -111,8 +111,8 @@ enum iam_effect iam_judge(const struct iam_policy *p,
  * variable? @p may be NULL. */
 bool iam_asks_for_tags(const struct iam_policy *p);
 
-/* Does any statement allow everyone, without a condition that holds them to
- * fixed networks, accounts or VPCs? */
+/* Returns true if a statement allows everyone, without a condition that limits
+ * access to fixed networks, accounts or VPCs. */
 bool iam_is_public(const struct iam_policy *p);
 
 #endif
