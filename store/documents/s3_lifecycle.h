@@ -104,7 +104,7 @@ uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
 /* Returns true if any rule makes versions expire. */
 bool s3_lifecycle_ends(const struct s3_lifecycle *l);
 
-/* Do rules look at tags at all? */
+/* Returns true if any rule filters on tags. */
 bool s3_lifecycle_needs_tags(const struct s3_lifecycle *l);
 
 #endif

@@ -1,5 +1,6 @@
-/* cleanness.h: which servers have no trace left of what was destroyed: keys
- * that were erased, or wrapped by an older root key (meta/meta_wipe.c).
+/* cleanness.h: tells which servers have removed all traces of destroyed keys,
+ * that is, keys that were erased or were wrapped by an older root key
+ * (meta/meta_wipe.c).
  *
  * Threads: those that may wait for the catalogue.
  */

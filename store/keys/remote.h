@@ -1,9 +1,10 @@
 /* remote.h: keys for other stores, sealed in the catalogue.
  *
- * A remote's secret key is sealed by a key that follows from the master key
+ * A remote's secret key is encrypted with a key derived from the master key
  * "s3" (store/keys/master_keys.h), so neither the catalogue nor its backups
- * give it away: u32 number of the master key, 12 bytes nonce, the secret sealed
- * by AES-256-GCM with the remote's name as AD.
+ * reveal it. The stored form is the u32 number of the master key, a 12-byte
+ * nonce, and the secret encrypted by AES-256-GCM with the remote's name as
+ * associated data.
  *
  * Threads: those that may wait.
  */

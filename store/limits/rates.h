@@ -67,9 +67,10 @@ uint64_t rates_wait_ms(struct rates *r, const struct rate_subject *who,
  * take requests, this one included. */
 void rates_set(struct rates *r, const struct meta_limit *limits, size_t count,
                size_t servers, uint64_t now_us);
-/* Ends a period: computes the shares anew, and appends this server's demand to
- * @message, for all others. For each busy subject that is a u8 length and the
- * name, then a u64 for each rate_kind, in thousandths a second. */
+/* Ends a period: recomputes the shares, and appends this server's demand to
+ * @message, which goes to all other servers. For each busy subject it holds a
+ * u8 length, the name, and a u64 for each rate_kind in thousandths per
+ * second. */
 void rates_tick(struct rates *r, uint64_t now_us, struct buf *message);
 /* Keeps the @message of another @server for the next ticks. */
 void rates_hear(struct rates *r, uint32_t server, const void *message,

@@ -1,21 +1,20 @@
 /* bundle.h: small bodies that are put at the same time share a chunk.
  *
- * A body that arrives while nothing is being written is stored alone at once.
- * One that arrives while others are written waits in a queue, and the next
- * writer takes all bodies of the queue that may go together (bundle_fill.h). So
- * nobody waits for company, and a chunk is as full as the load makes it. No
- * thread waits in the queue.
+ * If no write is running, a body is stored alone at once. Otherwise it is
+ * queued, and the next writer takes all queued bodies that may share a chunk
+ * (bundle_fill.h). So a body is never delayed just to fill a chunk, and chunks
+ * get fuller as the load grows. No thread blocks on the queue.
  *
  * The row names the run and the body's slice of it, with a checksum, so every
  * part that reads, repairs or moves runs can handle it. Each body is encrypted
  * by its own key before it joins. store/jobs/bundles.c empties chunks when much
  * was deleted.
  *
- * The chunk counts as being put (object_put.h) until each body that shares it
- * was named by the catalogue, or refused. The catalogue refuses a body
- * (ERR_BUSY) when all others were deleted before it was named, and the chunk
- * with them (meta/apply/apply_bundle.c): the gateway still has the bytes and
- * stores it alone.
+ * The chunk counts as in flight (object_put.h) until the catalogue has accepted
+ * or refused each of its bodies. If all other bodies, and with them the chunk,
+ * were deleted before a body is committed, the catalogue refuses it with
+ * ERR_BUSY (meta/apply/apply_bundle.c). The gateway still has the bytes, and
+ * then stores that body alone.
  *
  * Threads: any, unless it says otherwise.
  */

@@ -29,9 +29,9 @@
  *     godwit-sse-c-key   base64 of 12 bytes nonce, wrapped key and tag; not
  *                        given back
  *
- * The ETag is the MD5 of the bytes with SSE-S3, and tells nothing of them with
- * the others. Small objects are sealed and written to drives as well: what lies
- * in the catalogue is empty ones only.
+ * With SSE-S3 the ETag is the MD5 of the plaintext; with the other modes it
+ * reveals nothing about it. Small objects are also encrypted and written to
+ * drives, so only empty ones are stored in the catalogue.
  *
  * Source: AWS S3 User Guide, "Protecting data with server-side encryption".
  * Threads: one at a time. Only a thread that may block passes @wait true: then

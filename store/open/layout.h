@@ -19,8 +19,8 @@ struct store_policy;
 #define LAYOUT_GROUPS 64
 #define LAYOUT_POLICY "4+2" /* when nothing is said */
 
-/* Read the layout from the catalogue, or, in a new store, make one for this
- * server's drives and propose it. map_list_free it. */
+/* Reads the layout from the catalogue. In a new store it creates one for this
+ * server's drives and proposes it. Free it with map_list_free. */
 int layout_load(struct store *store, struct map_list *out, struct err *err);
 /* Returns ERR_BAD_INPUT if an existing store was created with another number of
  * drives. Call it before opening them, because that turns empty folders into
