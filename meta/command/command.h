@@ -34,9 +34,10 @@ struct meta_master_key; /* values.h */
 #define META_PARTS_MAX 10000
 #define META_DELETE_MAX 1000
 #define META_COMMAND_MAX (16 << 20)
-#define META_CONFIG_MAX (1 << 20) /* per kind; fits 1,000 lifecycle rules */
-#define META_UPLOAD_ID 16         /* bytes */
-#define META_TAGS_MAX (16 << 10)  /* per object, as the gateway encodes it */
+#define META_CONFIG_MAX \
+    (1 << 20) /* per kind and bucket; it fits 1,000 lifecycle rules */
+#define META_UPLOAD_ID 16        /* bytes */
+#define META_TAGS_MAX (16 << 10) /* per object, as the gateway encodes it */
 
 #define META_USER_MAX 128 /* an account's users are named ACCOUNT/NAME */
 #define META_USER_POLICY_MAX (20 << 10)
@@ -386,8 +387,9 @@ void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            uint64_t time_ms);
 /* Deletes up to META_DELETE_MAX keys; @etags[i] is a condition or NULL. The
  * answer has a code for each key, which holds a status and these flags: */
-#define META_CODE_MADE_MARKER 0x80 /* its id: answer's version + i, or null */
-#define META_CODE_WAS_MARKER 0x40  /* the removed version was a marker */
+#define META_CODE_MADE_MARKER \
+    0x80 /* made a marker: the answer's version + i, or the null version */
+#define META_CODE_WAS_MARKER 0x40 /* the removed version was a marker */
 #define META_CODE_STATUS 0x3f
 void command_objects_delete(struct buf *out, const char *bucket,
                             const char *const *keys, const char *const *etags,
@@ -840,9 +842,9 @@ struct command_item {
     struct command_bytes key;
     /* OBJECTS_DELETE, UPLOAD_COMPLETE; the wrapped key in ROOT_KEY. */
     struct command_bytes etag;
-    uint32_t
-        number;  /* UPLOAD_COMPLETE, ROOT_KEY; CLOCK_VOTE, _FOLLOW: server */
-    uint64_t id; /* GARBAGE_DONE; CLOCK_VOTE, _FOLLOW: its time */
+    /* UPLOAD_COMPLETE, ROOT_KEY; the server in CLOCK_VOTE and CLOCK_FOLLOW. */
+    uint32_t number;
+    uint64_t id;         /* GARBAGE_DONE; CLOCK_VOTE, _FOLLOW: its time */
     uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
     const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
     /* These are for EXPIRE and ERASE_SOME; DUE_TIMES uses only @due_ms. */
