@@ -380,8 +380,7 @@ struct meta_db_bucket {
 struct meta_db {
     sqlite3 *sqlite;
     sqlite3_stmt *statements[STMT_COUNT];
-    uint64_t
-        used[STMT_COUNT / 64 + 1]; /* a bit for each statement that was used */
+    uint64_t used[STMT_COUNT / 64 + 1]; /* a bit for each used statement */
     struct meta_db_bucket bucket;
     unsigned lane;              /* in a pool: the lane that owns it */
     bool reading;               /* in a pool: a read transaction is open */
