@@ -29,9 +29,8 @@ struct object_put *object_put_open(struct object_store *s);
 
 /* Options of a put. All zeros give the defaults of object_put_open. */
 struct object_put_how {
-    bool compress; /* if that makes a chunk smaller (pack.h) */
-    struct ec_policy
-        policy; /* the store's default if k is 0 or it is unknown */
+    bool compress;           /* if that makes a chunk smaller (pack.h) */
+    struct ec_policy policy; /* if k is 0 or unknown: the store's default */
     /* The put frees more space than it uses, so it may use the drives' reserve
      * (shard_store.h). */
     bool frees;
