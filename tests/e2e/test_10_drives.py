@@ -2,6 +2,7 @@
 writes go on (P3); no wrong byte is ever returned (P5). Method: move drives
 away, remove, freeze and damage them under a running server, then read all."""
 import json
+from contextlib import suppress
 import http.client
 import io
 import itertools
@@ -37,8 +38,11 @@ def segments(drive):
     """Files of a drive that hold records, by name."""
     out = []
     for folder, _, names in os.walk(drive):
-        out += [os.path.join(folder, n) for n in names]
-    return sorted(p for p in out if os.path.getsize(p) >= 65536)
+        for path in (os.path.join(folder, n) for n in names):
+            with suppress(FileNotFoundError):  # the server has renamed it
+                if os.path.getsize(path) >= 65536:
+                    out.append(path)
+    return sorted(out)
 
 
 def damage(drive, seed=1, every=65536):

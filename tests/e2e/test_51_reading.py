@@ -8,6 +8,7 @@ import random
 import shutil
 import socket
 import time
+from contextlib import suppress
 
 import pytest
 
@@ -42,8 +43,9 @@ def test_no_changed_byte_is_sent(store):
     rng = random.Random(1)
     for _ in range(25):
         path = rng.choice(segments(store.drive(rng.choice((0, 4)))))
-        for _ in range(20):
-            flip(path, rng.randrange(4096, os.path.getsize(path)))
+        with suppress(FileNotFoundError):  # repairs have emptied it meanwhile
+            for _ in range(20):
+                flip(path, rng.randrange(4096, os.path.getsize(path)))
         check(store.client(), SIZES)
 
 
