@@ -565,7 +565,8 @@ def test_limits(machines):
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.sh("godwit mb s3://photos && godwit user add science")
-    m.sh("set -e\n" + docs.pasted("LIMITS.md"))
+    m.sh("mkdir bare && ln -s $(command -v godwit) bare")
+    assert "NOT FOUND" not in m.sh("set -e\n" + docs.pasted("LIMITS.md"))
     assert m.sh("godwit limit ls") == \
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
 
