@@ -222,6 +222,8 @@ class Odd(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         status = Odd.script.pop(0) if Odd.script else 200
         status, code = status if isinstance(status, tuple) else (status, "Odd")
+        if self.path.endswith(".tar"):
+            status = 501
         Odd.seen.append((self.path, len(body), dict(self.headers), status))
         answer = b"" if status == 200 else \
             f"<Error><Code>{code}</Code></Error>".encode()
@@ -280,7 +282,6 @@ def test_what_is_not_there_is_deleted(tmp_path, odd):
 
 def test_a_store_that_takes_no_tars_gets_one_put_each(tmp_path, odd):
     agent = Agent(tmp_path, odd, "box", ("A", "S"), "--snowball")
-    Odd.script = [501] * 3
     agent.stop()
     agent.flags += ["--hours", "0-1" if time.gmtime().tm_hour else "5-6"]
     agent.start()
