@@ -428,7 +428,7 @@ static void counts_equal_a_recount_however_entries_are_grouped(void **state)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         refused += run_history(seed, 1, &single);
         run_history(seed, 15, &grouped);
-        assert_string_equal(single.data, grouped.data);
+        assert_string_equal((char *)single.data, (char *)grouped.data);
     }
     assert_true(refused > SEEDS);
     buf_free(&single);
