@@ -31,8 +31,11 @@ elif [ "$arch" = "$(dpkg --print-architecture)" ]; then
     strip --strip-unneeded "$tree/usr/bin/$package"
 fi
 gzip -9n "$tree"/usr/share/man/man1/*.1
+# Debian 12 wants units in /lib; from 13 on a package may have nothing there.
+lib=usr/lib
+[ "$(cut -d. -f1 /etc/debian_version)" != 12 ] || lib=lib
 install -D -m 644 "$here/../systemd/$package.service" \
-    "$tree/lib/systemd/system/$package.service"
+    "$tree/$lib/systemd/system/$package.service"
 install -D -m 644 "$here/../etc/$package.conf" \
     "$tree$(cat "$here/$package/conffiles")"
 install -D -m 644 "$here/copyright" "$doc/copyright"
