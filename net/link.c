@@ -20,7 +20,7 @@
 
 #define READ_BYTES ((size_t)128 << 10)
 #define WIRE_MAX ((size_t)1 << 20)      /* encrypted and not sent; then wait */
-#define RECORD_BYTES ((size_t)16 << 10) /* the most that one of TLS holds */
+#define RECORD_BYTES ((size_t)16 << 10) /* the most in one TLS record */
 #define UNANSWERED_MAX ((size_t)64 << 20)
 #define STUCK_MS 2000 /* so long full: what is held is not slow, it hangs */
 #define CONNECT_MS 3000
@@ -186,8 +186,8 @@ static void fail(struct link *l, const char *text)
 
 /* ---- writing ---- */
 
-/* Each write makes at least one TLS record, which costs as much as a kilobyte
- * does. So the parts of a frame are joined, as far as they fit into one. */
+/* Each write makes at least one TLS record, and every record has a fixed cost.
+ * So the parts of a frame are joined, as far as they fit into one record. */
 static void encrypt_frame(struct link *l, const struct frame *f,
                           const void *head, const void *body)
 {
