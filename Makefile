@@ -199,7 +199,7 @@ cluster: all $(B)/tests/godwit-next ## tests of many servers, and of histories, 
 # test of an upgrade puts it in the place of this one.
 $(B)/tests/format-next.o: meta/format.c Makefile
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=7 \
+	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=8 \
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(call link_archives,cli)
 	@echo "  LD    $@"
