@@ -30,13 +30,13 @@ ALL_CFLAGS = -std=c11 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthre
              $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
 LDFLAGS += -pthread $(if $(SAN),-fsanitize=$(SAN))
 LIBS_base := -lm
-LIBS_crypto := -lssl -lcrypto -lisal -lxxhash
+LIBS_crypto := -lssl -lcrypto -lisal -lxxhash -largon2
 LIBS_erasure := -lisal
 LIBS_object := -lzstd
 LIBS_meta := -lsqlite3
 LIBS_client := -lcurl -lssl -lcrypto -lexpat
 LIBS_store := -lexpat
-LIBS_gateway := -lmicrohttpd -lgnutls -lexpat
+LIBS_gateway := -lmicrohttpd -lgnutls -lexpat -lldap -llber
 LIBS_edge-agent := -lzstd
 LIBS_crypto_mbed := -lmbedtls -lmbedx509 -lmbedcrypto
 

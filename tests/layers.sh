@@ -44,6 +44,8 @@ judge() {
         house("^zstd\\.h$", "object cli edge-agent")
         house("^cmocka\\.h$", "test")
         house("^curl/", "client")
+        house("^(ldap|lber)\\.h$", "gateway")
+        house("^argon2\\.h$", "crypto")
         house("^uv\\.h$|^dqlite", "")
     }
     function house(pattern, folders) {
