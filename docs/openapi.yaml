@@ -510,8 +510,9 @@ paths:
               required: [name, url]
               properties:
                 name: {type: string, maxLength: 64}
-                url: {type: string, maxLength: 1024}
+                url: {type: string, maxLength: 1024, description: "An HTTP endpoint or a message broker: docs/EVENTS.md"}
                 secret: {type: string, minLength: 16, maxLength: 256, description: "Signs the messages; without it one that is there keeps its own"}
+                password: {type: string, maxLength: 1024, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
                 room: {type: integer, minimum: 1, maximum: 10000000, default: 100000}
       responses:
         "200":

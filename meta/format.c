@@ -2,6 +2,7 @@
 
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/event.h"
 #include "meta/read/meta_cluster.h"
 
 /* The tests build a program of the next format out of this one (Makefile). */
@@ -14,6 +15,7 @@
 #define FORMAT_SLICE 4
 #define FORMAT_CONFIG 5
 #define FORMAT_USAGE 6
+#define FORMAT_BROKER 7
 
 uint32_t format_own(void)
 {
@@ -56,6 +58,9 @@ uint32_t format_of_options(const struct command *c)
     if ((c->type == COMMAND_BUCKET_SHADOW && c->owner.p != NULL) ||
         (c->type == COMMAND_OBJECT_PUT && c->upload != NULL)) {
         format = FORMAT_USAGE;
+    }
+    if (c->type == COMMAND_EVENT_TARGET && event_target_is_broker(c)) {
+        format = FORMAT_BROKER;
     }
     return format;
 }

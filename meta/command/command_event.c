@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
+#include "meta/command/event.h"
 
 void command_event_target(struct buf *out, const char *name, const char *url,
                           const char *secret, uint64_t room, uint64_t time_ms)
@@ -32,6 +33,12 @@ void command_event_sent(struct buf *out, const char *name, uint64_t upto,
     put_u64(out, time_ms);
 }
 
+bool event_target_is_broker(const struct command *c)
+{
+    return c->address.len < 4 ||
+           strncasecmp((const char *)c->address.p, "http", 4) != 0;
+}
+
 void decode_event(struct decoder *d, struct command *c)
 {
     c->name = decode_text(d, "name", 1, META_EVENT_NAME_MAX, false);
@@ -40,8 +47,11 @@ void decode_event(struct decoder *d, struct command *c)
     }
     if (c->type == COMMAND_EVENT_TARGET) {
         c->address = decode_text(d, "url", 1, META_EVENT_URL_MAX, false);
-        c->secret = decode_text(d, "secret", META_EVENT_SECRET_MIN,
-                                META_EVENT_SECRET_MAX, true);
+        c->secret =
+            decode_text(d, "secret", META_EVENT_SECRET_MIN,
+                        event_target_is_broker(c) ? EVENT_SEALED_MAX
+                                                  : META_EVENT_SECRET_MAX,
+                        true);
     }
     decode_note(d, "number");
     c->revision = get_u64(&d->r);

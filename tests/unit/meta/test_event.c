@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "meta/command/event.h"
+#include "meta/format.h"
 
 #define BYTES(text) \
     ((struct command_bytes){(const uint8_t *)(text), strlen(text)})
@@ -139,6 +140,29 @@ static void commands_are_read_back(void **state)
     buf_free(&b);
 }
 
+/* An older server would POST to a broker's URL, and cannot decode a command
+ * with a long secret. */
+static void a_broker_target_needs_format_7(void **state)
+{
+    char sealed[EVENT_SEALED_MAX + 1] = "";
+    struct buf b = {0};
+    struct command c;
+
+    (void)state;
+    command_event_target(&b, "t", "https://a", NULL, 3, 4);
+    assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
+    assert_int_equal(format_of_options(&c), 1);
+    memset(sealed, 'x', EVENT_SEALED_MAX);
+    buf_clear(&b);
+    command_event_target(&b, "t", "kafka://a/t", sealed, 3, 4);
+    assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
+    assert_int_equal(format_of_options(&c), 7);
+    buf_clear(&b);
+    command_event_target(&b, "t", "https://a", sealed, 3, 4);
+    assert_int_not_equal(command_decode(b.data, b.len, &c, NULL), 0);
+    buf_free(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +170,7 @@ int main(void)
         cmocka_unit_test(rules_stand_before_a_document),
         cmocka_unit_test(an_event_is_read_back),
         cmocka_unit_test(commands_are_read_back),
+        cmocka_unit_test(a_broker_target_needs_format_7),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
