@@ -255,7 +255,7 @@ int fs_rewrite(const char *path, struct err *err)
     }
     piece = mem_alloc(REWRITE_STEP);
     if (rewrite(fd, piece) != 0) {
-        rc = err_errno(err, "%s: writing it again", path);
+        rc = err_errno(err, "%s: rewrite", path);
     }
     free(piece);
     close(fd);

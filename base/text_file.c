@@ -226,10 +226,10 @@ int text_file_decode(struct buf *text, const char *comments, struct err *err)
     if (order == NOT_UTF16) {
         buf_append(&plain, text->data, text->len);
     } else if (!read_utf16(text->data, text->len, order, &plain)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "line %u has half a character of UTF-16: save the file as "
-                     "UTF-8",
-                     line_of(plain.data, plain.len));
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "line %u has an unpaired UTF-16 surrogate: save the file as UTF-8",
+            line_of(plain.data, plain.len));
     }
     text_file_unmark(&plain);
     if (rc == 0 && comments != TEXT_FILE_ANY_BYTES) {

@@ -79,7 +79,7 @@ def shrinking(server, count):
                        ("free in it", "database_free_bytes")):
         print(f"| {name}, MB | {before[what] / 1e6:.0f} |"
               f" {after[what] / 1e6:.0f} |")
-    held = re.search("shrunk.* in (\\d+) ms, of which writes waited (\\d+)",
+    held = re.search("shrunk.*took (\\d+) ms, and blocked writes for (\\d+)",
                      server.log(1000).replace('"', " "))
     print(f"\nIt took {held[1]} ms, of which writes waited {held[2]}.")
     print("\n| PUTs, ms | median | slowest |\n|---|---|---|")

@@ -40,7 +40,7 @@ static const struct config_row table[] = {
             "verify: trust only checkpoints signed by this key, which `level` "
             "shows."),
     CLI_ROW(struct options, "keys", STRING, keys, NULL, 0, 0, "plain|hashed",
-            "level: log object keys as they are, or as their hashes."),
+            "level: whether to log object keys in plain text or as hashes."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
             "level: how long to keep entries, such as 365d; 0 means for ever."),
     CLI_ROW_DATA(struct options),
@@ -335,12 +335,14 @@ static int take_keys(const struct options *o, struct audit_check *c,
     for (size_t i = 0; i < o->key.count; i++) {
         const char *hex = o->key.items[i];
         if (c->key_count == AUDIT_CHECK_KEYS_MAX) {
-            return err_set(err, ERR_BAD_INPUT, "--key: at most %d",
+            return err_set(err, ERR_BAD_INPUT,
+                           "--key: at most %d keys can be given",
                            AUDIT_CHECK_KEYS_MAX);
         }
         if (!text_unhex(hex, strlen(hex), c->keys[c->key_count++], AUDIT_KEY)) {
-            return err_set(err, ERR_BAD_INPUT, "--key %s: is not %d hex digits",
-                           hex, 2 * AUDIT_KEY);
+            return err_set(err, ERR_BAD_INPUT,
+                           "--key %s: expected %d hex digits", hex,
+                           2 * AUDIT_KEY);
         }
     }
     return 0;
@@ -363,7 +365,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    printf("entries %llu to %llu are whole: %llu checkpoints by",
+    printf("entries %llu to %llu are whole: %llu checkpoints signed by",
            (unsigned long long)c.first, (unsigned long long)c.last,
            (unsigned long long)c.checkpoints);
     for (size_t i = 0; i < c.key_count; i++) {
@@ -376,7 +378,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
             "noted\n");
     }
     if (c.lost > 0) {
-        printf("%llu decisions were counted but not logged\n",
+        printf("%llu requests were counted but not logged\n",
                (unsigned long long)c.lost);
     }
     return 0;
@@ -484,14 +486,14 @@ const struct cli_command cli_audit = {
     "ls | export FILE | verify [FILE] | level [none|denied|writes|all] "
     "[options]",
     "read and verify the audit log",
-    "The log always has every change of configuration. The level decides which "
-    "access decisions it has besides: none; denied (the default); writes, "
-    "which adds allowed requests that change something; or all. Each entry "
-    "holds the hash of the one before, and the servers sign checkpoints. So "
-    "verify detects any entry that was removed, changed or moved, either in "
-    "the store or, without a server, in a FILE made by export. Anyone with the "
-    "root key could sign a different log, so keep exports elsewhere and "
-    "compare them.",
+    "The log always records configuration changes. The level selects which "
+    "requests it also records: none; denied (the default); writes, which adds "
+    "allowed requests that change something; or all.\n\n"
+    "Each entry contains the hash of the previous one, and the servers sign "
+    "checkpoints. So verify detects entries that were removed, changed or "
+    "moved. It checks the log in the store, or a FILE made by export. Anyone "
+    "with the root key could sign a different log, so keep exports elsewhere "
+    "and compare them.",
     table,
     run,
 };

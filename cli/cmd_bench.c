@@ -45,33 +45,33 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "size", SIZE, size, "4KiB", 0, 5 * GIB, "BYTES",
-            "Size of an object."),
+            "Size of each object."),
     CLI_ROW(struct options, "concurrency", UINT, concurrency, "32", 1,
             LOAD_CONNECTIONS_MAX, "N",
             "Connections, with one request in flight on each."),
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
-    CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-            "Objects to read, replace or delete; 0: by their size. Small PUTs "
-            "write new keys unless this is given."),
+    CLI_ROW(
+        struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
+        "Number of objects to read, replace or delete; 0 chooses it by their "
+        "size. Without this option, small PUTs always write new keys."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
-            "NAME", "Bucket to use; made when missing."),
+            "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,
-            "N", "Threads that make the load."),
+            "N", "Number of threads that send requests."),
     CLI_ROW(struct options, "unsigned", BOOL, unsigned_requests, NULL, 0, 0,
-            NULL, "Sign nothing: for peers such as nginx."),
+            NULL, "Do not sign requests, for servers such as nginx."),
     CLI_ROW(struct options, "payload", STRING, payload, "unsigned", 0, 0,
-            "KIND",
-            "What a PUT signs of its body: unsigned, or sha256 of its bytes."),
+            "KIND", "How a PUT signs its body: unsigned or sha256."),
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
-            "Tell what this process uses, the server: for peers, whose metrics "
-            "are not read."),
+            "Report the resource use of this process, for servers other than "
+            "Godwit."),
     CLI_ROW(struct options, "servers", STRING, servers, NULL, 0, 0, "URL,...",
-            "Tell what all these servers use: those of a cluster. Default: the "
-            "one at --endpoint."),
+            "Report the total resource use of these servers. Default: the one "
+            "at --endpoint."),
     CLI_ROW(struct options, "reuse", BOOL, reuse, NULL, 0, 0, NULL,
-            "Get or list what an earlier run with the same options has left; "
-            "write nothing first."),
+            "Read the objects of an earlier run with the same options, instead "
+            "of writing them first."),
     CLI_ROW(struct options, "cleanup", BOOL, cleanup, NULL, 0, 0, NULL,
             "Remove the objects afterwards."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
@@ -135,10 +135,11 @@ static int look(const struct bench *b, struct server_cost *out, struct err *err)
     if (rc != 0) {
         return err_wrap(err, rc, "--servers");
     }
-    return out->known ? 0
-                      : err_set(err, ERR_UNSUPPORTED,
-                                "--servers: not all of them tell what they "
-                                "use: ask Godwit servers of this version");
+    return out->known
+               ? 0
+               : err_set(err, ERR_UNSUPPORTED,
+                         "--servers: a server does not report its resource "
+                         "use; all must be Godwit servers of this version");
 }
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -369,8 +370,10 @@ static void print_server(const struct figures *f)
                f->written);
     }
     if (f->sent_known && f->sent > 0) {
-        printf("  sent between servers: %.2f bytes for each byte put or got\n",
-               f->sent);
+        printf(
+            "  sent between servers: %.2f bytes for each byte uploaded or "
+            "downloaded\n",
+            f->sent);
     }
 }
 
@@ -415,16 +418,16 @@ static int check_options(const struct options *o, enum load_op op,
     }
     if (strlen(o->bucket) > 63 || strpbrk(o->bucket, "/?# %") != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--bucket: \"%s\" is no bucket's name", o->bucket);
+                       "--bucket: \"%s\" is not a valid bucket name",
+                       o->bucket);
     }
     if (o->reuse && (op == LOAD_PUT || op == LOAD_DELETE)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--reuse is for get, list and mixed");
+                       "--reuse works only with get, list and mixed");
     }
     if (o->pid != 0 && o->servers != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--pid and --servers: one of them says whose costs are "
-                       "told");
+                       "--pid cannot be combined with --servers");
     }
     return 0;
 }
@@ -438,7 +441,8 @@ static int open_bench(struct bench *b, struct err *err)
         return rc;
     }
     if (b->endpoint.tls) {
-        return err_set(err, ERR_UNSUPPORTED, "bench measures http:// only");
+        return err_set(err, ERR_UNSUPPORTED,
+                       "bench supports only http:// endpoints");
     }
     if (!o->unsigned_requests) {
         rc = cli_credentials(&o->common, &b->keys, err);
@@ -446,9 +450,9 @@ static int open_bench(struct bench *b, struct err *err)
             return rc;
         }
         if (b->keys.session_token != NULL) {
-            return err_set(err, ERR_UNSUPPORTED,
-                           "bench signs by the keys of a user, and these are "
-                           "of a session");
+            return err_set(
+                err, ERR_UNSUPPORTED,
+                "bench needs a user's access key, not temporary credentials");
         }
     }
     /* New keys in each run of PUTs, the same ones for what is read. */
@@ -533,15 +537,15 @@ static int run(int argc, char **argv)
 const struct cli_command cli_bench = {
     "bench",
     "put|get|list|delete|mixed [options]",
-    "measure a server",
-    "Load a server and print requests and megabytes (10^6 bytes) a second, "
-    "latencies, errors and what it cost: the processor time of each request, "
-    "and the bytes written to disks for each byte stored, by the server's "
-    "metrics; they count all that it does meanwhile. What is read, listed or "
-    "deleted is written first, outside of the measurement; mixed is three GETs "
-    "to each PUT. The load takes little of the processor: bodies go out from "
-    "one memory file and what comes is thrown away by the kernel. Exits 1 when "
-    "more than 1 % of the requests failed.",
+    "measure a server's speed",
+    "Send requests to a server, and print requests and megabytes (10^6 bytes) "
+    "per second, latencies and errors. It also prints the server's processor "
+    "time per request, and the bytes written to disk per byte stored. These "
+    "come from the server's metrics, so they include its other work.\n\n"
+    "Objects that are read, listed or deleted are written before the "
+    "measurement begins. mixed sends three GETs for each PUT. The command "
+    "itself uses little processor time. Exits with 1 if more than 1 % of the "
+    "requests failed.",
     table,
     run,
 };

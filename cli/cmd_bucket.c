@@ -49,7 +49,7 @@ static void print_bucket(const char *json)
         return;
     }
     if (!json_true(json, "recoding.here")) {
-        printf("recoding     wanted; ask the leader for its progress\n");
+        printf("recoding     pending; ask the leader for its progress\n");
         return;
     }
     printf("recoding     %llu of %llu objects, %llu of %llu bytes",
@@ -126,7 +126,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else {
         rc = err_set(
             err, ERR_BAD_INPUT,
-            "expected show BUCKET, or set BUCKET with an option to set");
+            "expected show BUCKET, or set BUCKET with at least one option");
     }
     return rc;
 }

@@ -30,7 +30,7 @@ static const struct config_row table[] = {
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
             "Object keys are sealed with the first identity in FILE; give them "
-            "unsealed."),
+            "in plain text."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -159,9 +159,9 @@ const struct cli_command cli_cat = {
     "[options] s3://BUCKET/KEY ...",
     "write objects to standard output",
     "Write objects to standard output, one after the other. A whole object is "
-    "checked against its stored checksum; when it does not match, the command "
-    "fails after the last byte. With --identity each must be sealed (an "
-    "envelope or an age file) and is opened.",
+    "checked against its stored checksum; if it does not match, the command "
+    "fails after the last byte. With --identity, each object must be sealed "
+    "(by Godwit or age) and is decrypted.",
     table,
     run,
 };

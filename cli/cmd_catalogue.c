@@ -37,8 +37,8 @@ static const struct config_row table[] = {
             "restore: the backup."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
-            "backup of a stopped server, restore: the root key file, as for "
-            "`godwit server`. Default: DIR/master.key. A backup opens only "
+            "The root key file, for restore and for the backup of a stopped "
+            "server. Default: DIR/master.key. A backup can be restored only "
             "with the root key that it was made with."),
     CLI_ROW(struct options, "master-key-passphrase", STRING,
             master_key_passphrase, NULL, 0, 0, "FILE",
@@ -57,7 +57,7 @@ static int need(const char *value, const char *option, struct err *err)
 {
     return value != NULL && value[0] != '\0'
                ? 0
-               : err_set(err, ERR_BAD_INPUT, "%s is needed", option);
+               : err_set(err, ERR_BAD_INPUT, "%s is required", option);
 }
 
 static struct server_options of_server(const struct options *o)
@@ -131,7 +131,7 @@ static int ask_backup(const struct options *o, struct meta_backup_info *info,
     int rc = 0;
 
     if (access(o->output, F_OK) == 0) {
-        rc = err_set(err, ERR_EXISTS, "%s: is there already", o->output);
+        rc = err_set(err, ERR_EXISTS, "%s: already exists", o->output);
     }
     if (rc == 0) {
         rc = fetch(o, part, err);
@@ -199,7 +199,8 @@ static int restore(const struct options *o, struct err *err)
     if (rc == 0) {
         rc = store_catalogue_rebuild(&server, &r, err);
         if (rc == ERR_EXISTS) {
-            err_wrap(err, rc, "restore with --force sets it aside");
+            err_wrap(err, rc,
+                     "add --force to move the existing catalogue aside");
         }
     }
     if (rc == 0) {
@@ -212,8 +213,8 @@ static int restore(const struct options *o, struct err *err)
         }
         if (r.member) {
             printf(
-                "on each other server: stop it, godwit catalogue rejoin "
-                "--data DIR --yes, start it\n");
+                "on each other server: stop it, run godwit catalogue rejoin "
+                "--data DIR --yes, and start it\n");
         }
     }
     free(r.aside);
@@ -248,8 +249,8 @@ static int recover(const struct options *o, struct err *err)
             "recovered up to log entry %llu, %llu of them from the log; this "
             "server is the only voter\n"
             "the previous catalogue is now %s\n"
-            "on each other server that is left: stop it, godwit catalogue "
-            "rejoin --data DIR --yes, start it\n",
+            "on each other remaining server: stop it, run godwit catalogue "
+            "rejoin --data DIR --yes, and start it\n",
             (unsigned long long)r.applied, (unsigned long long)r.log_unread,
             r.aside);
     }

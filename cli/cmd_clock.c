@@ -15,7 +15,7 @@ static void show(const char *json)
         const char *name, *path;
     } rows[] = {{"This machine's clock", "own_ms"},
                 {"The store's time", "agreed_ms"},
-                {"The latest it has been", "latest_ms"}};
+                {"Latest time ever seen", "latest_ms"}};
     char *says = json_text(json, "says"), *todo = json_text(json, "todo");
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -59,14 +59,13 @@ static int run(int argc, char **argv)
 const struct cli_command cli_clock = {
     "clock",
     "[set-back] [options]",
-    "compare the store's time with the clocks, set it back",
+    "compare the store's time with this clock, or set it back",
     "Retention and lifecycle rules follow the store's time, which a majority "
-    "of the servers' clocks have reached. The store also remembers the latest "
-    "time it ever had. If the clocks were once ahead, it dates new objects and "
-    "starts new retention periods at that time, in case the clocks are wrong "
-    "now. set-back confirms that they are right, so that new objects get "
-    "correct dates. No retention ends earlier because of it, and the audit log "
-    "records who ran it.",
+    "of the servers' clocks have reached. New objects and new retention "
+    "periods use the latest time that the store has ever seen. So after clocks "
+    "were ahead, they get dates in the future. set-back confirms that the "
+    "clocks are right now, and ends this. It shortens no retention, and the "
+    "audit log records who ran it.",
     cli_admin_table,
     run,
 };

@@ -84,9 +84,9 @@ static int follow(const struct options *o, struct err *err)
         putchar('\n');
     }
     if (rc == 0) {
-        printf("nothing is to move; %llu groups miss shards%s\n",
+        printf("nothing is left to move; %llu groups miss shards%s\n",
                (unsigned long long)p.degraded,
-               p.homeless > 0 ? "; some slots have nowhere to go" : "");
+               p.homeless > 0 ? "; no drive is available for some slots" : "");
     }
     return rc;
 }

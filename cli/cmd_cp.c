@@ -151,10 +151,10 @@ static int copy_single(const struct options *o, struct copy *c,
     int rc = 0;
 
     if (from[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT,
-                       "s3://%s names no object; -r copies "
-                       "all",
-                       c->from.bucket);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "s3://%s is not an object; use -r to copy the whole bucket",
+            c->from.bucket);
     }
     i.to = single_name(c, from, to);
     i.size = size_of_source(c, from);
@@ -251,8 +251,8 @@ static int check_named(const char *way, const char *what, bool in_store,
     if (in_store || (profile == NULL && endpoint == NULL)) {
         return 0;
     }
-    return err_set(err, ERR_BAD_INPUT, "--%s-%s: %s is not in a store", way,
-                   profile != NULL ? "profile" : "endpoint", what);
+    return err_set(err, ERR_BAD_INPUT, "--%s-%s: %s does not begin with s3://",
+                   way, profile != NULL ? "profile" : "endpoint", what);
 }
 
 static int open_stores(const struct options *o, bool from, bool to,
@@ -298,7 +298,8 @@ static int check(const struct options *o, const struct copy *c, struct err *err)
     }
     if ((c->direction != COPY_UP && c->from.bucket[0] == '\0') ||
         (c->direction != COPY_DOWN && c->to.bucket[0] == '\0')) {
-        return err_set(err, ERR_BAD_INPUT, "s3:// names no bucket");
+        return err_set(err, ERR_BAD_INPUT,
+                       "s3:// must be followed by a bucket name");
     }
     return 0;
 }
@@ -403,7 +404,8 @@ static int run(int argc, char **argv)
     }
     if (rest > 2 && !takes_many(argv[rest])) {
         rc = err_set(&err, ERR_BAD_INPUT,
-                     "%s: several sources need a folder, which ends in '/'",
+                     "%s: with several sources, the target must be a folder "
+                     "that ends in '/'",
                      argv[rest]);
     }
     if (rc == 0 && rest > 2) {

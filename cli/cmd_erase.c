@@ -38,10 +38,11 @@ static const struct config_row table[] = {
             "bucket."),
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
-            "All objects of the bucket with this metadata: x-amz-meta-FIELD. "
-            "Default: the field that the bucket's policy names."),
+            "Erase all objects of the bucket that have this value in "
+            "x-amz-meta-FIELD. By default FIELD is the subject of the bucket's "
+            "policy."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
-            "All objects of the bucket that this device delivered."),
+            "Erase all objects of the bucket that this device delivered."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
             "The reason, which appears in the receipt."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
@@ -135,14 +136,14 @@ static void print_dry_run(const char *json)
     char bytes[24];
 
     printf(
-        "would erase %llu versions, %s; of %llu the key is destroyed, unless "
-        "a copy has it; %llu unfinished uploads\n",
+        "would erase %llu versions, %s; %llu keys would be destroyed, unless "
+        "copies share them; %llu unfinished uploads\n",
         (unsigned long long)json_u64(json, "versions"),
         cli_size(json_u64(json, "bytes"), true, bytes),
         (unsigned long long)json_u64(json, "keys_destroyed"),
         (unsigned long long)json_u64(json, "uploads"));
     if (json_u64(json, "held") + json_u64(json, "retained") > 0) {
-        printf("would wait for %llu on hold and %llu retained\n",
+        printf("would wait for %llu versions on hold and %llu retained\n",
                (unsigned long long)json_u64(json, "held"),
                (unsigned long long)json_u64(json, "retained"));
     }
@@ -182,7 +183,7 @@ static void print_unclean(const char *e)
         printf(" %llu", strtoull(json_item(e, "unclean", i), NULL, 10));
     }
     if (aside[0] != '\0') {
-        printf("; remove %s, a catalogue from before", aside);
+        printf("; remove the old catalogue %s", aside);
     }
     free(aside);
 }
@@ -197,8 +198,8 @@ static void print_clean(const char *e)
         printf(", %llu shared with a copy", (unsigned long long)shared);
     }
     printf(json_true(e, "in_backups")
-               ? "; backups from before have it until `godwit kms root rotate`"
-               : "; no backup from before opens any more");
+               ? "; earlier backups contain it until `godwit kms root rotate`"
+               : "; earlier backups can no longer be decrypted");
 }
 
 /* "running", "blocked: 2 held", "done, not clean on server 3" */
@@ -287,12 +288,12 @@ static int await(const struct options *o, uint64_t id, struct err *err)
             if (strcmp(state, "blocked") == 0 ||
                 strcmp(state, "cancelled") == 0) {
                 rc = err_set(err, ERR_RETAINED,
-                             "erasure %s is %s: godwit erase show %s", text,
+                             "erasure %s is %s; see godwit erase show %s", text,
                              state, text);
             } else if (strcmp(state, "done") == 0 && aside[0] != '\0') {
                 rc = err_set(err, ERR_PRECONDITION,
-                             "erasure %s is done, but %s has a catalogue from "
-                             "before: remove it, and the server is clean",
+                             "erasure %s is done, but the old catalogue %s "
+                             "still contains the data: remove that folder",
                              text, aside);
             }
             free(aside);
@@ -534,7 +535,7 @@ static void print_receipt(const char *json, const char *key)
            (unsigned long long)json_u64(json, "keys_destroyed"),
            (unsigned long long)json_u64(json, "id"), by, requested, done);
     if (shared > 0) {
-        printf("Shared with a copy, which then still had key and bytes: %zu\n",
+        printf("Shared with a copy that kept their key and bytes: %zu\n",
                shared);
     }
     if (reason[0] != '\0') {
@@ -565,8 +566,10 @@ static int verify(const struct options *o, const char *path, struct err *err)
         if (strcmp(kind, "erasure receipt") != 0) {
             rc = err_set(err, ERR_BAD_INPUT, "is not a receipt");
         } else if (o->key != NULL && strcmp(o->key, text) != 0) {
-            rc = err_set(err, ERR_MISMATCH,
-                         "it is signed by %s, and not by --key", text);
+            rc = err_set(
+                err, ERR_MISMATCH,
+                "it is signed by %s, which is not the key given with --key",
+                text);
         }
         free(kind);
     }
@@ -580,8 +583,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (rc == 0 && o->key == NULL) {
         fprintf(stderr,
-                "godwit receipt: the signature is good; use --key to check "
-                "whose it is\n");
+                "godwit receipt: the signature is good; use --key to check who "
+                "made it\n");
     }
     buf_free(&token);
     buf_free(&payload);

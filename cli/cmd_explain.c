@@ -17,8 +17,8 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "lost", BOOL, lost, NULL, 0, 0, NULL,
-            "List the versions below a prefix that cannot be read, and exit 1 "
-            "when there are any."),
+            "List the unreadable versions below a prefix, and exit with 1 if "
+            "there are any."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -62,7 +62,7 @@ static void print_chunk(const char *c)
     printf("chunk %llu: %llu bytes", (unsigned long long)json_u64(c, "chunk"),
            (unsigned long long)json_u64(c, "bytes"));
     if (json_u64(c, "slice_bytes") > 0) {
-        printf(", of which %llu from %llu on are its own",
+        printf(", of which %llu at offset %llu belong to this object",
                (unsigned long long)json_u64(c, "slice_bytes"),
                (unsigned long long)json_u64(c, "slice_at"));
     }
@@ -70,7 +70,7 @@ static void print_chunk(const char *c)
         printf(" (zstd, of %llu)",
                (unsigned long long)json_u64(c, "plain_bytes"));
     }
-    printf(" by %s in placement group %llu, id %s\n", ec,
+    printf(", code %s, placement group %llu, id %s\n", ec,
            (unsigned long long)json_u64(c, "group"), id);
     for (size_t i = 0; i < count; i++) {
         print_shard(json_item(c, "shards", i));
@@ -86,9 +86,7 @@ static void print_object(const char *json)
 
     printf("%llu bytes", (unsigned long long)json_u64(json, "bytes"));
     if (strcmp(kept, "catalogue") == 0) {
-        printf(
-            ", small enough to be kept in the catalogue itself, on every "
-            "server\n");
+        printf(", stored in the catalogue itself on every server\n");
     } else if (strcmp(kept, "parts") == 0) {
         printf(" in %llu parts\n", (unsigned long long)json_u64(json, "parts"));
     } else {
@@ -101,8 +99,10 @@ static void print_object(const char *json)
         printf("\n  ... and more chunks\n");
     }
     if (json_u64(json, "shards_lost") > 0) {
-        printf("\n%llu shards are not where they should be\n",
-               (unsigned long long)json_u64(json, "shards_lost"));
+        printf(
+            "\n"
+            "%llu shards are missing from their drives\n",
+            (unsigned long long)json_u64(json, "shards_lost"));
     }
     free(kept);
 }
@@ -141,8 +141,9 @@ static void print_lost(const char *json)
         cli_print_name(key);
         printf("  version %s, %llu bytes: %s%s\n", version,
                (unsigned long long)json_u64(v, "bytes"), why,
-               json_true(v, "silent") ? "; a drive that is silent may have it"
-                                      : "");
+               json_true(v, "silent")
+                   ? "; an unreachable drive may still have it"
+                   : "");
         free(key);
         free(version);
         free(why);
@@ -222,7 +223,7 @@ static int run(int argc, char **argv)
 const struct cli_command cli_explain = {
     "explain",
     "[options] s3://BUCKET/KEY | --lost s3://BUCKET[/PREFIX]",
-    "show where every shard of an object lies",
+    "show where each shard of an object is stored",
     "For each chunk of an object, show its erasure code and placement group. "
     "For each shard, show its drive, server and zone, and whether it is "
     "present. With --lost, list the versions below a prefix that have lost too "

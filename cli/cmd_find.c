@@ -104,7 +104,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     int rc = cli_target(argv[1], false, &target, err);
 
     if (rc == 0 && target.bucket[0] == '\0') {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: names no bucket", argv[1]);
+        rc = err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
+                     argv[1]);
     }
     for (int i = 2; i <= rest; i++) {
         buf_str(&expression, i > 2 ? " " : "");

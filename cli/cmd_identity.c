@@ -33,7 +33,7 @@ static int write_new(const char *path, const struct buf *b, struct err *err)
 
     if (fd < 0) {
         return errno == EEXIST
-                   ? err_set(err, ERR_EXISTS, "%s: is there already", path)
+                   ? err_set(err, ERR_EXISTS, "%s: already exists", path)
                    : err_errno(err, "%s", path);
     }
     for (size_t at = 0; at < b->len && rc == 0;) {
@@ -126,12 +126,12 @@ static int run(int argc, char **argv)
 const struct cli_command cli_identity = {
     "identity",
     "create|show [options] [FILE]",
-    "make identities that open sealed objects",
-    "create generates an identity in the format of age-keygen. With --output "
-    "it is written to a file with mode 0600, and its public recipient, "
-    "age1..., is printed. godwit seal, age and devices seal to that recipient. "
-    "Keep the file: without it, nobody can open what was sealed. show FILE "
-    "prints the recipients of the identities in FILE.",
+    "create identities (private keys) for sealed objects",
+    "create generates an identity (a private key) in the format of age-keygen. "
+    "With --output, it writes the identity to a file with mode 0600 and prints "
+    "its recipient (the public key, age1...). Give the recipient to godwit "
+    "seal, age or devices. Keep the file: without it, nobody can open what was "
+    "sealed. show FILE prints the recipients of the identities in FILE.",
     table,
     run,
 };

@@ -22,8 +22,9 @@ struct options {
 };
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "List all keys, not folder by folder; -r for short."),
+    CLI_ROW(
+        struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
+        "List all keys instead of grouping them into folders; -r for short."),
     CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
             "Sizes as 1.5 GiB."),
     CLI_ROW(struct options, "summary", BOOL, summary, NULL, 0, 0, NULL,

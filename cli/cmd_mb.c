@@ -37,7 +37,7 @@ static int make_bucket(const struct options *o, const char *name,
     }
     /* Who makes a bucket again may be answered 200, and its ACL is gone. */
     rc = s3_client_head_bucket(c, t.bucket, NULL) == 0
-             ? err_set(err, ERR_BUCKET_EXISTS, "is there already")
+             ? err_set(err, ERR_BUCKET_EXISTS, "already exists")
              : s3_client_create_bucket(c, t.bucket, err);
     if (rc == ERR_BUCKET_EXISTS && o->ignore_existing) {
         rc = 0;

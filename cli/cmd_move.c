@@ -25,19 +25,19 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
             "NAME",
-            "The other store: a section of the credentials file, whose "
-            "endpoint_url says where it is."),
+            "The other store, as a profile in the credentials file that has an "
+            "endpoint_url."),
     CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
             "URL", "The address of the other store."),
     CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
             "Create MinIO's users, groups and access keys here. DIR is what "
             "`mc admin cluster iam export` wrote, unzipped."),
     CLI_ROW(struct options, "parallel", UINT, parallel, "16", 1,
-            UPLOAD_PARALLEL_MAX, "N", "Objects at a time."),
+            UPLOAD_PARALLEL_MAX, "N", "Number of objects to copy in parallel."),
     CLI_ROW(struct options, "part-size", SIZE, part_bytes, "16MiB", 5 * MIB,
-            5120 * MIB, "BYTES", "Larger objects are sent in such parts."),
+            5120 * MIB, "BYTES", "Size of the parts of large objects."),
     CLI_ROW(struct options, "check", BOOL, check, NULL, 0, 0, NULL,
-            "Copy nothing: count what is missing here. Exit status 1 if "
+            "Only count what is missing in this store, and exit with 1 if "
             "anything is."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -123,8 +123,8 @@ static int move_buckets(const struct options *o, const struct cli_store *to,
                             &from, err);
 
     if (rc == 0 && strcmp(from.endpoint, to->endpoint) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: is this store itself",
-                     from.endpoint);
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "%s: source and target are the same store", from.endpoint);
     }
     if (rc == 0) {
         printf("%-24s %12s %12s %10s %12s %8s\n", "BUCKET", "HERE BEFORE",
@@ -151,8 +151,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
     if (!has_store && (o->users == NULL || rest > 0)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--from-profile or --from-endpoint must say where the "
-                       "other store is");
+                       "--from-profile or --from-endpoint is required");
     }
     rc = cli_store_open(&o->common, NULL, NULL, &to, err);
     if (rc == 0 && o->users != NULL) {
@@ -177,14 +176,15 @@ static int run(int argc, char **argv)
 const struct cli_command cli_move = {
     "move",
     "--from-profile NAME [BUCKET ...] | --users DIR",
-    "bring buckets and users from another store",
-    "Copies buckets of another S3 store to this one, all of them unless some "
-    "are named: every version and delete marker in its order, with metadata, "
-    "tags, retention and legal holds, and the settings of the bucket. Nothing "
-    "is changed there.\n\nRun it again at any time: it copies what is missing. "
-    "So move while clients still use the other store, switch them, and run it "
-    "once more for the last changes. What was changed here since is told and "
-    "left alone. --check compares without copying.",
+    "import buckets and users from another store",
+    "Copy the named buckets, or all buckets, from another S3 store to this "
+    "one. This includes bucket settings, and all versions and delete markers "
+    "in their order, with metadata, tags, retention and legal holds. The other "
+    "store is not changed.\n\n"
+    "Each run copies only what is missing. So run it while clients still use "
+    "the other store, switch them over, and run it again for the last changes. "
+    "Objects that were changed in this store are reported and not overwritten. "
+    "--check compares without copying.",
     table,
     run,
 };

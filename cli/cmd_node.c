@@ -135,9 +135,9 @@ static int act(const struct options *o, bool node, const char *action,
         printf("%s %s is being emptied; godwit status shows the progress\n",
                node ? "server" : "drive", which);
     } else if (rc == 0) {
-        printf(
-            "%s %s %s\n", node ? "server" : "drive", which,
-            strcmp(action, "remove") == 0 ? "was removed" : "takes data again");
+        printf("%s %s %s\n", node ? "server" : "drive", which,
+               strcmp(action, "remove") == 0 ? "was removed"
+                                             : "accepts new data again");
     }
     if (warning != NULL && warning[0] != '\0') {
         fprintf(stderr, "warning: %s\n", warning);
@@ -166,7 +166,7 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
         return act(o, node, argv[1], argv[2], err);
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "expected list, or drain, resume or remove and %s",
+                   "expected list, or drain, resume or remove followed by %s",
                    node ? "a server's id or name" : "a drive's id");
 }
 

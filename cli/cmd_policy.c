@@ -44,7 +44,7 @@ static void print_end(const char *v, const char *kept)
 
     printf("      %s ", strcmp(how, "erase") == 0 ? "erased" : "deleted");
     if (json_true(v, "due")) {
-        printf("at the next round");
+        printf("at the next lifecycle run");
     } else if (strcmp(kept, "hold") == 0) {
         printf("when the hold has ended");
     } else {
@@ -61,8 +61,9 @@ static void print_recode(const char *v)
     char time[40];
 
     if (code[0] != '\0') {
-        printf("      stored by the code %s from %s on, by rule %s\n", code,
-               cli_time(json_u64(v, "recode_ms"), time), by);
+        printf(
+            "      rewritten with the erasure code %s after %s, by rule %s\n",
+            code, cli_time(json_u64(v, "recode_ms"), time), by);
     }
     free(code);
     free(by);
@@ -76,7 +77,7 @@ static void print_version(const char *v)
 
     printf("  ");
     cli_print_name(key);
-    printf("  version %s%s, of %s, %s\n", version,
+    printf("  version %s%s, written %s, %s\n", version,
            json_true(v, "marker")   ? " (a delete marker)"
            : json_true(v, "latest") ? " (the latest)"
                                     : "",
@@ -93,10 +94,10 @@ static void print_version(const char *v)
     }
     print_recode(v);
     if (json_true(v, "elsewhere")) {
-        printf("      is in other zones, and will move\n");
+        printf("      stored outside the allowed zones, and will be moved\n");
     }
     if (kept[0] == '\0' && json_u64(v, "ends_ms") == 0 && broken[0] == '\0') {
-        printf("      nothing keeps it, and nothing ends it\n");
+        printf("      not retained, and never expires\n");
     }
     free(key);
     free(version);
@@ -129,7 +130,7 @@ static void print_explained(const char *json)
     printf(rules > 0 ? "\n" : "");
     print_versions(json);
     if (json_count(json, "listed") == 0) {
-        printf("there is no object of this name\n");
+        printf("there is no object with this key\n");
     }
 }
 
@@ -151,39 +152,40 @@ static void print_dry_run(const char *json)
            (unsigned long long)json_u64(json, "versions"),
            (unsigned long long)json_u64(json, "retained"),
            (unsigned long long)json_u64(json, "held"));
-    printf("%llu would go at once, %s\n",
+    printf("%llu would be removed at once, %s\n",
            (unsigned long long)json_u64(json, "due"),
            cli_size(json_u64(json, "due_bytes"), true, bytes));
-    printf("%llu are not sealed as it wants: they stay as they are\n",
+    printf("%llu are not sealed as required, and would stay unchanged\n",
            (unsigned long long)json_u64(json, "unsealed"));
     if (json_u64(json, "recoded") > 0) {
-        printf("%llu are so old that they would be stored by another code\n",
-               (unsigned long long)json_u64(json, "recoded"));
+        printf(
+            "%llu are old enough to be rewritten with another erasure code\n",
+            (unsigned long long)json_u64(json, "recoded"));
     }
     if (json_u64(json, "elsewhere") > 0) {
         printf(
-            "%llu stand in other zones: they would move, and godwit bucket "
-            "show tells how far that is\n",
+            "%llu are in other zones and would be moved; godwit bucket show "
+            "reports the progress\n",
             (unsigned long long)json_u64(json, "elsewhere"));
     }
     for (size_t i = 0; i < json_count(json, "outside"); i++) {
         const char *s = json_item(json, "outside", i);
         char *name = json_text(s, "name"), *zone = json_text(s, "zone");
         printf(
-            "it would be refused, as server %llu (%s) stands in %s: each has "
-            "the whole catalogue\n",
+            "it would be refused: server %llu (%s) is in zone %s, and every "
+            "server has the whole catalogue\n",
             (unsigned long long)json_u64(s, "server"), name, zone);
         free(name);
         free(zone);
     }
     print_refused(json);
     if (json_true(json, "locks")) {
-        printf("the bucket would get versions and Object Lock, for good\n");
+        printf("versioning and Object Lock would be enabled permanently\n");
     }
     if (weakens[0] != '\0') {
         printf(
-            "it would be refused, as it weakens rule %s, which retains by "
-            "compliance\n",
+            "it would be refused, because it weakens rule %s, which has "
+            "compliance retention\n",
             weakens);
     }
     print_versions(json);

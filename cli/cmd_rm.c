@@ -98,7 +98,8 @@ static int remove_below(struct s3_client *c, const char *bucket,
             return rc;
         }
         if (p.object_count > S3_CLIENT_DELETE_MAX) {
-            rc = err_set(err, ERR_CORRUPT, "the server lists too many keys");
+            rc = err_set(err, ERR_CORRUPT,
+                         "the server listed more keys than requested");
         }
         rc = rc != 0 ? rc : remove_page(c, bucket, &p, removed, &kept, err);
         token = p.next;
@@ -163,12 +164,13 @@ static int check_asked(const struct options *o, const struct cli_target *t,
                        const char *name, struct err *err)
 {
     if (t->bucket[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT, "%s: names no bucket", name);
+        return err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
+                       name);
     }
     if (t->key[0] == '\0' && !o->recursive && !o->bucket) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: is a bucket; --recursive removes its objects, "
-                       "--bucket the bucket",
+                       "%s: is a bucket; use --recursive to remove its "
+                       "objects, or --bucket to remove the bucket",
                        name);
     }
     if (o->version != NULL &&
@@ -212,10 +214,11 @@ static int remove_target(const struct options *o, struct s3_client *c,
     if (rc == 0 && o->bucket) {
         rc = s3_client_delete_bucket(c, t->bucket, err);
         if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
-            err_set(err, rc,
-                    "old versions are left (`godwit ls --versions`): `godwit "
-                    "erase s3://%s --recursive` removes those, too",
-                    t->bucket);
+            err_set(
+                err, rc,
+                "the bucket still has old versions (`godwit ls --versions`); "
+                "`godwit erase s3://%s --recursive` removes them",
+                t->bucket);
         }
     }
     if (rc == ERR_NO_BUCKET && o->force) {

@@ -51,7 +51,8 @@ struct open_options {
 static const struct config_row open_table[] = {
     CLI_ROW(struct open_options, "identity", STRING, identity, NULL, 0, 0,
             "FILE",
-            "The identities to open with, as godwit identity makes them."),
+            "File with the identities to decrypt with, from godwit identity "
+            "create."),
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "Default: the name without " SUFFIX " or " SUFFIX_AGE "."),
     CLI_ROWS_END,
@@ -370,7 +371,7 @@ static int run_open(int argc, char **argv)
 const struct cli_command cli_seal = {
     "seal",
     "-r AGE1... [options] FILE",
-    "seal a file so that only its recipients open it",
+    "seal a file so that only its recipients can open it",
     "Encrypt FILE ('-' is standard input) to recipients created by godwit "
     "identity or age-keygen. The sealed file can be stored anywhere: it "
     "reveals only its length and its recipients' ids. docs/SEAL.md describes "

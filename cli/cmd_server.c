@@ -135,7 +135,7 @@ static int serve_until_signal(struct gateway *g, const sigset_t *ends)
 static void *starting_main(void *set)
 {
     if (wait_for_signal(set) != SIGUSR1) {
-        log_line(LOG_INFO, "stopped before it served", NULL);
+        log_line(LOG_INFO, "stopped during startup", NULL);
         _exit(EXIT_SUCCESS);
     }
     return NULL;

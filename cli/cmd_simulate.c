@@ -34,10 +34,10 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "stored", SIZE, drive_bytes, "10TiB", 1, 1024 * TIB,
             "BYTES", "Data stored on each drive."),
     CLI_ROW(struct options, "drive-afr", STRING, drive_afr, "1.5%", 0, 0,
-            "RATE", "Share of the drives that fail in a year."),
+            "RATE", "Percentage of the drives that fail per year."),
     CLI_ROW(struct options, "node-afr", STRING, node_afr, "0.5%", 0, 0, "RATE",
-            "Share of the servers that are lost with all their drives in a "
-            "year."),
+            "Percentage of the servers that are lost per year, with all their "
+            "drives."),
     CLI_ROW(struct options, "rebuild-rate", SIZE, rebuild_bytes_s, "50MiB", 1,
             TIB, "BYTES",
             "Bytes per second that a drive writes during a rebuild."),
@@ -103,10 +103,12 @@ static void print_durability(const struct durability *d)
         printf("Durability  nothing failed: simulate more years\n");
         return;
     }
-    printf("Durability  %.1f nines a year for what a group has", nines(d));
+    printf("Durability  %.1f nines a year per placement group", nines(d));
     if (d->calculated > 0) {
-        printf(" (calculated, as %u loss%s more at once would be needed)",
-               d->calculated, d->calculated > 1 ? "es" : "");
+        printf(
+            " (extrapolated: data loss would need %u more simultaneous "
+            "failure%s)",
+            d->calculated, d->calculated > 1 ? "es" : "");
     }
     printf("\n");
 }
@@ -116,21 +118,21 @@ static void print_text(const struct durability *d, uint32_t groups)
     char survives[MAP_SURVIVES_MAX], a[32], b[32], size[24];
 
     printf("Layout      %s\n", map_survives_text(&d->survival, survives));
-    printf("Failures    drives: %llu, servers with all of theirs: %llu\n",
+    printf("Failures    drives: %llu, whole servers: %llu\n",
            (unsigned long long)d->drives_lost,
            (unsigned long long)d->nodes_lost);
     printf("Lost        %llu of %llu groups\n",
            (unsigned long long)d->groups_lost, (unsigned long long)groups);
     printf("Repair      %s written, ",
            cli_size((uint64_t)d->rebuilt_bytes, true, size));
-    printf("%s read; a shard was missing for %s, at most %s\n",
+    printf("%s read; shards were missing for %s on average, at most %s\n",
            cli_size((uint64_t)d->read_bytes, true, size),
            duration(d->missing_mean_s, a), duration(d->missing_max_s, b));
     printf("New drives  %s moved to them\n",
            cli_size((uint64_t)d->copied_bytes, true, size));
     print_durability(d);
     printf(
-        "Growth      one server more takes %.1f%% of all data, %.2f times "
+        "Growth      an added server receives %.1f%% of all data, %.2f times "
         "its share\n",
         100 * d->growth, d->growth_excess);
 }

@@ -138,8 +138,8 @@ static size_t print_capacity(const char *json)
         cli_size(free_bytes, true, room), (unsigned long long)shards);
     if (awaited > 0) {
         printf(
-            "           %zu of them have not answered yet: their servers, or "
-            "this one, have just started\n",
+            "           %zu of them have not answered yet, because a server "
+            "has just started\n",
             awaited);
     }
     return bad + awaited;
@@ -229,7 +229,8 @@ static bool print_layout(const char *json)
                (unsigned long long)degraded, (unsigned long long)lost);
     }
     if (moves > 0) {
-        printf("Moving     %llu slots are to move", (unsigned long long)moves);
+        printf("Moving     %llu slots are left to move",
+               (unsigned long long)moves);
         if (eta > 0) {
             printf(", about %llu s left", (unsigned long long)eta);
         }
@@ -264,7 +265,7 @@ static void print_upgrade(const char *json)
         }
     }
     if (older > 0) {
-        printf("; until then nothing new can be used\n");
+        printf("; new features stay off until then\n");
     }
 }
 
@@ -381,8 +382,8 @@ static bool print_status(const char *endpoint, const char *json)
            human(json, "catalogue.log_bytes", log_size),
            human(json, "catalogue.database_bytes", db_size),
            human(json, "catalogue.database_free_bytes", free_size),
-           json_true(json, "catalogue.shrinking") ? "; it shrinks now" : "");
-    printf("Memory     %s of %s for bodies\n",
+           json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
+    printf("Memory     %s of %s for object data in transit\n",
            human(json, "memory.pool_used", used),
            human(json, "memory.pool_budget", budget));
     printf(

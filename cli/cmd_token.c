@@ -100,8 +100,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "revoke") == 0 && rest == 2) {
         rc = revoke(o, argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "expected create, list, or revoke TOKEN as list shows it");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected create, list, or revoke followed by an id from list");
     }
     return rc;
 }

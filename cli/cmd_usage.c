@@ -39,17 +39,21 @@ struct limit_options {
     CLI_ROW(struct limit_options, key, STRING, value[i], NULL, 0, 0, arg, help)
 
 static const struct config_row limit_table[] = {
-    ROW("bytes", 0, "SIZE", "Most bytes of all versions and open uploads."),
+    ROW("bytes", 0, "SIZE",
+        "Maximum size of all versions and unfinished uploads."),
     ROW("objects", 1, "N",
-        "Most current objects and open uploads; K, M and G are powers of "
-        "1000."),
+        "Maximum number of current objects and unfinished uploads; K, M and G "
+        "are powers of 1000."),
     ROW("warn-at", 2, "PERCENT",
         "Warn when this much of --bytes or --objects is used."),
-    ROW("requests", 3, "N/s", "Most requests a second, in the whole cluster."),
-    ROW("upload", 4, "SIZE/s", "Most bytes received a second, likewise."),
-    ROW("download", 5, "SIZE/s", "Most bytes sent a second, likewise."),
+    ROW("requests", 3, "N/s",
+        "Maximum requests per second, over the whole cluster."),
+    ROW("upload", 4, "SIZE/s",
+        "Maximum bytes received per second, over the whole cluster."),
+    ROW("download", 5, "SIZE/s",
+        "Maximum bytes sent per second, over the whole cluster."),
     CLI_ROW(struct limit_options, "json", BOOL, admin.json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct cli_admin_options), /* admin stands first */
     CLI_ROWS(struct cli_admin_options),
     CLI_ROWS_END,
@@ -266,8 +270,8 @@ static int set_limits(const struct limit_options *o, const char *subject,
     } else if (rc == 0 && !remove &&
                !json_true((const char *)json.data, "counted")) {
         printf(
-            "Limits of bytes and objects apply once the store has counted "
-            "what it holds (godwit job ls).\n");
+            "Limits on bytes and objects apply once the store has finished "
+            "counting its objects (see godwit job ls).\n");
     }
     buf_free(&json);
     return rc;
@@ -288,7 +292,7 @@ static int act_limit(void *options, int rest, char **argv, struct err *err)
     }
     for (size_t k = 0; k < KINDS; k++) {
         if (o->value[k] != NULL && !set) {
-            return err_set(err, ERR_BAD_INPUT, "--%s: only set takes a limit",
+            return err_set(err, ERR_BAD_INPUT, "--%s: works only with set",
                            kinds[k].flag);
         }
         given = given || o->value[k] != NULL;
@@ -326,14 +330,13 @@ const struct cli_command cli_usage_command = {
     "usage",
     "[options]",
     "show what each bucket and account holds",
-    "Shows each bucket, then the sum of each account's buckets. The numbers "
-    "are "
-    "exact and include every write that was acknowledged.\n\n"
-    "BYTES is the size that clients see of all versions and of the parts of "
-    "open uploads; UPLOADS is the size of those parts alone. OBJECTS counts "
-    "current objects and open uploads. VERSIONS counts current and older "
-    "versions, without delete markers. LIMIT says \"counting\" while a store "
-    "that was upgraded still counts what it held before.",
+    "Show each bucket, then the total for each account. The numbers are exact "
+    "and include every acknowledged write.\n\n"
+    "BYTES is the size, as clients see it, of all versions and unfinished "
+    "uploads; UPLOADS is the size of the uploads alone. OBJECTS counts current "
+    "objects and unfinished uploads. VERSIONS counts current and older "
+    "versions, without delete markers. After an upgrade, LIMIT says "
+    "\"counting\" until the existing objects are counted.",
     cli_admin_table,
     run_usage,
 };

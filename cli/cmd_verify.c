@@ -23,8 +23,9 @@ static void on_defect(void *arg, const char *line)
     if (t->lines++ < DEFECTS_SHOWN_MAX) {
         printf("%s\n", line);
     } else if (t->lines == DEFECTS_SHOWN_MAX + 1) {
-        printf("... more than %d defects; only counted from here on\n",
-               DEFECTS_SHOWN_MAX);
+        printf(
+            "... more than %d defects; the rest are counted but not listed\n",
+            DEFECTS_SHOWN_MAX);
     }
 }
 

@@ -138,7 +138,7 @@ int copy_pair(const struct copy *c, const struct copy_pair *i,
         return rc; /* a condition of a GET speaks of the source */
     }
     if (rc == ERR_PRECONDITION && !c->o->clobber) {
-        return err_set(err, ERR_EXISTS, "%s: is there already", i->to);
+        return err_set(err, ERR_EXISTS, "%s: already exists", i->to);
     }
     return rc == ERR_EXISTS ? ERR_IO : rc; /* some other conflict */
 }
@@ -322,7 +322,8 @@ static int walk_folder(struct copy *c, const char *folder, const char *prefix,
     int rc = 0;
 
     if (depth == DEPTH_MAX) {
-        return err_set(err, ERR_LIMIT, "%s: folders are too deep", folder);
+        return err_set(err, ERR_LIMIT, "%s: folders are nested too deeply",
+                       folder);
     }
     if (d == NULL) {
         return err_errno(err, "%s", folder);
@@ -377,7 +378,7 @@ static const char *add_object(struct copy *c, const struct s3_object *o,
     /* What is copied later would be the copy. */
     if (within_bucket(c) && text_starts(path, prefix)) {
         free(path);
-        return "would replace a part of what is copied";
+        return "would overwrite another source object";
     }
     add_item(c, mem_strdup(o->key), path, o->size, NULL);
     return NULL;

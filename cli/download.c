@@ -232,7 +232,7 @@ const char *download_name(const char *relative, char **path)
         len = strcspn(p, "/");
         if (len == 2 && p[0] == '.' && p[1] == '.') {
             buf_free(&b);
-            return "would leave the folder";
+            return "the key would lead outside the target folder";
         }
         if (len > 0 && !(len == 1 && p[0] == '.')) {
             buf_printf(&b, "%s%.*s", b.len > 0 ? "/" : "", (int)len, p);
@@ -301,7 +301,7 @@ int download_file(const struct download_options *o, const char *bucket,
     if (o->no_clobber && stat(path, &there) == 0) {
         return S_ISDIR(there.st_mode)
                    ? err_set(err, ERR_BAD_INPUT, "%s: is a folder", path)
-                   : err_set(err, ERR_EXISTS, "%s: is there already", path);
+                   : err_set(err, ERR_EXISTS, "%s: already exists", path);
     }
     if (o->identities != NULL) {
         return download_opened(o, bucket, key, path, err);

@@ -403,7 +403,8 @@ static void count(struct loader *l, struct conn *c, uint64_t now_us)
     if (c->status >= 300) {
         note_error(r, "the server answered %s%d", "", c->status);
     } else if (c->kind == GET && c->in_length != o->size) {
-        note_error(r, "%s of %d bytes", "an object is not", (int)o->size);
+        note_error(r, "%s of %d bytes",
+                   "a response did not have the expected size", (int)o->size);
     } else {
         r->requests++;
         r->bytes += c->kind == PUT ? o->size : c->in_length;
@@ -473,7 +474,7 @@ static bool reconnect(struct loader *l, struct conn *c)
     close_conn(c);
     if (atomic_fetch_add(&l->load->failures, 1) >= FAILURES_MAX) {
         l->rc = err_set(&l->err, ERR_UNAVAILABLE,
-                        "%s: connections break one after the other",
+                        "%s: too many connections failed in a row",
                         l->load->o->endpoint->authority);
         return false;
     }
@@ -553,9 +554,10 @@ static void run_loop(struct loader *l)
                 seen = progress;
                 seen_us = now_us;
             } else if (now_us - seen_us > LOAD_STALL_MS * (uint64_t)1000) {
-                l->rc = err_set(
-                    &l->err, ERR_TIMEOUT, "%s: no byte came for %d seconds",
-                    load->o->endpoint->authority, LOAD_STALL_MS / 1000);
+                l->rc =
+                    err_set(&l->err, ERR_TIMEOUT,
+                            "%s: nothing was received for %d seconds",
+                            load->o->endpoint->authority, LOAD_STALL_MS / 1000);
                 return;
             }
         }
@@ -609,13 +611,13 @@ static int make_body(struct load *load, struct err *err)
     load->body_fd = memfd_create("godwit-bench", MFD_CLOEXEC);
     if (load->body_fd < 0 ||
         ftruncate(load->body_fd, (off_t)load->body_file) != 0) {
-        return err_errno(err, "memory for a body");
+        return err_errno(err, "allocate the request body");
     }
     load->body = mmap(NULL, load->body_file, PROT_READ | PROT_WRITE, MAP_SHARED,
                       load->body_fd, 0);
     if (load->body == MAP_FAILED) {
         load->body = NULL;
-        return err_errno(err, "memory for a body");
+        return err_errno(err, "allocate the request body");
     }
     rng_bytes(load->body, load->body_file);
     if (o->hash_payload) {

@@ -83,7 +83,8 @@ static int find_left(struct s3_client *from, const char *bucket,
     int rc = read_setting(from, bucket, sub, &document, err);
 
     if (rc == 0 && document != NULL && strstr(document, mark) != NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED, "set it up here: %s", how);
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "not copied; configure it in this store: %s", how);
     }
     free(document);
     return rc;

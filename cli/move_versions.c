@@ -232,8 +232,9 @@ static int move_key(const struct move *m, const struct key *there,
         rc = may_replace(m, here, &replace, err);
         if (rc == 0 && !replace) {
             out->changed_here++;
-            return err_set(err, ERR_EXISTS,
-                           "was changed in this store, and is left as it is");
+            return err_set(
+                err, ERR_EXISTS,
+                "was changed in this store, so it was not overwritten");
         }
     }
     for (; rc == 0 && done < there->count; done++) {

@@ -127,10 +127,12 @@ static int read_piece(void *arg, uint64_t offset, void *p, size_t len,
     int rc = s3_client_get_object(s->of.client, &g, err);
 
     if (rc == ERR_PRECONDITION) {
-        return err_set(err, ERR_IO, "the object was replaced meanwhile");
+        return err_set(err, ERR_IO,
+                       "the object was replaced during the transfer");
     }
     return rc == 0 && piece.left > 0
-               ? err_set(err, ERR_IO, "the object became shorter")
+               ? err_set(err, ERR_IO,
+                         "the object became shorter during the transfer")
                : rc;
 }
 

@@ -80,7 +80,7 @@ int unseal_read_identities(const char *path, struct unseal_identities *out,
     if (rc != 0) {
         err_wrap(err, rc, "%s:%u", path, number);
     } else if (all.count == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: no identity in it", path);
+        rc = err_set(err, ERR_BAD_INPUT, "%s: contains no identity", path);
     }
     buf_wipe(&text);
     if (rc != 0) {
@@ -230,10 +230,11 @@ int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err)
             }
         }
     }
-    return u->kind == UNKNOWN ? err_set(err, ERR_BAD_INPUT,
-                                        "not sealed: neither an envelope "
-                                        "nor an age file")
-                              : open_bytes(u, at, len, err);
+    return u->kind == UNKNOWN
+               ? err_set(
+                     err, ERR_BAD_INPUT,
+                     "not sealed: neither in Godwit's format nor an age file")
+               : open_bytes(u, at, len, err);
 }
 
 int unseal_final(struct unseal *u, struct err *err)
@@ -242,9 +243,9 @@ int unseal_final(struct unseal *u, struct err *err)
     int rc;
 
     if (u->kind == UNKNOWN) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "not sealed: neither an envelope "
-                       "nor an age file");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "not sealed: neither in Godwit's format nor an age file");
     }
     rc = u->kind == ENVELOPE ? seal_opener_final(u->opener, u->out, &made, err)
                              : age_reader_final(u->age, u->out, &made, err);

@@ -482,7 +482,7 @@ int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
     rc = s3_client_head_object(o->client, bucket, key, &info, err);
     if (rc == 0) {
         s3_info_free(&info);
-        return err_set(err, ERR_PRECONDITION, "is there already");
+        return err_set(err, ERR_PRECONDITION, "already exists");
     }
     return rc == ERR_NO_KEY ? 0 : rc;
 }
@@ -587,8 +587,8 @@ int upload_file(const struct upload_options *o, const char *path,
                (after.st_size != before.st_size ||
                 mtime_ns(&after) != mtime_ns(&before))) {
         rc = err_set(err, ERR_IO,
-                     "%s: changed while it was sent; the object may be a "
-                     "mixture",
+                     "%s: changed during the upload; the object may mix old "
+                     "and new bytes",
                      path);
     }
 done:

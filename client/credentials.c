@@ -202,7 +202,7 @@ static int take_line(struct credentials *c, const char *line, size_t len,
     equals = memchr(line, '=', len);
     if (equals == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "neither a section nor \"key = value\"");
+                       "expected a [section] or \"key = value\"");
     }
     indent = (size_t)(line - begin);
     if (indent > at->above) {
@@ -353,7 +353,9 @@ int credentials_find(const char *profile, bool loopback,
             "no credentials: set AWS_ACCESS_KEY_ID and "
             "AWS_SECRET_ACCESS_KEY, or write them to %s%s",
             path != NULL ? path : "a credentials file",
-            loopback ? ", or run where ./" CREDENTIALS_LOCAL " is" : "");
+            loopback ? ", or run in the folder that has ./" CREDENTIALS_LOCAL
+                       " is"
+                     : "");
     }
 done:
     free(path);

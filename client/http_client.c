@@ -298,7 +298,8 @@ static size_t give_body(char *p, size_t size, size_t count, void *arg)
     }
     x->rc = x->q->body_read(x->q->body_arg, p, max, &len, x->err);
     if (x->rc == 0 && (len == 0 || len > max)) {
-        x->rc = err_set(x->err, ERR_IO, "body: ends before its last byte");
+        x->rc = err_set(x->err, ERR_IO,
+                        "request body: shorter than its declared length");
     }
     x->body_left -= x->rc == 0 ? len : 0;
     return x->rc == 0 ? len : CURL_READFUNC_ABORT;
@@ -331,7 +332,8 @@ static int take_head(struct exchange *x)
     curl_easy_getinfo(x->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     if (!x->headed || status < 200) {
         return err_set(x->err, ERR_CLOSED,
-                       "%s: the server closed the connection in its headers",
+                       "%s: the server closed the connection before the end of "
+                       "the headers",
                        x->client->url);
     }
     r->status = (int)status;
@@ -493,7 +495,7 @@ static int not_connected(struct exchange *x, CURLcode code)
                                 : reason,
             trust_hint(number, c->ca_named));
     } else if (strstr(reason, "wrong version number") != NULL) {
-        reason = "there is no TLS: use http://, not https://";
+        reason = "the server does not speak TLS: use http://, not https://";
     }
     return err_set(x->err, ERR_UNAVAILABLE, "connect %s: %s", c->url,
                    reason[0] != '\0' ? reason : curl_easy_strerror(code));

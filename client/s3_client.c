@@ -255,7 +255,8 @@ static int read_at(const struct s3_body *b, uint64_t at, void *p, size_t max,
         return err_errno(err, "read");
     }
     if (n == 0) {
-        return err_set(err, ERR_IO, "the file became shorter");
+        return err_set(err, ERR_IO,
+                       "the file became shorter during the upload");
     }
     *len = (size_t)n;
     return 0;

@@ -295,7 +295,7 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
     if (rc == 0 && listing.truncated && p.object_count + p.prefix_count == 0 &&
         p.next == NULL) {
         rc = err_set(err, ERR_CORRUPT,
-                     "response: an empty page claims that more follow");
+                     "response: a page is empty but marked as truncated");
     }
     if (rc == 0 && listing.ended) {
         replace(&p.next, NULL);
@@ -388,7 +388,8 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
 
     for (size_t i = 0; i < v->count; i++) {
         if (v->items[i].key == NULL || v->items[i].version == NULL) {
-            return err_set(err, ERR_CORRUPT, "response: a version has no name");
+            return err_set(err, ERR_CORRUPT,
+                           "response: a version has no key or id");
         }
     }
     for (size_t i = 0; rc == 0 && l->encoded && i < v->count; i++) {

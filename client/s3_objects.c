@@ -202,7 +202,8 @@ static int begin_reading(struct reading *d, const struct http_response *r,
     uint64_t end;
 
     if (!read_info(&info)) {
-        return err_set(err, ERR_CORRUPT, "response: no length or range");
+        return err_set(err, ERR_CORRUPT,
+                       "response: Content-Length or Content-Range is missing");
     }
     if (r->status == 200 && d->g->offset + d->got > 0) {
         return err_set(err, ERR_CORRUPT, "response: the range was ignored");
@@ -210,13 +211,15 @@ static int begin_reading(struct reading *d, const struct http_response *r,
     if (wanted != NULL && info.etag[0] != '\0' &&
         strcmp(info.etag, wanted) != 0) { /* not all stores know If-Match */
         return err_set(err, ERR_PRECONDITION,
-                       "the object was replaced meanwhile");
+                       "the object was replaced during the transfer");
     }
     if (d->begun) {
         return 0;
     }
     if (d->g->offset > info.size) {
-        return err_set(err, ERR_CORRUPT, "response: a range past the end");
+        return err_set(
+            err, ERR_CORRUPT,
+            "response: the range extends past the end of the object");
     }
     d->begun = true;
     d->etag = mem_strdup(info.etag);
@@ -307,7 +310,7 @@ static int read_some(struct s3_client *c, struct reading *d, int *status,
         rc = a.begun ? 0 : begin_reading(d, &r, err); /* an empty object */
         http_response_free(&r);
         if (rc == 0 && d->got != d->due) {
-            rc = err_set(err, ERR_CLOSED, "the answer ends too early");
+            rc = err_set(err, ERR_CLOSED, "the response ended early");
         }
     } else if (rc == ERR_BUSY || rc == ERR_IO) {
         *status = 503;

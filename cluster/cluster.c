@@ -92,8 +92,8 @@ static int check_token(const struct identity *id, const char *token,
     mem_wipe(&t, sizeof t);
     return ours ? 0
                 : err_set(err, ERR_DENIED,
-                          "join: this server belongs to another cluster than "
-                          "the token; join with an empty folder");
+                          "join: this server and the token belong to different "
+                          "clusters; join with an empty folder");
 }
 
 static int become(struct cluster *c, const struct cluster_options *o,
@@ -219,9 +219,10 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
                        o->listen);
     }
     if (o->advertise != NULL && !can_be_called(o->advertise)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "advertise: %s is not the ADDR:PORT of one machine",
-                       o->advertise);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "advertise: %s must be the ADDR:PORT of a single machine",
+            o->advertise);
     }
     if (o->advertise == NULL && is_wildcard(o->listen)) {
         return err_set(
@@ -363,7 +364,8 @@ static void hand_over(struct cluster *c, unsigned partition)
         if (members[i].role == META_VOTER && to != c->identity.server &&
             cluster_hears(c, to) && meta_give_lead(m, to)) {
             log_errf(LOG_INFO, "catalogue: this server is no longer the leader",
-                     "partition %u: asked server %u to", partition, to);
+                     "partition %u: asked server %u to take over", partition,
+                     to);
             return;
         }
     }

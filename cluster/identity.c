@@ -56,7 +56,7 @@ static int read_cert(struct identity *id, struct err *err)
     }
     if (id->ca_cert.len == 0 || id->key.len == 0) {
         return corrupt(id, id->key.len == 0 ? "server.key" : "ca.crt",
-                       "missing, but there is a server.crt", err);
+                       "missing, although server.crt exists", err);
     }
     if (pki_cert_read(id->ca_cert.data, id->ca_cert.len, &ca, &why) != 0) {
         return corrupt(id, "ca.crt", why.text, err);
@@ -195,9 +195,8 @@ int identity_ca_take(struct identity *id, const struct buf *cert,
     if (rc == 0) {
         replace(&id->ca_cert, cert);
         log_errf(LOG_WARN, "the CA has a new certificate",
-                 "the old one was made by a wrong clock, or its end is near. "
-                 "The key is the same; clients that were given %s/ca.crt need "
-                 "it again",
+                 "the old one had wrong dates or expires soon. The key is "
+                 "unchanged; give the new %s/ca.crt to all clients",
                  id->dir);
     }
     return rc;
@@ -236,7 +235,7 @@ int identity_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
         return make_ca(id, cluster, now_s, err);
     }
     if (id->ca_key.len == 0) {
-        return corrupt(id, "ca.key", "missing, but there is a ca.crt", err);
+        return corrupt(id, "ca.key", "missing, although ca.crt exists", err);
     }
     if (pki_cert_read(id->ca_cert.data, id->ca_cert.len, &ca, &why) != 0) {
         return corrupt(id, "ca.crt", why.text, err);
@@ -363,7 +362,7 @@ int identity_https_accept(struct identity *id, const struct buf *cert,
 
     if (rc == 0 && !info.https) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the certificate is not that of an https port");
+                     "the certificate is not valid for HTTPS");
     }
     if (rc == 0) {
         rc = tls_context_new(&id->ca_cert, cert, &id->https_key, &fits, err);

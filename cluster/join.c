@@ -153,7 +153,7 @@ static int take_answer(struct cluster *c, const struct cluster_options *o,
     }
     if (rc == 0 && a.drive_count != c->drive_count) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the answer to the join lists %u drives, not %u",
+                     "the join response lists %u drives instead of %u",
                      a.drive_count, c->drive_count);
     }
     if (rc == 0) {
@@ -246,8 +246,8 @@ int cluster_join(struct cluster *c, const struct cluster_options *o,
 
     if (o->token == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "token: --join needs --token, which `godwit token "
-                       "create` on a member prints");
+                       "token: --join needs --token; run `godwit token create` "
+                       "on a server of the cluster");
     }
     rc = pki_token_parse(o->token, &t, err);
     if (rc != 0) {
@@ -456,8 +456,8 @@ static void on_join(void *arg, struct net_request *r)
         return;
     }
     if (r->type != JOIN_TYPE) {
-        net_reply(c->net, r, ERR_UNSUPPORTED, "no such request", NULL, 0, NULL,
-                  0, NULL, NULL);
+        net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
+                  NULL, 0, NULL, NULL);
         return;
     }
     cluster_answer(c, r, let_in_and_tell);

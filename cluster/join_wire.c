@@ -86,7 +86,7 @@ static int decode_question(struct wire_reader *r, struct join_question *q,
                                     JOIN_NAME_MAX};
 
     if (get_u8(r) != JOIN_VERSION) {
-        return err_set(err, ERR_VERSION, "join: version is not known");
+        return err_set(err, ERR_VERSION, "join: unknown protocol version");
     }
     q->format = get_u32(r);
     for (int i = 0; i < 5; i++) {
@@ -225,7 +225,7 @@ static int decode_answer(struct wire_reader *r, struct join_answer *a,
 
     if (get_u8(r) != JOIN_VERSION) {
         return err_set(err, ERR_VERSION,
-                       "answer to join: version is not known");
+                       "answer to join: unknown protocol version");
     }
     a->server = get_u32(r);
     get_pem(r, &a->ca_cert);

@@ -87,8 +87,8 @@ static void on_request(void *arg, struct net_request *r)
     } else if (r->type == CLUSTER_ROOT_KEYS) {
         cluster_answer_root_keys(c, r);
     } else {
-        net_reply(c->net, r, ERR_UNSUPPORTED, "no such request", NULL, 0, NULL,
-                  0, NULL, NULL);
+        net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
+                  NULL, 0, NULL, NULL);
     }
 }
 
@@ -115,8 +115,8 @@ static void set_removed(struct cluster *c, bool removed)
     }
     if (removed) {
         log_line(LOG_ERROR, "this server was removed from the cluster", "err",
-                 "it no longer serves requests: stop it, and start it as a new "
-                 "server with an empty folder and a token",
+                 "it no longer serves requests. Stop it; to add it again, use "
+                 "an empty folder and a new token",
                  NULL);
     } else {
         log_line(LOG_INFO, "this server is a member of the cluster again",
@@ -446,12 +446,12 @@ static bool care_for_members(struct cluster *c, unsigned partition,
                                   : peer_of(c, step.server)->address;
         rc = meta_member_change(m, step.server, address, step.role, step.remove,
                                 &err);
-        log_errf(rc == 0 ? LOG_INFO : LOG_WARN, "members of the catalogue",
+        log_errf(rc == 0 ? LOG_INFO : LOG_WARN, "catalogue membership change",
                  "partition %u: server %u: %s%s%s", partition, step.server,
                  step.remove                 ? "leaves"
                  : step.role == META_VOTER   ? "votes"
                  : step.role == META_STANDBY ? "stands by"
-                                             : "is let in",
+                                             : "is added",
                  rc == 0 ? "" : ": ", rc == 0 ? "" : err.text);
     }
     free(servers);

@@ -46,13 +46,14 @@ static void judge_empty(struct cluster_drive *d)
     size_t room = sizeof d->holds;
 
     if (d->slots > 0) {
-        snprintf(d->holds, room, "still has %u slots of the layout", d->slots);
+        snprintf(d->holds, room, "is still assigned %u slots of the layout",
+                 d->slots);
     } else if (!d->reached || d->failed) {
         snprintf(
             d->holds, room,
             "does not answer, so it may still have shards that are needed");
     } else if (d->shards > 0) {
-        snprintf(d->holds, room, "is still handing over %llu shards",
+        snprintf(d->holds, room, "is still moving %llu shards to other drives",
                  (unsigned long long)d->shards);
     } else if (!draining) {
         snprintf(d->holds, room, "still accepts new data");

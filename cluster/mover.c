@@ -229,7 +229,7 @@ static int make_plan(struct mover *v, const struct map_list *maps,
         show_progress(v, 0);
     }
     if (rc == 0 && v->plan.count > 0) {
-        log_errf(LOG_INFO, "layout", "%zu slots are to move", v->plan.count);
+        log_errf(LOG_INFO, "layout", "%zu slots must be moved", v->plan.count);
     }
     return rc;
 }

@@ -101,7 +101,7 @@ static int take_out_said(const struct buf *said, struct map_list *maps,
         take_out(maps, group, get_u32(&in));
     }
     out->chunks_lost = lost > out->chunks_lost ? lost : out->chunks_lost;
-    return wire_done(&in) ? 0 : err_set(err, ERR_CORRUPT, "a bad answer");
+    return wire_done(&in) ? 0 : err_set(err, ERR_CORRUPT, "invalid response");
 }
 
 static bool take_out_drive(struct map_list *maps, uint16_t drive)

@@ -59,7 +59,7 @@ static int parse(struct cluster *c, const char *path, const struct buf *text,
             !parse_line(p, (size_t)(stop - p), &c->drives[n],
                         &c->drive_ids[n])) {
             return err_set(err, ERR_CORRUPT,
-                           "%s: line %u is not a drive's uuid and id", path,
+                           "%s: line %u: expected a drive's uuid and id", path,
                            n + 1u);
         }
         c->drives_drawn++;
@@ -219,9 +219,8 @@ static void draw_anew(struct cluster *c, unsigned i, uint16_t was)
     ids[i] = JOIN_NO_DRIVE;
     if (cluster_know_drives(c, ids, &err) == 0) {
         snprintf(place, sizeof place, "%u", id);
-        log_line(LOG_INFO,
-                 "a new disk is in the place of a drive that was removed",
-                 "drive", place, NULL);
+        log_line(LOG_INFO, "a new disk has replaced a removed drive", "drive",
+                 place, NULL);
         return;
     }
     c->drives[i] = before;

@@ -146,21 +146,22 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     plan_drives_free(&now);
     if (homeless > 0) {
         at = (size_t)snprintf(out, CLUSTER_WARNING_MAX,
-                              "%zu slots of %s have nowhere to go, so it will "
-                              "not become empty: add a drive or a server",
+                              "no other drive can take %zu slots of %s, so it "
+                              "will not become empty: add a drive or a server",
                               homeless, name);
     } else if ((after.nodes == 0 && before.nodes > 0) ||
                (after.drives == 0 && before.drives > 0)) {
-        at = (size_t)snprintf(
-            out, CLUSTER_WARNING_MAX, "without %s the layout %s%s", name,
-            map_survives_text(&after, text),
-            after.drives > 0 && after.nodes == 0 ? ", and of no whole server"
-                                                 : "");
+        at = (size_t)snprintf(out, CLUSTER_WARNING_MAX,
+                              "without %s the layout %s%s", name,
+                              map_survives_text(&after, text),
+                              after.drives > 0 && after.nodes == 0
+                                  ? ", but not the loss of a server"
+                                  : "");
     }
     if (l->server != 0 && weakens_catalogue(v, l->server)) {
         snprintf(out + at, CLUSTER_WARNING_MAX - at,
-                 "%swithout %s two servers keep the catalogue, and nothing can "
-                 "be written when one of them is lost",
+                 "%swithout %s only two servers keep the catalogue, so losing "
+                 "one more can stop all writes",
                  at > 0 ? "; " : "", name);
     }
 }
@@ -263,18 +264,19 @@ static int check_rebuilt(struct cluster *c, struct view *v,
     if (lost > 0) {
         return err_set(
             err, ERR_PRECONDITION,
-            "earlier losses are still being rebuilt or looked for, and without "
-            "it %u of %u placement groups could not be read any more%s%.80s: "
-            "wait for that, bring it back, or use --accept-loss",
+            "earlier losses are still being found or rebuilt, and this removal "
+            "would make %u of %u placement groups unreadable%s%.80s: wait, "
+            "bring it back, or use --accept-loss",
             lost, map_list_groups(&v->maps),
             owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
     if (owed.chunks_lost > 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%llu chunks cannot be read now, and it may have what "
-                       "they need: bring it back, delete what godwit explain "
-                       "--lost names, or use --accept-loss",
-                       (unsigned long long)owed.chunks_lost);
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%llu chunks cannot be read now, and it may have the shards that "
+            "they need: bring it back, delete the objects that godwit explain "
+            "--lost lists, or use --accept-loss",
+            (unsigned long long)owed.chunks_lost);
     }
     return 0;
 }
@@ -295,9 +297,9 @@ static int check_loss(struct cluster *c, struct view *v, const struct leaver *l,
     return lost == 0
                ? check_rebuilt(c, v, l, err)
                : err_set(err, ERR_PRECONDITION,
-                         "without it %u of %u placement groups could not be "
-                         "read any more: bring other servers or drives back "
-                         "first, or use --accept-loss if those are lost, too",
+                         "this removal would make %u of %u placement groups "
+                         "unreadable: bring other servers or drives back "
+                         "first, or use --accept-loss if those are lost too",
                          lost, map_list_groups(&v->maps));
 }
 

@@ -217,7 +217,7 @@ static void describe_left(uint64_t until_s, uint64_t now_s, char *out,
     uint64_t s = until_s > now_s ? until_s - now_s : now_s - until_s;
 
     snprintf(out, size, "%s %llu days and %llu hours%s",
-             until_s > now_s ? "it ends in" : "it ended",
+             until_s > now_s ? "it expires in" : "it ended",
              (unsigned long long)(s / DAY_S),
              (unsigned long long)(s % DAY_S / HOUR_S),
              until_s > now_s ? "" : " ago");

@@ -107,8 +107,8 @@ static int open_sealed(EVP_CIPHER_CTX *context, const uint8_t nonce[AEAD_NONCE],
     int made;
 
     if (len < AEAD_TAG || len - AEAD_TAG > TEXT_MAX) {
-        return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: %zu is not a possible length", len);
+        return err_set(err, ERR_MISMATCH, "sealed bytes: invalid length %zu",
+                       len);
     }
     len -= AEAD_TAG;
     memcpy(tag, in + len, sizeof tag);
@@ -122,7 +122,7 @@ static int open_sealed(EVP_CIPHER_CTX *context, const uint8_t nonce[AEAD_NONCE],
             mem_wipe(out, len);
         }
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: the tag does not match");
+                       "sealed bytes: the authentication tag does not match");
     }
     return 0;
 }
@@ -213,9 +213,8 @@ int aead_stream_open(struct aead_stream *s, uint32_t segment, bool last,
 
     if (len > AEAD_SEGMENT + AEAD_TAG ||
         (!last && len != AEAD_SEGMENT + AEAD_TAG)) {
-        return err_set(err, ERR_MISMATCH,
-                       "segment %u: %zu is not a possible length", segment,
-                       len);
+        return err_set(err, ERR_MISMATCH, "segment %u: invalid length %zu",
+                       segment, len);
     }
     segment_nonce(s, segment, last, nonce);
     rc = open_sealed(s->context, nonce, NULL, 0, in, len, out, err);

@@ -352,7 +352,7 @@ static int open_stanzas(const struct age_reader *r, struct lines *l,
         if (len >= 9 && memcmp(line, "-> scrypt", 9) == 0 &&
             (len == 9 || line[9] == ' ')) {
             return err_set(err, ERR_UNSUPPORTED,
-                           "age file: sealed by passphrase");
+                           "age file: passphrase encryption is not supported");
         }
         if (len > n && memcmp(line, x25519, n) == 0) {
             one = open_stanza(r, line + n, len - n, body, body_len, key, err);

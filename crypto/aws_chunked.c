@@ -254,8 +254,8 @@ static int on_trailer(struct aws_chunked *c, struct err *err)
 
     if (!c->has_trailers || colon == NULL || colon == c->line) {
         return err_set(err, ERR_BAD_INPUT,
-                       "aws-chunked: a trailer is not expected or not "
-                       "name:value");
+                       "aws-chunked: a trailer is unexpected, or not in the "
+                       "form name:value");
     }
     *colon = '\0';
     value = colon + 1 + strspn(colon + 1, " \t");
@@ -271,7 +271,7 @@ static int on_trailer(struct aws_chunked *c, struct err *err)
         aws_chunked_trailer(c, c->line) != NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "aws-chunked: the trailer %s was not declared in "
-                       "x-amz-trailer, or comes twice",
+                       "x-amz-trailer, or appears twice",
                        c->line);
     }
     for (char *p = c->line; *p != '\0'; p++) {
@@ -375,7 +375,7 @@ static int step(struct aws_chunked *c, const uint8_t *in, size_t len,
             return take_crlf(c, *in, err);
         case DONE:
             return err_set(err, ERR_BAD_INPUT,
-                           "aws-chunked: bytes after the end");
+                           "aws-chunked: extra bytes follow the last chunk");
         case FAILED:
             return err_set(
                 err, ERR_BAD_INPUT,

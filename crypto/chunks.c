@@ -34,8 +34,7 @@ int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err)
 
     if (sealed_size < PRIM_TAG || chunks > CHUNKS_MAX ||
         chunks_sealed_size(sealed_size - chunks * PRIM_TAG) != sealed_size) {
-        return err_set(err, ERR_CORRUPT,
-                       "sealed text: %llu is not a possible length",
+        return err_set(err, ERR_CORRUPT, "sealed text: invalid length %llu",
                        (unsigned long long)sealed_size);
     }
     *out = sealed_size - chunks * PRIM_TAG;
@@ -252,7 +251,8 @@ int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
         return rc;
     }
     if (offset >= size || len > size - offset) {
-        return err_set(err, ERR_RANGE, "the sealed text has %llu bytes",
+        return err_set(err, ERR_RANGE,
+                       "the range is outside the %llu bytes of the sealed text",
                        (unsigned long long)size);
     }
     r->ranged = true;
@@ -282,13 +282,13 @@ static int reader_chunk(struct chunk_reader *r, bool final, const uint8_t *in,
     int rc;
 
     if (r->chunks.next >= (r->ranged ? r->end : CHUNKS_MAX - 1)) {
-        return fail(r, err, "more than was sealed");
+        return fail(r, err, "extra bytes follow the last chunk");
     }
     if (len < PRIM_TAG) {
         return fail(r, err, "cut short");
     }
     if (text == 0 && r->chunks.next > 0) {
-        return fail(r, err, "an empty chunk at the end");
+        return fail(r, err, "the last chunk is empty");
     }
     rc = chunk_open(&r->chunks, last, in, len, *to, err);
     if (rc != 0) {

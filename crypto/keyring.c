@@ -109,7 +109,7 @@ static int parse(struct keyring *k, const char *p, size_t len, struct err *err)
     }
     if (len < strlen(HEADER) + FOOTER_LEN ||
         memcmp(p, HEADER, strlen(HEADER)) != 0) {
-        return err_set(err, ERR_CORRUPT, "not a keyring, or cut short");
+        return err_set(err, ERR_CORRUPT, "not a keyring, or truncated");
     }
     end = p + len - FOOTER_LEN;
     footer_of(p, len - FOOTER_LEN, footer);
@@ -122,7 +122,8 @@ static int parse(struct keyring *k, const char *p, size_t len, struct err *err)
         if (k->count == KEYRING_KEYS_MAX || !read_line(&p, end, key) ||
             (k->count > 0 && key->number <= key[-1].number)) {
             return err_set(err, ERR_CORRUPT,
-                           "key %zu is not a number and a key", k->count + 1);
+                           "key %zu: expected a number and a key",
+                           k->count + 1);
         }
         k->count++;
     }
@@ -216,7 +217,8 @@ static int rotate(struct keyring *k, uint32_t *number, struct err *err)
     int rc;
 
     if (k->count == KEYRING_KEYS_MAX) {
-        return err_set(err, ERR_LIMIT, "keyring: it has %d keys; shred some",
+        return err_set(err, ERR_LIMIT,
+                       "keyring: it is full with %d keys; shred some",
                        KEYRING_KEYS_MAX);
     }
     if (key[-1].number == UINT32_MAX) {
@@ -351,7 +353,7 @@ int keyring_unwrap(struct keyring *k, const void *context, size_t context_len,
     pthread_mutex_unlock(&k->mutex);
     if (key.number == 0) {
         return err_set(err, ERR_NOT_FOUND,
-                       "keyring: key %u is not there or was shredded",
+                       "keyring: key %u does not exist or was shredded",
                        load_u32(p));
     }
     rc = aead_open(key.bytes, p + 4, context, context_len, p + 4 + AEAD_NONCE,

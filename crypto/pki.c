@@ -79,7 +79,7 @@ static BIO *pem_bio(const void *pem, size_t len, const char *kind,
     bool one;
 
     if (len == 0 || len > PKI_PEM_MAX || memchr(pem, '\0', len) != NULL) {
-        err_set(err, ERR_BAD_INPUT, "not one PEM block of a %s", kind);
+        err_set(err, ERR_BAD_INPUT, "expected one PEM block of type %s", kind);
         return NULL;
     }
     text = mem_strndup(pem, len);
@@ -88,7 +88,7 @@ static BIO *pem_bio(const void *pem, size_t len, const char *kind,
     free(begin);
     free(text);
     if (!one) {
-        err_set(err, ERR_BAD_INPUT, "not one PEM block of a %s", kind);
+        err_set(err, ERR_BAD_INPUT, "expected one PEM block of type %s", kind);
         return NULL;
     }
     return BIO_new_mem_buf(pem, (int)len);
@@ -261,7 +261,7 @@ static EVP_PKEY *request_key(const void *pem, size_t len, struct err *err)
         key = NULL;
     } else if (X509_REQ_verify(req, key) != 1) {
         err_set(err, ERR_BAD_INPUT,
-                "certificate request: its signature is not by its own key");
+                "certificate request: it is not signed by its own key");
         EVP_PKEY_free(key);
         key = NULL;
     }
@@ -381,7 +381,7 @@ static int issue_to(const struct buf *ca_key, const struct buf *ca_cert,
     }
     if (ca != NULL && (!info.ca || X509_check_private_key(ca, ck) != 1)) {
         ERR_clear_error();
-        err_set(err, rc, "the key is not that of the CA's certificate");
+        err_set(err, rc, "the key does not match the CA's certificate");
     } else if (ca != NULL) {
         rc = issue(ca, ck, key, info.cluster, want, now_s, cert, err);
     }
@@ -457,7 +457,8 @@ int pki_issue_https(const struct buf *ca_key, const struct buf *ca_cert,
     for (size_t i = 0; i < count; i++) {
         if (!pki_name_ok(names[i])) {
             buf_free(&text);
-            return err_set(err, ERR_BAD_INPUT, "neither an address nor a name");
+            return err_set(err, ERR_BAD_INPUT,
+                           "neither an IP address nor a host name");
         }
         buf_printf(&text, "%s%s:%s", i > 0 ? "," : "",
                    is_address(names[i]) ? "IP" : "DNS", names[i]);
@@ -562,9 +563,9 @@ static int read_all(X509 *x, struct pki_cert *out, struct err *err)
 
     memset(out, 0, sizeof *out);
     if (!read_subject(x, out)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "certificate: its subject and purpose are not those of a "
-                     "cluster's server, device or CA");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "certificate: it was not issued for a Godwit server, device or CA");
     } else if (!is_p256(X509_get0_pubkey(x))) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "certificate: its key is not of " CURVE);
@@ -664,13 +665,12 @@ int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
 
     ERR_clear_error();
     if (x == NULL || ca == NULL) {
-        err_set(err, rc, "the certificate: not readable");
+        err_set(err, rc, "the certificate cannot be parsed");
     } else if (read_all(x, &info, err) != 0 || info.device == 0 ||
                read_all(ca, &by, err) != 0 ||
                memcmp(info.cluster, by.cluster, sizeof by.cluster) != 0) {
         err_set(err, rc,
-                "the certificate is not that of a device of this "
-                "cluster");
+                "the certificate does not belong to a device of this cluster");
     } else {
         rc = verify(ca, x, now_s, err);
     }

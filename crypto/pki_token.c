@@ -85,18 +85,19 @@ static int parse(const char *prefix, const char *what, const char *text,
     const char *secret = ca + CA_TEXT + 1;
 
     if (!text_starts(text, prefix)) {
-        return err_set(err, ERR_BAD_INPUT, "%s begins with %s", what, prefix);
+        return err_set(err, ERR_BAD_INPUT, "%s must begin with %s", what,
+                       prefix);
     }
     if (strlen(text) != strlen(prefix) + CA_TEXT + 1 + SECRET_TEXT) {
-        return err_set(err, ERR_BAD_INPUT, "%s has %d characters, this has %zu",
-                       what, (int)strlen(prefix) + CA_TEXT + 1 + SECRET_TEXT,
-                       strlen(text));
+        return err_set(
+            err, ERR_BAD_INPUT, "%s must have %d characters, not %zu", what,
+            (int)strlen(prefix) + CA_TEXT + 1 + SECRET_TEXT, strlen(text));
     }
     if (ca[CA_TEXT] != '.' || !get_url(ca, CA_TEXT, out->ca, sizeof out->ca) ||
         !get_url(secret, SECRET_TEXT, out->secret, sizeof out->secret)) {
         mem_wipe(out, sizeof *out);
-        return err_set(err, ERR_BAD_INPUT, "%s is base64url in two parts",
-                       what);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s must consist of two base64url parts", what);
     }
     return 0;
 }

@@ -36,7 +36,7 @@ static int read_line(const char *p, size_t len, const uint8_t *salt,
     }
     if (len < ROOT_PASSPHRASE_MIN) {
         return err_set(err, ERR_CORRUPT,
-                       "is a passphrase of fewer than %d bytes",
+                       "the passphrase must have at least %d bytes",
                        ROOT_PASSPHRASE_MIN);
     }
     CHECK(EVP_PBE_scrypt(p, len, salt, ROOT_SALT, SCRYPT_N, SCRYPT_R, 1,
@@ -70,7 +70,7 @@ int root_keys_parse(const char *from, const void *text, size_t len,
         p = next != NULL ? next + 1 : end;
     }
     if (rc == 0 && out->count == 0) {
-        rc = err_set(err, ERR_CORRUPT, "%s: there is no key in it", from);
+        rc = err_set(err, ERR_CORRUPT, "%s: contains no key", from);
     }
     if (rc != 0) {
         mem_wipe(out, sizeof *out);
@@ -151,7 +151,7 @@ int root_keys_ask(const char *command, struct root_keys *out, struct err *err)
     status = pclose(f);
     if (status != 0) {
         status = WIFEXITED(status) ? WEXITSTATUS(status) : 128;
-        err_set(err, ERR_IO, "%s: ended with status %d", command, status);
+        err_set(err, ERR_IO, "%s: exited with status %d", command, status);
     }
     status = status != 0 ? ERR_IO
                          : root_keys_parse(command, text, len, NULL, out, err);

@@ -161,7 +161,8 @@ static int head_check(const uint8_t *p, size_t len, size_t *header_len,
     }
     *header_len = load_u16(p + 6);
     if (*header_len < SEAL_HEADER(1) || *header_len > SEAL_HEADER_MAX) {
-        return err_set(err, ERR_CORRUPT, "envelope: header of %zu bytes",
+        return err_set(err, ERR_CORRUPT,
+                       "envelope: invalid header size of %zu bytes",
                        *header_len);
     }
     return 0;
@@ -288,7 +289,7 @@ void seal_opener_free(struct seal_opener *o)
 static int open_any(const struct seal_opener *o, const struct seal_head *head,
                     struct seal_root *root, struct err *err)
 {
-    struct err why = {"no identity to open with"};
+    struct err why = {"no identity was given to decrypt with"};
     int rc = ERR_DENIED;
 
     for (size_t i = 0; i < o->count && rc == ERR_DENIED; i++) {

@@ -199,7 +199,8 @@ int seal_segment_next(struct seal_segment *s, struct seal_key *out,
                       struct err *err)
 {
     if (s->at >= SEAL_LINKS_MAX) {
-        return err_set(err, ERR_LIMIT, "seal segment: all %d links are used",
+        return err_set(err, ERR_LIMIT,
+                       "seal segment: all %d ratchet links are used up",
                        SEAL_LINKS_MAX);
     }
     out->algorithm = s->algorithm;
@@ -221,15 +222,18 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
         return err_set(err, ERR_CORRUPT, "seal header: wrong magic number");
     }
     if (p[4] != VERSION) {
-        return err_set(err, ERR_VERSION, "seal header: version %u", p[4]);
+        return err_set(err, ERR_VERSION, "seal header: unknown version %u",
+                       p[4]);
     }
     if (!algorithm_known(p[5])) {
-        return err_set(err, ERR_UNSUPPORTED, "seal header: algorithm %u", p[5]);
+        return err_set(err, ERR_UNSUPPORTED,
+                       "seal header: unknown algorithm %u", p[5]);
     }
     if (p[6] < 1 || p[6] > SEAL_RECIPIENTS_MAX || p[7] != 0 ||
         len != SEAL_HEADER(p[6])) {
         return err_set(err, ERR_CORRUPT,
-                       "seal header: %u recipients in %zu bytes", p[6], len);
+                       "seal header: %u recipients do not fit %zu bytes", p[6],
+                       len);
     }
     h.algorithm = p[5];
     h.count = p[6];
@@ -284,7 +288,7 @@ static int open_stanzas(const struct seal_identity *identity,
         ours = true;
     }
     return ours ? err_set(err, ERR_MISMATCH,
-                          "seal header: changed, or for another key")
+                          "seal header: it was altered, or is for another key")
                 : err_set(err, ERR_DENIED, "not sealed to this identity");
 }
 
@@ -314,7 +318,8 @@ int seal_root_key(struct seal_root *root, uint32_t link, struct seal_key *out,
                   struct err *err)
 {
     if (link >= SEAL_LINKS_MAX) {
-        return err_set(err, ERR_CORRUPT, "seal: link %u of at most %d", link,
+        return err_set(err, ERR_CORRUPT,
+                       "seal: ratchet link %u is above the maximum of %d", link,
                        SEAL_LINKS_MAX);
     }
     if (link < root->at_link) {

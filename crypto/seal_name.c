@@ -221,7 +221,8 @@ int seal_name_open(const struct seal_names *n, const char *sealed, size_t len,
     return rc == ERR_BAD_INPUT
                ? err_set(err, rc, "not a sealed name")
                : err_set(err, rc,
-                         "sealed name: changed, moved, or of another key");
+                         "sealed name: it was altered, moved to another "
+                         "prefix, or sealed with another key");
 }
 
 bool seal_name_formed(const char *name, size_t len)

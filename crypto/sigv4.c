@@ -401,7 +401,7 @@ static enum sigv4_status parse_query_form(const struct sigv4_request *r,
 
     a->presigned = true;
     if (q->twice >= 0) {
-        err_set(err, 0, "X-Amz-%s comes twice", query_names[q->twice]);
+        err_set(err, 0, "X-Amz-%s appears twice", query_names[q->twice]);
         return SIGV4_MALFORMED;
     }
     if (!decode(&q->params[Q_ALGORITHM], text, sizeof text) ||
@@ -468,7 +468,7 @@ static enum sigv4_status parse(const struct sigv4_request *r,
     }
     if (f.twice >= 0) {
         err_set(err, 0,
-                "Authorization, a date or x-amz-content-sha256 comes twice");
+                "Authorization, a date or x-amz-content-sha256 appears twice");
         return status_twice[f.twice];
     }
     if (q.is_signed) {
@@ -543,8 +543,8 @@ static enum sigv4_status check_time(const struct sigv4_auth *a, uint64_t now_ms,
     text_basic8601(a->time_ms, day);
     if (strncmp(day, a->date, 8) != 0) {
         err_set(err, 0,
-                "the date of the credential scope, %s, is not that of the "
-                "request, %.8s",
+                "the date of the credential scope, %s, differs from the "
+                "request's date, %.8s",
                 a->date, day);
         return SIGV4_MALFORMED;
     }

@@ -115,13 +115,14 @@ static int load(struct tls_context *c, X509 *ca, X509 *cert, EVP_PKEY *key,
     }
     if (!issued_by(cert, ca)) {
         ERR_clear_error();
-        return err_set(err, ERR_BAD_INPUT,
-                       "the server's certificate is not by the cluster's CA");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "the server's certificate was not issued by the cluster's CA");
     }
     if (SSL_CTX_use_certificate(c->ctx, cert) != 1 ||
         SSL_CTX_use_PrivateKey(c->ctx, key) != 1 ||
         SSL_CTX_check_private_key(c->ctx) != 1) {
-        return bad(err, "the key is not that of the server's certificate");
+        return bad(err, "the key does not match the server's certificate");
     }
     CHECK(X509_STORE_add_cert(SSL_CTX_get_cert_store(c->ctx), ca) == 1);
     /* Sent along, so that who joins can compare it with its token. */
@@ -250,9 +251,9 @@ static int know_peer(struct tls_stream *s, struct err *err)
     int rc;
 
     if (x == NULL) {
-        return s->server ? 0
-                         : err_set(err, ERR_DENIED,
-                                   "the other end shows no certificate");
+        return s->server
+                   ? 0
+                   : err_set(err, ERR_DENIED, "the peer sent no certificate");
     }
     bio = BIO_new(BIO_s_mem());
     CHECK(bio != NULL && PEM_write_bio_X509(bio, x) == 1);
@@ -261,11 +262,11 @@ static int know_peer(struct tls_stream *s, struct err *err)
     BIO_free(bio);
     if (rc != 0 || info.server == 0) {
         return err_set(err, ERR_DENIED,
-                       "the other end's certificate is not a server's");
+                       "the peer's certificate is not a server certificate");
     }
     if (!s->stranger &&
         memcmp(info.cluster, s->cluster, sizeof s->cluster) != 0) {
-        return err_set(err, ERR_DENIED, "the other end is of another cluster");
+        return err_set(err, ERR_DENIED, "the peer belongs to another cluster");
     }
     s->peer = info.server;
     s->peer_until_s = info.not_after_s;
@@ -329,22 +330,22 @@ static int why(struct tls_stream *s, int rc, struct err *err)
     }
     s->failed = true;
     if (what == SSL_ERROR_ZERO_RETURN) {
-        return err_set(err, ERR_CLOSED, "the other end closed");
+        return err_set(err, ERR_CLOSED, "the peer closed the connection");
     }
     if (verified != X509_V_OK && s->stranger) {
         return err_set(err, ERR_DENIED,
-                       "the other end is not of the token's cluster");
+                       "the peer does not belong to the token's cluster");
     }
     if (verified != X509_V_OK) {
-        return err_set(err, ERR_DENIED, "the other end's certificate: %s",
+        return err_set(err, ERR_DENIED, "the peer's certificate: %s",
                        X509_verify_cert_error_string(verified));
     }
     if (lib >= SSL_AD_REASON_OFFSET) { /* an alert of the other end */
-        return err_set(err, ERR_DENIED, "the other end refused: %s",
+        return err_set(err, ERR_DENIED, "the peer refused the connection: %s",
                        reason != NULL ? reason : "alert");
     }
     if (lib == SSL_R_WRONG_VERSION_NUMBER) {
-        return err_set(err, ERR_CORRUPT, "there is no TLS at the other end");
+        return err_set(err, ERR_CORRUPT, "the peer does not speak TLS");
     }
     return err_set(err, ERR_CORRUPT, "TLS: %s",
                    reason != NULL ? reason : "not valid");

@@ -390,7 +390,7 @@ static int run(struct sim *s, struct err *err)
         rc = step(s, end, err);
         if (rc == 0 && n % EVENTS_BETWEEN == 0 && in->go_on != NULL &&
             !in->go_on(in->arg, s->now / end)) {
-            rc = err_set(err, ERR_CLOSED, "it was ended");
+            rc = err_set(err, ERR_CLOSED, "the simulation was cancelled");
         }
     }
     return rc;
@@ -403,7 +403,7 @@ static int check(const struct durability_input *in, struct err *err)
         !(in->node_rate >= 0) || !(in->rebuild_bytes_s > 0) ||
         !(in->repair_after_s >= 0) || !(in->replace_after_s >= 0) ||
         !(in->years > 0)) {
-        return err_set(err, ERR_BAD_INPUT, "a number is zero or below");
+        return err_set(err, ERR_BAD_INPUT, "a parameter is zero or negative");
     }
     if ((uint64_t)in->zones * in->nodes * in->drives + in->drives >
         PLACEMENT_DRIVES_MAX) {

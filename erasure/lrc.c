@@ -126,8 +126,8 @@ int lrc_plan(unsigned k, unsigned l, unsigned g, uint32_t have, uint32_t want,
     read = basis(k, l, have);
     if (bits(read) < k) {
         return err_set(err, ERR_UNAVAILABLE,
-                       "%u shards are left of the %u that are needed",
-                       bits(read), k);
+                       "only %u of the %u required shards are left", bits(read),
+                       k);
     }
     *out = (struct lrc_plan){read, k, false};
     return 0;

@@ -102,11 +102,11 @@ static const char *decode_head(struct wire_reader *r, uint8_t version,
         return "its list of zones is invalid";
     }
     if (!ec_policy_is_valid(map->policy)) {
-        return "the policy is out of bounds";
+        return "its erasure code is invalid";
     }
     if (map->count < 1 || map->count > PLACEMENT_GROUPS_MAX ||
         r->left != map->count * GROUP_BYTES(map_slots(map))) {
-        return "the count of groups does not fit the length";
+        return "the number of groups does not match its length";
     }
     return NULL;
 }
@@ -133,7 +133,7 @@ static const char *decode_groups(struct wire_reader *r, unsigned drives,
         for (unsigned s = 0; s < n; s++) {
             g->slots[s] = get_u16(r);
             if (g->slots[s] >= drives) {
-                return "a slot is on no drive";
+                return "a slot has no drive";
             }
         }
     }
@@ -375,7 +375,7 @@ char *map_survives_text(const struct map_survival *s, char *out)
         return out;
     }
     if (s->drives == 0) {
-        snprintf(out, MAP_SURVIVES_MAX, "survives the loss of no drive");
+        snprintf(out, MAP_SURVIVES_MAX, "does not survive the loss of a drive");
         return out;
     }
     at = (size_t)snprintf(out, MAP_SURVIVES_MAX, "survives the loss of ");

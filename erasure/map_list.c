@@ -57,7 +57,7 @@ static int decode_map(struct map_list *l, const uint8_t *p, size_t len,
     int rc;
 
     if (len < 1 || (p[0] != VERSION_ONE_MAP && p[0] != VERSION_ZONES)) {
-        return corrupt(err, "the version of a map is not known");
+        return corrupt(err, "a map has an unknown version");
     }
     rc = map_decode(p, len, &map, err);
     if (rc != 0) {
@@ -82,16 +82,16 @@ static int decode_list(struct wire_reader *r, struct map_list *out,
     int rc = 0;
 
     if (get_u16(r) != 0 || !wire_ok(r) || count < 2 || count > MAP_LIST_MAX) {
-        return corrupt(err, "its head is damaged");
+        return corrupt(err, "its header is damaged");
     }
     for (unsigned i = 0; i < count && rc == 0; i++) {
         uint32_t len = get_u32(r);
         const uint8_t *p = get_bytes(r, len);
         rc = wire_ok(r) ? decode_map(&l, p, len, err)
-                        : corrupt(err, "a map is cut off");
+                        : corrupt(err, "a map is truncated");
     }
     if (rc == 0 && !wire_done(r)) {
-        rc = corrupt(err, "bytes are left over");
+        rc = corrupt(err, "extra bytes follow the last map");
     }
     if (rc != 0) {
         map_list_free(&l);
@@ -217,8 +217,8 @@ static int judge(const struct placement_map *map,
         return 0;
     }
     return err_set(err, ERR_PRECONDITION,
-                   "%s should survive the loss of any %u drives and needs %u "
-                   "of them; with the current drives it %s",
+                   "%s should survive the loss of any %u drives, and needs %u "
+                   "drives; with the current drives it %s",
                    ec_policy_text(map->policy, policy), wanted, map_slots(map),
                    map_survives_text(&s, text));
 }
@@ -266,7 +266,8 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
     CHECK(l->count >= 1);
     ec_policy_text(policy, text);
     if (map_list_find(l, policy, zones->realm) >= 0) {
-        return err_set(err, ERR_EXISTS, "there is a map of %s", text);
+        return err_set(err, ERR_EXISTS, "a placement map for %s already exists",
+                       text);
     }
     if (zones->realm != 0 && is_taken(l, zones)) {
         return err_set(err, ERR_PRECONDITION,
@@ -276,7 +277,8 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
     if (l->count == MAP_LIST_MAX ||
         l->maps[0].count > PLACEMENT_GROUPS_MAX - map_list_groups(l)) {
         return err_set(err, ERR_LIMIT,
-                       "%s would be one erasure code too many: there are %u",
+                       "cannot add the erasure code %s: the layout is full "
+                       "with %u placement maps",
                        text, l->count);
     }
     rc = make_zoned(policy, zones, l->maps[0].count, drives, count, &map, err);

@@ -265,13 +265,12 @@ int map_shares_new(const struct map_drive *drives, size_t count, unsigned slots,
     }
     if (usable == 0) {
         free(sorted);
-        return err_set(err, ERR_UNAVAILABLE,
-                       "no drive is up that may hold a shard");
+        return err_set(err, ERR_UNAVAILABLE, "no usable drive is up");
     }
     if (usable > PLACEMENT_DRIVES_MAX) {
         free(sorted);
-        return err_set(err, ERR_LIMIT, "%u drives are more than %d", usable,
-                       PLACEMENT_DRIVES_MAX);
+        return err_set(err, ERR_LIMIT, "%u drives exceed the maximum of %d",
+                       usable, PLACEMENT_DRIVES_MAX);
     }
     qsort(sorted, usable, sizeof sorted[0], by_place);
     *out = (struct map_shares){0};

@@ -28,7 +28,7 @@ static void *limit_main(void *arg)
     while (!l->done) {
         now_ms = clock_mono_ms();
         if (now_ms >= l->end_ms) {
-            log_line(LOG_WARN, "stopped without waiting any longer", "err",
+            log_line(LOG_WARN, "shutdown timed out", "err",
                      "a disk, another server or a client does not answer; the "
                      "next start recovers from the log",
                      NULL);

@@ -113,8 +113,8 @@ static int collect_names(struct tls_auto *t, struct err *err)
         if (rc != 0) {
             free(listen);
             return err_set(err, rc,
-                           "tls-name: %s is not an address or a name, or there "
-                           "are too many names",
+                           "tls-name: %s is not an IP address or a host name, "
+                           "or there are too many names",
                            o->tls_name.items[i]);
         }
     }

@@ -70,10 +70,10 @@ static uint64_t look(void *arg, bool asked)
     if (err.text[0] == '\0' && changed) {
         log_line(LOG_INFO, "https certificate loaded", "file", f->cert, NULL);
     } else if (err.text[0] == '\0' && asked) {
-        log_line(LOG_INFO, "https certificate is the one in use", "file",
-                 f->cert, NULL);
+        log_line(LOG_INFO, "https certificate is unchanged", "file", f->cert,
+                 NULL);
     } else if (asked || strcmp(err.text, f->why.text) != 0) {
-        log_errf(LOG_WARN, "https certificate refused, the one in use stays",
+        log_errf(LOG_WARN, "https certificate refused, keeping the current one",
                  "%s", err.text);
     }
     f->why = err;

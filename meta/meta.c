@@ -90,9 +90,10 @@ static struct meta *meta_new(const struct meta_options *options,
     m->readers = meta_readers_new(m->db_path);
     meta_readers_keep(m->readers);
     m->keeper = workers_new("meta-keeper", 1, KEEPER_QUEUE);
-    m->commit_seconds = metric_histogram(
-        "godwit_catalogue_commit_seconds", NULL,
-        "From a change proposed here to it being committed and applied.");
+    m->commit_seconds =
+        metric_histogram("godwit_catalogue_commit_seconds", NULL,
+                         "Time from proposing a change on this server until it "
+                         "is committed and applied.");
     m->loop = loop_new();
     m->net_calls = meta_net_new(m);
     m->copy = m->net != NULL ? meta_copy_new(m) : NULL;
@@ -178,8 +179,8 @@ static int check_agreement(struct meta *m, struct err *err)
 
     if (applied < raft_store_snapshot_index(m->store)) {
         return err_set(err, ERR_CORRUPT,
-                       "%s: holds the log up to %llu, but the snapshot says "
-                       "%llu: an older copy of the file?",
+                       "%s: has applied the log up to %llu, but the snapshot "
+                       "is at %llu: is this an older copy of the file?",
                        m->db_path, (unsigned long long)applied,
                        (unsigned long long)raft_store_snapshot_index(m->store));
     }
@@ -305,7 +306,7 @@ static void try_close(struct meta *m)
     struct err why;
 
     if (raft_store_gave_up(m->store)) {
-        err_set(&why, ERR_FULL, "the catalogue's disk has no room");
+        err_set(&why, ERR_FULL, "the catalogue's disk is full");
         meta_refuse_waiting(m, &why);
     }
     if (!quiet(m)) {
@@ -395,9 +396,10 @@ static int admit(struct meta *m, struct meta_proposal *p)
     int rc = command_decode(p->command, p->command_len, &c, &p->err);
 
     if (rc == 0 && format_of_options(&c) > atomic_load(&m->format)) {
-        return err_set(&p->err, ERR_UNSUPPORTED,
-                       "%s: not before all servers of the cluster are upgraded",
-                       command_name((int)c.type));
+        return err_set(
+            &p->err, ERR_UNSUPPORTED,
+            "%s: unavailable until all servers of the cluster are upgraded",
+            command_name((int)c.type));
     }
     return rc == 0 ? meta_room_admit(m, (int)c.type, &p->err) : rc;
 }
@@ -424,7 +426,7 @@ void meta_propose(struct meta *m, struct meta_proposal *p)
             rc = err_set(&p->err, ERR_CLOSED, "the catalogue is closing");
         } else if (m->queue_count == QUEUE_MAX ||
                    m->queue_bytes + p->command_len > QUEUE_BYTES_MAX) {
-            rc = err_set(&p->err, ERR_BUSY, "%zu proposals wait already",
+            rc = err_set(&p->err, ERR_BUSY, "%zu proposals are already waiting",
                          m->queue_count);
         } else {
             *m->queue_tail = p;

@@ -195,7 +195,8 @@ static int read_database(struct meta_backup *b, void *p, size_t size, size_t *n,
 
     if (got <= 0) {
         return got < 0 ? err_errno(err, "read a copy of the catalogue")
-                       : err_set(err, ERR_IO, "a copy of the catalogue ends");
+                       : err_set(err, ERR_IO,
+                                 "the copy of the catalogue ends early");
     }
     b->plain_at += (uint64_t)got;
     *n = (size_t)got;
@@ -485,7 +486,7 @@ static int create(const char *path, int *fd, struct err *err)
 {
     *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (*fd < 0 && errno == EEXIST) {
-        return err_set(err, ERR_EXISTS, "%s: is there already", path);
+        return err_set(err, ERR_EXISTS, "%s: already exists", path);
     }
     return *fd >= 0 ? 0 : err_errno(err, "%s: open", path);
 }
@@ -530,7 +531,7 @@ int meta_backup_name(const char *part, const char *path, struct err *err)
     if (link(part, path) != 0) {
         bool no_links = errno == EPERM || errno == ENOTSUP;
         rc = errno == EEXIST
-                 ? err_set(err, ERR_EXISTS, "%s: is there already", path)
+                 ? err_set(err, ERR_EXISTS, "%s: already exists", path)
                  : err_errno(err, "%s: link", path);
         if (no_links) {
             rc = rename(part, path) == 0 ? 0 : err_errno(err, "%s", path);
@@ -550,7 +551,7 @@ int meta_backup_save(struct meta_backup *b, const char *path, struct err *err)
     int rc = 0;
 
     if (access(path, F_OK) == 0) {
-        rc = err_set(err, ERR_EXISTS, "%s: is there already", path);
+        rc = err_set(err, ERR_EXISTS, "%s: already exists", path);
     }
     if (rc == 0) {
         unlink(part); /* of one that was cut off */
@@ -572,8 +573,7 @@ static int decode_head(const uint8_t *p, uint64_t at, const char *path,
     uint32_t version = load_u32(p + 8);
 
     if (memcmp(p, HEAD_MAGIC, MAGIC_SIZE) != 0) {
-        return err_set(err, ERR_CORRUPT, "%s: is no backup of a catalogue",
-                       path);
+        return err_set(err, ERR_CORRUPT, "%s: is not a catalogue backup", path);
     }
     if (load_u32(p + META_BACKUP_HEAD - 4) !=
         crc32c(0, p, META_BACKUP_HEAD - 4)) {
@@ -596,8 +596,8 @@ static int decode_head(const uint8_t *p, uint64_t at, const char *path,
     if ((version != META_BACKUP_PLAIN && !out->sealed) ||
         out->format > META_FORMAT) {
         return err_set(err, ERR_VERSION,
-                       "%s: version %u, format %u: made by a newer Godwit, "
-                       "which this one (%d, %d) cannot read",
+                       "%s: has version %u, format %u, from a newer Godwit; "
+                       "this one reads up to version %d, format %d",
                        path, version, out->format, META_BACKUP_SEALED,
                        META_FORMAT);
     }
@@ -614,9 +614,8 @@ static int read_all(int fd, void *p, size_t n, uint64_t at, const char *path,
                              (unsigned long long)at);
         }
         if (got == 0) {
-            return err_set(err, ERR_CORRUPT,
-                           "%s: is torn: it ends at byte %llu", path,
-                           (unsigned long long)at);
+            return err_set(err, ERR_CORRUPT, "%s: is truncated at byte %llu",
+                           path, (unsigned long long)at);
         }
         p = (uint8_t *)p + got;
         n -= (size_t)got;
@@ -646,9 +645,10 @@ static int read_head(int fd, const char *path, struct part *p, struct err *err)
     end = p->at + one_bytes(&p->info);
     if (p->info.partition + 1 < p->info.partitions ? end > p->bytes
                                                    : end != p->bytes) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: is torn: %llu bytes, and should have %llu", path,
-                       (unsigned long long)p->bytes, (unsigned long long)end);
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s: is truncated or padded: it has %llu bytes instead of %llu",
+            path, (unsigned long long)p->bytes, (unsigned long long)end);
     }
     return 0;
 }
@@ -709,8 +709,8 @@ static int target_key(struct target *t, const struct meta_backup_info *info,
         }
     }
     return err_set(err, ERR_DENIED,
-                   "%s: is sealed by the root key %s, which is not here; bring "
-                   "that of its day",
+                   "%s: is encrypted with the root key %s, which this server "
+                   "does not have; pass that key with --master-key",
                    path, text_hex(info->mark, sizeof info->mark, hex));
 }
 
@@ -834,7 +834,7 @@ int meta_backup_extract(const char *path, unsigned partition,
     }
     if (rc == 0 && (applied != p.info.applied || era != p.info.era)) {
         rc = err_set(err, ERR_CORRUPT,
-                     "%s: its database is not what its header says", path);
+                     "%s: its database does not match its header", path);
     }
     if (rc != 0 && to.fd >= 0) {
         db_files_remove(db_path);

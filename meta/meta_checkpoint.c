@@ -185,7 +185,8 @@ int meta_make_durable(void *arg, uint64_t index, struct err *err)
     }
     if (meta_wal_held(m->db_path) > 0) {
         free(wal);
-        return err_set(err, ERR_FULL, "%s: the disk has no room for all of it",
+        return err_set(err, ERR_FULL,
+                       "%s: the disk is too full to write all of it",
                        m->db_path);
     }
     fd = open(wal, O_RDWR | O_CLOEXEC);

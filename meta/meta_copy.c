@@ -87,7 +87,7 @@ static int digest_file(const struct meta_copy *c, int fd, uint64_t *size,
     ssize_t n = 0;
 
     if (piece == NULL) {
-        return err_set(err, ERR_NOMEM, "no memory for a copy");
+        return err_set(err, ERR_NOMEM, "no memory to copy the catalogue");
     }
     digest_init(&d, DIGEST_SHA256);
     *size = 0;
@@ -102,7 +102,7 @@ static int digest_file(const struct meta_copy *c, int fd, uint64_t *size,
     if (meta_readers_ended(c->m->readers)) {
         return err_set(err, ERR_CLOSED, "the catalogue is closing");
     }
-    return n < 0 ? err_errno(err, "read a copy") : 0;
+    return n < 0 ? err_errno(err, "read the catalogue's copy") : 0;
 }
 
 static int make_source(struct meta_copy *c, struct err *err)
@@ -147,7 +147,8 @@ static void give_open(struct meta_copy *c, struct net_request *r)
     int rc = 0;
 
     if (r->head_len != 8) {
-        rc = err_set(&err, ERR_BAD_INPUT, "COPY_OPEN without its index");
+        rc =
+            err_set(&err, ERR_BAD_INPUT, "COPY_OPEN: the log index is missing");
     } else if (!source_serves(c, load_u64(r->head))) {
         rc = make_source(c, &err);
     }
@@ -158,7 +159,8 @@ static void give_open(struct meta_copy *c, struct net_request *r)
         put_u64(&head, c->source.applied);
         put_bytes(&head, c->source.sha256, 32);
     } else {
-        log_errf(LOG_WARN, "catalogue: no copy for another member", "%s",
+        log_errf(LOG_WARN,
+                 "catalogue: could not make a copy for another server", "%s",
                  err.text);
     }
     net_reply(c->m->net, r, rc, err.text, head.data, head.len, NULL, 0, NULL,
@@ -174,8 +176,9 @@ static void give_piece(struct meta_copy *c, struct net_request *r)
     ssize_t n;
 
     if (id == 0 || id != c->source.id || offset >= c->source.size) {
-        net_reply(c->m->net, r, ERR_NOT_FOUND, "no such copy any more", NULL, 0,
-                  NULL, 0, NULL, NULL);
+        net_reply(c->m->net, r, ERR_NOT_FOUND,
+                  "the requested copy no longer exists", NULL, 0, NULL, 0, NULL,
+                  NULL);
         return;
     }
     c->source.used_ms = clock_mono_ms();
@@ -226,8 +229,8 @@ void meta_copy_serve(struct meta_copy *c, struct net_request *r)
     if (!workers_run(c->m->keeper, &j->work)) {
         c->serving--;
         free(j);
-        net_reply(c->m->net, r, ERR_BUSY, "too much to do", NULL, 0, NULL, 0,
-                  NULL, NULL);
+        net_reply(c->m->net, r, ERR_BUSY, "the server is too busy", NULL, 0,
+                  NULL, 0, NULL, NULL);
     }
 }
 
@@ -291,7 +294,9 @@ static int fetch_pieces(struct meta_copy *c, const struct source *s, int fd,
                  err);
         n = call.reply_body.len;
         if (rc == 0 && (n == 0 || n > s->size - at)) {
-            rc = err_set(err, ERR_CORRUPT, "a piece of %zu bytes", n);
+            rc = err_set(err, ERR_CORRUPT,
+                         "received a piece with an invalid size of %zu bytes",
+                         n);
         }
         if (rc == 0 &&
             pwrite(fd, call.reply_body.data, n, (off_t)at) != (ssize_t)n) {
@@ -316,7 +321,7 @@ static int open_remote(struct meta_copy *c, struct source *s, struct err *err)
     store_u64(head, c->index);
     rc = ask(c, &call, META_COPY_OPEN, head, sizeof head, OPEN_TIMEOUT_MS, err);
     if (rc == 0 && call.reply_head.len != HEAD_BYTES) {
-        rc = err_set(err, ERR_CORRUPT, "the answer is none");
+        rc = err_set(err, ERR_CORRUPT, "the response is invalid");
     }
     if (rc == 0) {
         const uint8_t *p = call.reply_head.data;
@@ -345,8 +350,8 @@ static int fetch(struct meta_copy *c, uint64_t *out_applied, struct err *err)
         c->part_bytes = 0;
         db_files_remove(c->in_path);
     } else if (c->part_bytes > 0) {
-        log_errf(LOG_INFO, "catalogue: a copy goes on", "from byte %llu",
-                 (unsigned long long)c->part_bytes);
+        log_errf(LOG_INFO, "catalogue: resuming the download of a copy",
+                 "from byte %llu", (unsigned long long)c->part_bytes);
     }
     c->part_id = 0;
     fd = open(c->in_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -369,7 +374,8 @@ static int fetch(struct meta_copy *c, uint64_t *out_applied, struct err *err)
         rc = meta_backup_applied(c->in_path, &applied, err);
     }
     if (rc == 0 && (applied != s.applied || applied < c->index)) {
-        rc = err_set(err, ERR_CORRUPT, "its index is not what was said");
+        rc =
+            err_set(err, ERR_CORRUPT, "its log index is not the announced one");
     }
     if (rc == 0) {
         *out_applied = applied;
@@ -495,8 +501,8 @@ static void wipe_in_keeper(struct work *w)
         rc = wipe_part(c, &err);
     }
     if (rc != 0 && rc != ERR_BUSY) {
-        log_errf(LOG_WARN, "catalogue: a copy has what was erased", "%s",
-                 err.text);
+        log_errf(LOG_WARN, "catalogue: could not wipe erased data from a copy",
+                 "%s", err.text);
     }
     c->all_wiped = rc == 0;
     loop_post(c->m->loop, &c->wiped_call);

@@ -465,7 +465,8 @@ static int propose_pass(struct meta *m, struct command *c, struct err *err)
     of = place_items(m, c);
     pieces = meta_pieces_new(m);
     if (e.state != META_ERASE_RUNNING && e.state != META_ERASE_BLOCKED) {
-        rc = err_set(err, ERR_PRECONDITION, "it is done, or was cancelled");
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the erasure has already finished or was cancelled");
     }
     for (unsigned i = 1; i < m->groups->count && rc == 0; i++) {
         command_erase_share(&pieces[i].command, c, e.bucket, of, i, false);

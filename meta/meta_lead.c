@@ -240,7 +240,7 @@ static void refuse_late(struct meta *m)
     pthread_mutex_unlock(&m->queue_mutex);
     refuse_entry(m, late, ERR_UNAVAILABLE, err_text(ERR_UNAVAILABLE));
     answer_flights(m, now > wait_ms * 1000 ? now - wait_ms * 1000 : 0,
-                   "no majority of the servers has stored it in time");
+                   "a majority of the servers did not store it in time");
 }
 
 bool meta_entry_is_due(const struct meta *m)

@@ -29,7 +29,7 @@ int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err)
 
     if (meta_format(m) < format_of_command(COMMAND_USAGE_COUNT)) {
         return err_set(err, ERR_UNSUPPORTED,
-                       "usage is not counted before all servers of the cluster "
+                       "usage is counted only once all servers of the cluster "
                        "are upgraded");
     }
     rc = meta_usage_counted(meta_partition(m, 0), false, &done, err);
@@ -158,7 +158,8 @@ static int divide(struct meta *m, const char *subject,
     pthread_mutex_unlock(&one_turn);
     free(t);
     return rc == ERR_PRECONDITION
-               ? err_set(err, ERR_BUSY, "other servers divide the same limit")
+               ? err_set(err, ERR_BUSY,
+                         "another server is redistributing the same limit")
                : rc;
 }
 
@@ -292,8 +293,9 @@ void meta_limit_retry(struct meta *m, const char *bucket, const char *key,
         meta_propose_wait(m, command, p, NULL);
     }
     if (p->status == ERR_QUOTA) {
-        p->status = err_set(&p->err, ERR_BUSY,
-                            "other writes compete for the rest of the limit");
+        p->status =
+            err_set(&p->err, ERR_BUSY,
+                    "concurrent writes are competing for the remaining quota");
     }
 }
 

@@ -85,11 +85,12 @@ void meta_changed(struct meta *m, enum raft_outcome outcome)
     m->change = NULL;
     meta_show_members(m);
     if (outcome == RAFT_REFUSED) {
-        finish(c, ERR_UNAVAILABLE,
-               "not the leader, or the member does not catch up");
+        finish(
+            c, ERR_UNAVAILABLE,
+            "this server is not the leader, or the new member cannot catch up");
     } else {
         finish(c, outcome == RAFT_DONE ? 0 : ERR_UNKNOWN,
-               "another leader decides");
+               "the leader changed, so the outcome is unknown");
     }
 }
 
@@ -99,9 +100,9 @@ static void on_change(struct loop_call *call)
     struct meta *m = c->m;
 
     if (m->raft_closed || m->change != NULL) {
-        finish(
-            c, ERR_UNAVAILABLE,
-            m->change != NULL ? "a change of members is under way" : "closing");
+        finish(c, ERR_UNAVAILABLE,
+               m->change != NULL ? "another membership change is in progress"
+                                 : "closing");
         return;
     }
     m->change = c;

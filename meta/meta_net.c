@@ -267,7 +267,7 @@ static void on_proposed(struct loop_call *back)
     } else if (take_answers(e, &c->call.reply_head)) {
         answer_all(n->m, e);
     } else {
-        refuse_all(n->m, e, ERR_UNKNOWN, "the leader's answer is not one");
+        refuse_all(n->m, e, ERR_UNKNOWN, "the leader's response is invalid");
     }
     meta_call_free(c);
     meta_post_pump(n->m);
@@ -441,18 +441,17 @@ static bool same_era(struct meta_net *n, struct net_request *r)
         char text[200];
         snprintf(
             text, sizeof text,
-            "server %u has one that was restored or recovered since; put "
-            "this copy aside by \"godwit catalogue rejoin --data DIR\" and "
-            "start again",
+            "server %u has a catalogue that was restored or recovered later; "
+            "run \"godwit catalogue rejoin --data DIR\" and start again",
             r->server);
-        meta_stop("an earlier catalogue", text);
+        meta_stop("this catalogue is outdated", text);
     }
     store_u64(head, meta_stamp(n->m)); /* it is to know that, and end */
     net_send(n->net, r->server, NET_RAFT, 0, head, sizeof head, NULL, 0);
     if (now - n->era_said_ms > ERA_SAY_AGAIN_MS || n->era_said_ms == 0) {
         n->era_said_ms = now;
-        log_errf(LOG_WARN, "catalogue: a member of an earlier era",
-                 "server %u: it ends; godwit catalogue rejoin is for it",
+        log_errf(LOG_WARN, "catalogue: another server has an outdated copy",
+                 "server %u will exit; run godwit catalogue rejoin there",
                  r->server);
     }
     return false;
@@ -466,8 +465,9 @@ static void on_inbound(struct loop_call *call)
 
     free(in);
     if (!same_era(n, r)) {
-        refuse_request(n, r, ERR_UNAVAILABLE,
-                       "the catalogue is of a later era than the asker's");
+        refuse_request(
+            n, r, ERR_UNAVAILABLE,
+            "the sender's catalogue is outdated by a restore or recovery");
     } else if (r->service == NET_RAFT) {
         take_message(n, r);
     } else if (n->m->raft_closed) {
@@ -481,7 +481,7 @@ static void on_inbound(struct loop_call *call)
     } else if (r->type == META_COPY_OPEN || r->type == META_COPY_READ) {
         meta_copy_serve(n->m->copy, r);
     } else {
-        refuse_request(n, r, ERR_UNSUPPORTED, "no such request");
+        refuse_request(n, r, ERR_UNSUPPORTED, "unknown request type");
     }
 }
 

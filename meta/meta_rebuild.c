@@ -168,16 +168,16 @@ static int prepare_database(struct meta_rebuild *r, unsigned partition,
             *address = mem_strdup((const char *)sqlite3_column_text(s, 2));
         } else {
             rc = err_set(err, ERR_PRECONDITION,
-                         "this catalogue has no server %u (any more): use it "
-                         "on a server that it knows",
+                         "server %u is not a member in this catalogue: use a "
+                         "server that is",
                          r->server);
         }
         meta_db_done(&db, STMT_SERVER_GET);
     }
     if (rc == 0 && !r->member && has_registry(&db)) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "this catalogue is of a cluster of servers: restore it in "
-                     "the folder of one of them, which has its identity");
+                     "this catalogue belongs to a cluster: restore it in the "
+                     "data folder of one of that cluster's servers");
     }
     if (rc == 0 && (rc = meta_apply_begin(&apply, err)) == 0) {
         /* A snapshot is never of index 0. */
@@ -219,7 +219,7 @@ static int no_entry(void *arg, const struct raft_log_entry *e, struct err *err)
 {
     (void)arg;
     (void)e;
-    return err_set(err, ERR_CORRUPT, "a new log has an entry");
+    return err_set(err, ERR_CORRUPT, "the new log is not empty");
 }
 
 /* An empty log that goes on after the snapshot, in its term. */
@@ -369,11 +369,12 @@ static int fill_from_backup(struct meta_rebuild *r, unsigned partition,
     has = info.partitions > 1 ? info.partitions : 1;
     if (memcmp(info.cluster, r->cluster, sizeof info.cluster) != 0) {
         return err_set(err, ERR_MISMATCH,
-                       "%s: is of another cluster than this folder", r->from);
+                       "%s: belongs to another cluster than this folder",
+                       r->from);
     }
     if (r->partitions != 0 && r->partitions != has) {
         return err_set(err, ERR_MISMATCH,
-                       "%s: has %u partitions, and this folder %u", r->from,
+                       "%s: has %u partitions, but this folder has %u", r->from,
                        has, r->partitions);
     }
     r->partitions = has;
@@ -486,7 +487,7 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     r->aside = NULL;
     r->log_unread = 0;
     if (!r->replace && access(db, F_OK) == 0) {
-        rc = err_set(err, ERR_EXISTS, "%s: has a catalogue", r->dir);
+        rc = err_set(err, ERR_EXISTS, "%s: already has a catalogue", r->dir);
     }
     if (rc == 0) {
         rc = make_folder(made, r->dir, err);

@@ -35,8 +35,8 @@ static enum meta_room look(struct meta *m, struct err *why)
         return META_ROOM;
     }
     err_set(why, ERR_FULL,
-            "the catalogue's disk has %s free, and %s are to stay free: make "
-            "room at %s",
+            "the catalogue's disk has %s free, which is below the reserve of "
+            "%s: make room at %s",
             text_size_human(free_bytes, has),
             text_size_human(m->reserve_bytes, kept), m->dir);
     if (meta_wal_held(m->db_path) > 0 ||
@@ -61,8 +61,9 @@ static void show(struct meta *m, enum meta_room room, const struct err *why)
     pthread_mutex_unlock(&m->apply_mutex);
     if (room > before) {
         log_errf(LOG_ERROR,
-                 room == META_ROOM_NONE ? "catalogue: nothing can be written"
-                                        : "catalogue: only deleting goes on",
+                 room == META_ROOM_NONE
+                     ? "catalogue: nothing can be written"
+                     : "catalogue: only deletes are accepted",
                  "%s", why->text);
     } else if (room == META_ROOM && before != META_ROOM) {
         log_line(LOG_INFO, "catalogue: there is room again", "path", m->dir,

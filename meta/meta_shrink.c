@@ -202,9 +202,9 @@ static int copy_rows(struct meta_shrink *s, struct err *err)
         done = sqlite3_exec(db, text, NULL, NULL, NULL);
     }
     if (done == SQLITE_INTERRUPT) {
-        rc = err_set(err, ERR_BUSY,
-                     "given up: there is too much to do, too "
-                     "little room, or the server stops");
+        rc = err_set(
+            err, ERR_BUSY,
+            "gave up: the server is busy, short of disk space or stopping");
     } else if (done != SQLITE_OK) {
         rc = err_set(err, ERR_IO, "%s: %s", s->path, sqlite3_errmsg(db));
     }
@@ -233,7 +233,8 @@ static int catch_up(struct meta_shrink *s, struct err *err)
         pthread_mutex_unlock(&s->m->apply_mutex);
         rc = apply_list(&apply, list, err);
         if (rc == 0 && (i == ROUNDS_MAX || gives_up(s))) {
-            rc = err_set(err, ERR_BUSY, "given up: writes are faster");
+            rc = err_set(err, ERR_BUSY,
+                         "gave up: the copy cannot catch up with new writes");
         }
     }
     if (rc != 0) {
@@ -253,7 +254,8 @@ static void name_again(struct meta_shrink *s)
     char *old_wal = mem_printf("%s-wal", s->old_path);
 
     if (link(s->m->db_path, s->old_path) != 0 || link(wal, old_wal) != 0) {
-        log_errf(LOG_DEBUG, "catalogue: no second name", "%s", strerror(errno));
+        log_errf(LOG_DEBUG, "catalogue: could not hard-link the old database",
+                 "%s", strerror(errno));
     }
     free(old_wal);
     free(wal);
@@ -286,8 +288,10 @@ static int shrink(struct meta_shrink *s, uint64_t *held_ms, struct err *err)
     set_keeping(s, true);
     rc = copy_rows(s, err);
     for (int i = 0; rc == 0 && !done; i++) {
-        rc = i < TRIES_MAX ? catch_up(s, err)
-                           : err_set(err, ERR_BUSY, "reads were in the way");
+        rc = i < TRIES_MAX
+                 ? catch_up(s, err)
+                 : err_set(err, ERR_BUSY,
+                           "gave up: long reads kept the database in use");
         done = rc == 0 && put_in_place(s, held_ms);
         if (rc == 0 && !done) {
             clock_sleep_ms(TRY_AGAIN_MS);
@@ -381,7 +385,7 @@ static void work_in_keeper(struct work *w)
         rc = shrink(s, &held_ms, &err);
         if (rc == 0) {
             log_errf(LOG_INFO, "catalogue: the database has shrunk",
-                     "in %llu ms, of which writes waited %llu",
+                     "took %llu ms, and blocked writes for %llu ms",
                      (unsigned long long)(clock_mono_ms() - begun_ms),
                      (unsigned long long)held_ms);
             rc = measure(s, &e, &err);
@@ -392,7 +396,7 @@ static void work_in_keeper(struct work *w)
         pthread_mutex_unlock(&s->m->apply_mutex);
     }
     if (rc != 0 && !meta_readers_ended(s->m->readers)) {
-        log_errf(LOG_WARN, "catalogue: the database does not shrink", "%s",
+        log_errf(LOG_WARN, "catalogue: could not shrink the database", "%s",
                  err.text);
     }
     loop_post(s->m->loop, &s->done_call);

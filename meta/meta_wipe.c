@@ -92,10 +92,12 @@ static bool has_aside(struct meta *m)
     rc = meta_find_aside(m->dir, &aside, &err);
     if (aside != NULL) {
         rc = err_set(&err, ERR_EXISTS,
-                     "%s has what was erased since: remove it", aside);
+                     "%s still contains erased data: remove it", aside);
     }
     if (rc != 0 && m->aside_ms == 0) {
-        log_errf(LOG_WARN, "erasure: this server is not clean", "%s", err.text);
+        log_errf(LOG_WARN,
+                 "erasure: this server still has traces of erased data", "%s",
+                 err.text);
     }
     m->aside_ms = rc != 0 ? now : 0;
     free(aside);

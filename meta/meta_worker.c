@@ -177,7 +177,8 @@ static bool take_database(struct meta *m, const char *path, bool shrunk)
         return false;
     }
     if (!shrunk && meta_fold_wal(m, &err) != 0) {
-        log_errf(LOG_WARN, "catalogue: a copy cannot take its place", "%s",
+        log_errf(LOG_WARN,
+                 "catalogue: could not replace the database with a copy", "%s",
                  err.text);
         meta_readers_resume(m->readers);
         return false;
@@ -195,7 +196,7 @@ static bool take_database(struct meta *m, const char *path, bool shrunk)
     }
     pthread_mutex_unlock(&m->apply_mutex);
     if (rc != 0) {
-        meta_stop("catalogue: taking a copy", err.text);
+        meta_stop("catalogue: installing a copy", err.text);
     }
     meta_readers_resume(m->readers);
     return taken;

@@ -48,12 +48,14 @@ int frame_decode(const uint8_t in[FRAME_BYTES], struct frame *out,
                           .body_crc = load_u32(in + 32)};
     if (in[5] < FRAME_REQUEST || in[5] > FRAME_PONG ||
         out->service >= NET_SERVICES) {
-        return err_set(err, ERR_CORRUPT, "frame: kind %u, service %u", in[5],
-                       out->service);
+        return err_set(err, ERR_CORRUPT, "frame: unknown kind %u or service %u",
+                       in[5], out->service);
     }
     if (out->head_len > NET_HEAD_MAX || out->body_len > NET_BODY_MAX) {
-        return err_set(err, ERR_LIMIT, "frame: %u and %u bytes are too many",
-                       out->head_len, out->body_len);
+        return err_set(
+            err, ERR_LIMIT,
+            "frame: a head of %u bytes or a body of %u bytes is too large",
+            out->head_len, out->body_len);
     }
     return 0;
 }

@@ -275,7 +275,7 @@ void link_send(struct link *l, struct out_frame *o)
     list_push(&l->out, &o->node);
     l->out_bytes += frame_bytes(o);
     if (l->out_bytes > max) { /* it asks, and does not read the answers */
-        fail(l, "too much waits to be read");
+        fail(l, "the peer does not read its responses");
     } else if (l->state == LINK_OPEN) {
         flush(l);
     }
@@ -310,7 +310,7 @@ static bool prepare(struct link *l)
     l->used = true;
     if (l->peer == NULL && l->server == 0 &&
         (size_t)f->head_len + f->body_len > STRANGER_FRAME_MAX) {
-        fail(l, "a stranger sends too much");
+        fail(l, "an unauthenticated peer sent too large a frame");
         return false;
     }
     l->discard = false;
@@ -345,7 +345,7 @@ static void answer_call(struct link *l, struct flight *f)
 
     if (l->frame.head_len < 2 || text_len > TEXT_MAX ||
         skip > l->frame.head_len) {
-        fail(l, "an answer without its text");
+        fail(l, "an error response has no valid message");
         return;
     }
     if (text_len > 0) {
@@ -443,7 +443,8 @@ static bool on_ready(struct link *l)
     char text[80];
 
     if (l->peer != NULL && l->peer->id != 0 && server != l->peer->id) {
-        snprintf(text, sizeof text, "server %u answers there", server);
+        snprintf(text, sizeof text, "this address belongs to server %u",
+                 server);
         fail(l, text);
         return false;
     }
@@ -633,16 +634,16 @@ void link_tick(struct link *l, uint64_t now)
     }
     write_off_held(l, now);
     if (l->state == LINK_CONNECTING && now - l->since_ms > CONNECT_MS) {
-        fail(l, "no connection in time");
+        fail(l, "the connection attempt timed out");
     } else if (l->state != LINK_CLOSED && l->server == 0 && l->peer == NULL &&
                now - l->since_ms > NET_STRANGER_MS) {
-        fail(l, "a stranger stayed too long");
+        fail(l, "an unauthenticated peer stayed connected too long");
     } else if (l->state == LINK_SHAKING && now - l->since_ms > CONNECT_MS) {
-        fail(l, "no handshake in time");
+        fail(l, "the TLS handshake timed out");
     } else if (l->state == LINK_OPEN && l->server != 0) {
         if (l->unanswered_bytes <= UNANSWERED_MAX &&
             now - l->heard_ms > DEAD_MS && now - l->moved_ms > DEAD_MS) {
-            fail(l, "nothing was heard for five seconds");
+            fail(l, "nothing was received for five seconds");
         } else if (now - l->heard_ms > PING_MS &&
                    now - l->pinged_ms > PING_MS) {
             l->pinged_ms = now;
@@ -682,7 +683,7 @@ void link_evict_stranger(struct net *n)
     LIST_EACH (node, &n->links) { /* the oldest stand first */
         struct link *l = LIST_OF(node, struct link, node);
         if (l->peer == NULL && l->server == 0) {
-            fail(l, "too many strangers");
+            fail(l, "too many unauthenticated connections");
             return;
         }
     }

@@ -111,7 +111,7 @@ bool net_names_known(struct net *n, struct peer *p, struct err *err)
         resolve(p->address, AI_NUMERICHOST, &p->numeric, NULL) == 0) {
         return true;
     }
-    err_set(err, 0, "%s is being looked up", p->address);
+    err_set(err, 0, "the DNS lookup of %s has not finished", p->address);
     if (p->lookup != NULL) {
         return false;
     }

@@ -111,7 +111,8 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
         return;
     }
     if (n->services[f->service].fn == NULL) {
-        net_reply(n, &in->request, ERR_UNSUPPORTED, "not served here", NULL, 0,
+        net_reply(n, &in->request, ERR_UNSUPPORTED,
+                  "this server does not offer the requested service", NULL, 0,
                   NULL, 0, NULL, NULL);
         return;
     }
@@ -326,7 +327,7 @@ static struct peer *make_peer(struct net *n, uint32_t id, const char *address)
         p->address = mem_strdup(address);
         list_push(&n->peers, &p->node);
     } else if (strcmp(p->address, address) != 0) {
-        drop_links(p, "it has another address now");
+        drop_links(p, "the server's address has changed");
         free(p->address);
         p->address = mem_strdup(address);
         net_names_forget(p);

@@ -111,8 +111,9 @@ static int make(const struct drive_ops *ops, const char *dir, uint16_t drive,
         return status;
     }
     if (other) {
-        return err_set(err, ERR_MISMATCH,
-                       "holds files but no drive of this store");
+        return err_set(
+            err, ERR_MISMATCH,
+            "the folder is not empty, and is not a drive of this store");
     }
     memcpy(id.cluster, cluster, 16);
     drive_identity_encode(&id, bytes);

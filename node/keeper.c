@@ -113,8 +113,8 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
     if (made && !first) {
-        log_line(LOG_WARN, "drive came back empty and starts over", "path",
-                 s->path, NULL);
+        log_line(LOG_WARN, "drive came back empty and was initialized again",
+                 "path", s->path, NULL);
     }
     pthread_mutex_lock(&s->mutex);
     s->failed_opens = 0;

@@ -38,7 +38,7 @@ static void apply_stats(struct peers *p, const struct peer_server *v,
             atomic_store(&d->state, PEER_UNREACHABLE);
         } else if (s == NULL) {
             peers_set_failed(&d->stats, d->drive,
-                             "its server does not have it");
+                             "its server does not report this drive");
             atomic_store(&d->state, PEER_FAILED);
         } else {
             d->stats = *s;

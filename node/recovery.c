@@ -98,7 +98,7 @@ int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
     status = ops->read(ops->data, file, &iov, 1, file_bytes - SEGMENT_UNIT,
                        &got, err);
     if (status == 0 && got < SEGMENT_UNIT) {
-        status = err_set(err, ERR_IO, "the file is shorter than it was");
+        status = err_set(err, ERR_IO, "the file has become shorter");
     }
     if (status == 0) {
         status = segment_trailer_decode(iov.iov_base, &t, err);
@@ -109,8 +109,9 @@ int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
     }
     if (t.sequence != header->sequence || t.salt != header->salt ||
         t.tail + t.entries_bytes + SEGMENT_UNIT > file_bytes) {
-        return err_set(err, ERR_CORRUPT,
-                       "segment footer: left from an earlier use");
+        return err_set(
+            err, ERR_CORRUPT,
+            "segment footer: stale, from an earlier use of the file");
     }
     *out = (struct segment_contents){.tail = t.tail};
     if (t.count == 0) {
@@ -127,7 +128,7 @@ int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
     status = ops->read(ops->data, file, &iov, 1,
                        file_bytes - SEGMENT_UNIT - room, &got, err);
     if (status == 0 && got < room) {
-        status = err_set(err, ERR_IO, "the file is shorter than it was");
+        status = err_set(err, ERR_IO, "the file has become shorter");
     }
     if (status == 0) {
         status = segment_entries_decode(&t, iov.iov_base, entries, err);

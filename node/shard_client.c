@@ -148,7 +148,7 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put)
     CHECK(put->length >= 1);
     if (put->length > SHARD_BYTES_MAX) {
         struct err err;
-        err_set(&err, ERR_LIMIT, "drive %u: a shard of %u bytes",
+        err_set(&err, ERR_LIMIT, "drive %u: invalid shard size of %u bytes",
                 (unsigned)r->drive, (unsigned)put->length);
         put->done(put, ERR_LIMIT, &err);
         return;
@@ -172,7 +172,7 @@ void shard_client_get(const struct shard_route *r, struct shard_get *get)
     if (get->length < 1 || get->offset >= SHARD_BYTES_MAX ||
         get->length > SHARD_BYTES_MAX - get->offset) {
         struct err err;
-        err_set(&err, ERR_RANGE, "drive %u: bytes %u+%u of a shard",
+        err_set(&err, ERR_RANGE, "drive %u: invalid shard range %u+%u",
                 (unsigned)r->drive, (unsigned)get->offset,
                 (unsigned)get->length);
         get->done(get, ERR_RANGE, &err);
@@ -257,7 +257,9 @@ int shard_client_list(const struct shard_route *r, uint32_t group,
     /* Else the caller would go round for ever. */
     if (rc == 0 && !out->end && after != NULL &&
         shard_key_compare(&out->last, after) <= 0) {
-        rc = err_set(err, ERR_IO, "shard list: last: not after the first");
+        rc = err_set(
+            err, ERR_IO,
+            "shard list: the response does not advance past the requested key");
     }
     buf_free(&c.reply_head);
     return rc;

@@ -158,7 +158,7 @@ static int read_all(struct shard_store *s, struct drive_file *file,
         want += iov[i].iov_len;
     }
     if (status == 0 && got < want) {
-        status = err_set(err, ERR_CORRUPT, "the file is shorter than it was");
+        status = err_set(err, ERR_CORRUPT, "the file has become shorter");
     }
     return status;
 }
@@ -343,7 +343,8 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     }
     if (!is_within(get, &f)) {
         unref(s, f.g);
-        return err_set(err, ERR_RANGE, "drive %u: bytes %u+%u of a shard of %u",
+        return err_set(err, ERR_RANGE,
+                       "drive %u: range %u+%u is outside a shard of %u bytes",
                        (unsigned)s->drive, (unsigned)get->offset,
                        (unsigned)get->length, (unsigned)f.e.length);
     }

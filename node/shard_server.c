@@ -389,7 +389,9 @@ static int judge(struct shard_server *s, const struct net_request *r,
     int rc;
 
     if (r->server == 0) {
-        return err_set(err, ERR_DENIED, "shard: for members only");
+        return err_set(
+            err, ERR_DENIED,
+            "shard: only servers of the cluster may make this request");
     }
     rc = shard_ask_decode(r->type, r->head, r->head_len, &t->ask, err);
     if (rc == 0 && t->ask.verb != SHARD_PUT) { /* a put's: when it is begun */

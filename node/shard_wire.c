@@ -99,7 +99,7 @@ static int check_zero(const uint8_t *p, size_t len, enum shard_verb verb,
 {
     for (size_t i = 0; i < len; i++) {
         if (p[i] != 0) {
-            return bad(verb, "a byte kept zero", p[i], err);
+            return bad(verb, "a reserved byte is not zero", p[i], err);
         }
     }
     return 0;
@@ -214,7 +214,8 @@ static int take_list(const uint8_t *p, struct shard_ask *a, struct err *err)
         return bad(a->verb, "from start", p[6], err);
     }
     if (a->from_start && (a->key.hi | a->key.lo | a->key.slot) != 0) {
-        return bad(a->verb, "key, from the start, slot", a->key.slot, err);
+        return bad(a->verb, "a key was given with from start; its slot",
+                   a->key.slot, err);
     }
     return check_zero(p + 7, 1, a->verb, err);
 }
@@ -465,15 +466,15 @@ static int take_stats(struct wire_reader *r, struct shard_store_stats *s,
         return bad(SHARD_STATS, "state", state, err);
     }
     if (zero != 0) {
-        return bad(SHARD_STATS, "a byte kept zero", zero, err);
+        return bad(SHARD_STATS, "a reserved byte is not zero", zero, err);
     }
     if (bytes >= sizeof s->reason) {
-        return bad(SHARD_STATS, "bytes of reason", bytes, err);
+        return bad(SHARD_STATS, "length of the reason", bytes, err);
     }
     s->state = (enum drive_state)state;
     reason = get_bytes(r, bytes);
     if (reason != NULL && memchr(reason, 0, bytes) != NULL) {
-        return bad(SHARD_STATS, "reason: a byte of value", 0, err);
+        return bad(SHARD_STATS, "the reason contains the byte", 0, err);
     }
     if (reason != NULL) {
         memcpy(s->reason, reason, bytes);

@@ -447,7 +447,8 @@ static int add_put(struct batch *b, struct shard_put *p, struct err *err)
     uint64_t most;
 
     if (p->length == 0 || p->length > SHARD_BYTES_MAX) {
-        return err_set(err, ERR_LIMIT, "drive %u: a shard of %u bytes",
+        return err_set(err, ERR_LIMIT,
+                       "drive %u: invalid shard size of %u bytes",
                        (unsigned)b->s->drive, (unsigned)p->length);
     }
     most = b->s->segment_bytes - SEGMENT_UNIT - segment_footer_bytes(1);

@@ -103,7 +103,7 @@ int acl_add(struct acl *a, unsigned permission, enum acl_grantee grantee,
 
     if (grantee == ACL_USER) {
         if (!name_fits(name)) {
-            return err_set(err, ERR_BAD_INPUT, "not a user's name");
+            return err_set(err, ERR_BAD_INPUT, "not a valid user name");
         }
         snprintf(g.name, sizeof g.name, "%s", name);
     }

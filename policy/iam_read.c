@@ -368,7 +368,8 @@ static int read_element(const struct reading *r, const struct json_node *n,
         struct patterns *p = action ? &s->actions : &s->resources;
         if (p->items != NULL) {
             return refuse(r, "%s",
-                          "the element and its Not... form cannot be combined");
+                          "an element cannot be combined with its negated "
+                          "form, such as Action with NotAction");
         }
         if (!action && r->kind == IAM_TRUST) {
             return refuse(r, "%s", "is not allowed in a role's trust policy");

@@ -87,7 +87,7 @@ int json_take_text(const struct json_node *n, const struct json_place *at,
         good = (unsigned char)n->text[i] >= ' ' && n->text[i] != 0x7f;
     }
     if (!good) {
-        return json_refuse(err, at, "a text of %zu to %zu bytes", min, max);
+        return json_refuse(err, at, "a string of %zu to %zu bytes", min, max);
     }
     *out = mem_strdup(n->text);
     return 0;

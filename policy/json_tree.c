@@ -117,18 +117,18 @@ static bool read_u(struct reader *r)
     }
     if (c >= 0xd800 && c < 0xdc00) {
         if (r->len - r->at < 6 || memcmp(r->p + r->at, "\\u", 2) != 0) {
-            return fail(r, "half a surrogate pair");
+            return fail(r, "unpaired UTF-16 surrogate");
         }
         r->at += 2;
         if (!hex4(r, &low)) {
             return false;
         }
         if (low < 0xdc00 || low > 0xdfff) {
-            return fail(r, "half a surrogate pair");
+            return fail(r, "unpaired UTF-16 surrogate");
         }
         c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
     } else if (c >= 0xdc00 && c < 0xe000) {
-        return fail(r, "half a surrogate pair");
+        return fail(r, "unpaired UTF-16 surrogate");
     }
     if (c == 0) {
         return fail(r, "NUL in a string");
@@ -175,7 +175,7 @@ static bool read_string(struct reader *r, const char **out)
         }
         r->tree->text[r->tree->used++] = c;
     }
-    return fail(r, "a string does not end");
+    return fail(r, "unterminated string");
 }
 
 static size_t digits(struct reader *r)
@@ -199,19 +199,19 @@ static bool read_number(struct reader *r, const char **out)
     zero = peek(r) == '0';
     n = digits(r);
     if (n == 0 || (zero && n > 1)) {
-        return fail(r, "not a value");
+        return fail(r, "a value was expected");
     }
     if (peek(r) == '.') {
         r->at++;
         if (digits(r) == 0) {
-            return fail(r, "not a number");
+            return fail(r, "invalid number");
         }
     }
     if (peek(r) == 'e' || peek(r) == 'E') {
         r->at++;
         r->at += peek(r) == '+' || peek(r) == '-';
         if (digits(r) == 0) {
-            return fail(r, "not a number");
+            return fail(r, "invalid number");
         }
     }
     memcpy(text, r->p + start, r->at - start);
@@ -226,7 +226,7 @@ static bool word(struct reader *r, const char *w)
     size_t n = strlen(w);
 
     if (r->len - r->at < n || memcmp(r->p + r->at, w, n) != 0) {
-        return fail(r, "not a value");
+        return fail(r, "a value was expected");
     }
     r->at += n;
     return true;

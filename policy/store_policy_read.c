@@ -28,7 +28,7 @@ static int take_field(const struct json_node *n, const struct json_place *at,
 {
     if (n->kind != JSON_STRING || !metadata_name_ok(n->text)) {
         return json_refuse(
-            err, at, "a name of metadata: a-z 0-9 - _ . and at most %d bytes",
+            err, at, "a metadata name of a-z 0-9 - _ . with at most %d bytes",
             METADATA_NAME_MAX);
     }
     *out = mem_strdup(n->text);
@@ -222,7 +222,7 @@ static int take_words(const struct json_node *n, const struct json_place *at,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_WORDS_MAX) {
-        return json_refuse(err, at, "an array of 1 to %d texts",
+        return json_refuse(err, at, "an array of 1 to %d strings",
                            STORE_POLICY_WORDS_MAX);
     }
     out->items = mem_calloc(n->count, sizeof *out->items);
@@ -640,10 +640,9 @@ static int read_server_zones(void *out, const struct json_node *n,
     if (rc == 0) {
         keep_common(&p->servers, &zones);
         if (p->servers.count == 0) {
-            rc = json_refuse(
-                err, at,
-                "every server has the catalogue and its keys and may repair, "
-                "but these lists have no zone in common");
+            rc = json_refuse(err, at,
+                             "catalogue, keys and repair have no zone in "
+                             "common, but every server must be in all of them");
         }
     }
     free_zones(&zones);

@@ -292,8 +292,10 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
     int rc;
 
     if (len < PRIM_TAG) {
-        return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: %zu is less than a tag", len);
+        return err_set(
+            err, ERR_MISMATCH,
+            "sealed bytes: %zu bytes are too few for the authentication tag",
+            len);
     }
     len -= PRIM_TAG;
     memcpy(tag, (const uint8_t *)in + len, sizeof tag);
@@ -307,7 +309,7 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
     if (rc != 0) {
         mem_wipe(out, len);
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: the tag does not match");
+                       "sealed bytes: the authentication tag does not match");
     }
     return 0;
 }

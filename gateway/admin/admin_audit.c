@@ -177,18 +177,19 @@ static bool read_settings(struct request *r, struct audit_settings *set)
 
     if (level == NULL && keys == NULL && request_param(r, "keep_ms") == NULL) {
         reply_error(r, S3_InvalidArgument,
-                    "say level, keys, keep_ms or checkpoint");
+                    "one of level, keys, keep_ms and checkpoint is required");
         return false;
     }
     if (level != NULL && !audit_level_parse(level, &l)) {
         reply_error(r, S3_InvalidArgument,
-                    "level: none, denied, writes or all, not %.32s", level);
+                    "level: expected none, denied, writes or all, not %.32s",
+                    level);
         return false;
     }
     if (keys != NULL && strcmp(keys, "plain") != 0 &&
         strcmp(keys, "hashed") != 0) {
-        reply_error(r, S3_InvalidArgument, "keys: plain or hashed, not %.32s",
-                    keys);
+        reply_error(r, S3_InvalidArgument,
+                    "keys: expected plain or hashed, not %.32s", keys);
         return false;
     }
     set->level = (uint8_t)l;

@@ -207,7 +207,8 @@ static bool judge_settings(struct request *r, const struct meta_bucket *b)
         }
     }
     if (asked == 0) {
-        reply_error(r, S3_InvalidArgument, "there is nothing to set");
+        reply_error(r, S3_InvalidArgument,
+                    "the request names no setting to change");
     }
     return asked > 0;
 }

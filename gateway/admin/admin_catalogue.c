@@ -24,7 +24,7 @@ static int next_bytes(struct request *r, size_t max, struct object_bytes *out,
     int rc;
 
     if (!object_bytes_new(r->store->objects, max, false, out)) {
-        return err_set(err, ERR_NOMEM, "no memory for a window");
+        return err_set(err, ERR_NOMEM, "no memory for a send buffer");
     }
     rc = meta_backup_read(r->state, out->p, max, &out->len, err);
     if (rc != 0) {
@@ -53,8 +53,8 @@ static int begin(struct store *store, struct meta_backup **out, struct err *err)
     free(keys);
     if (rc == 0 && count > 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
-                     "this server has no master key, which seals backups; ask "
-                     "another");
+                     "this server has no root key to encrypt the backup with; "
+                     "ask another server");
     }
     return rc == 0
                ? meta_backup_now(store->meta, store->cluster_id, NULL, out, err)

@@ -28,8 +28,9 @@ void admin_clock_set_back(struct request *r)
     }
     timekeeper_facts(store, &f);
     if (f.agreed_ms == 0) {
-        reply_error(r, S3_ServiceUnavailable,
-                    "nobody leads the catalogue: there is no time to go by");
+        reply_error(
+            r, S3_ServiceUnavailable,
+            "the catalogue has no leader, so the store's time is unknown");
         return;
     }
     if (f.latest_ms > f.agreed_ms) {

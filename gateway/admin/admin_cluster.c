@@ -34,7 +34,7 @@ static const char *role_name(struct meta *m, uint32_t server)
         if (members[i].server == server) {
             return members[i].role == META_VOTER     ? "votes"
                    : members[i].role == META_STANDBY ? "stands by"
-                                                     : "is let in";
+                                                     : "is added";
         }
     }
     return "none";
@@ -248,8 +248,8 @@ static bool in_cluster(struct request *r)
 {
     if (r->store->cluster == NULL) {
         reply_error(r, S3_InvalidRequest,
-                    "this server stands alone: start it with --cluster "
-                    "ADDR:PORT to make a cluster");
+                    "this server is not in a cluster: start it with --cluster "
+                    "ADDR:PORT to create one");
         return false;
     }
     return true;
@@ -469,15 +469,16 @@ static void remove_alone(struct request *r, uint64_t id)
         drives_stats(drives, i, &s);
         if (s.drive == id && s.state == DRIVE_FAILED) {
             reply_warning(r, 0,
-                          "this store stands alone, so the place stays: what "
-                          "was there is rebuilt once it has a new disk",
+                          "a single server cannot remove drives: this drive is "
+                          "rebuilt once it has a new disk",
                           &none);
             return;
         }
         if (s.drive == id) {
-            reply_error(r, S3_PreconditionFailed,
-                        "drive %u is well, and a store alone keeps its places",
-                        (unsigned)s.drive);
+            reply_error(
+                r, S3_PreconditionFailed,
+                "drive %u is healthy, and a single server cannot remove drives",
+                (unsigned)s.drive);
             return;
         }
     }

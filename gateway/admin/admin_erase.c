@@ -106,7 +106,7 @@ static void reply_meta(struct request *r, int rc, const struct err *err)
         reply_error(r, S3_NotFound, "%s", err->text);
     } else if (rc == ERR_PRECONDITION) {
         reply_error(r, S3_PreconditionFailed,
-                    "id: it is done, or was cancelled");
+                    "id: the erasure has already finished or was cancelled");
     } else {
         reply_err(r, rc, err);
     }
@@ -206,7 +206,7 @@ static bool parse(struct request *r, struct command_erase *e)
         strlen(e->field) > META_ERASE_FIELD_MAX ||
         strlen(e->value) > META_ERASE_VALUE_MAX ||
         strlen(e->reason) > META_ERASE_REASON_MAX) {
-        return refuse(r, "key, field, value, reason: one is too long");
+        return refuse(r, "key, field, value or reason is too long");
     }
     if (e->key[0] != '\0') {
         e->selector = META_ERASE_KEY;
@@ -221,7 +221,7 @@ static bool parse(struct request *r, struct command_erase *e)
         e->selector = META_ERASE_SUBJECT;
         ways++;
         if (!metadata_name_ok(e->field)) {
-            return refuse(r, "field: a name of metadata, in small letters");
+            return refuse(r, "field: expected a metadata name in lower case");
         }
     }
     if (request_param(r, "subject") != NULL) {
@@ -235,11 +235,13 @@ static bool parse(struct request *r, struct command_erase *e)
         ways++;
     }
     if (ways != 1) {
-        return refuse(r, "say one of key, prefix, field, subject and device");
+        return refuse(r,
+                      "exactly one of key, prefix, field, subject and device "
+                      "is required");
     }
     if (version != NULL) {
         if (e->selector != META_ERASE_KEY) {
-            return refuse(r, "version: only of a key");
+            return refuse(r, "version: requires key");
         }
         e->selector = META_ERASE_VERSION;
         if (!version_id_parse(version, &e->version, &why)) {
@@ -274,10 +276,9 @@ static bool parse_subject(struct request *r, struct command_erase *e,
         e->field = field;
     }
     store_policy_free(policy);
-    return e->field == field ||
-           refuse(r,
-                  "subject: no policy of the bucket says which metadata "
-                  "names it; say FIELD=VALUE");
+    return e->field == field || refuse(r,
+                                       "subject: the bucket's policy names no "
+                                       "subject field; use FIELD=VALUE");
 }
 
 /* What a dry run finds. */
@@ -423,7 +424,7 @@ void admin_erase(struct request *r)
     }
     if (rc == ERR_LIMIT) {
         reply_error(r, S3_PreconditionFailed,
-                    "%d erasures are not done; wait, or cancel some",
+                    "%d erasures are still unfinished; wait, or cancel some",
                     META_ERASE_OPEN_MAX);
         return;
     }
@@ -509,8 +510,8 @@ static bool receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
 
     if (!master_keys_root(r->store, root)) {
         reply_error(r, S3_PreconditionFailed,
-                    "this server has no master.key, by which receipts are "
-                    "signed; ask another, or see --master-key");
+                    "this server has no root key to sign receipts with; ask "
+                    "another server, or see --master-key");
         return false;
     }
     prim_hkdf_extract(NULL, 0, root, ROOT_KEY, seed);

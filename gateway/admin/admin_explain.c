@@ -153,7 +153,7 @@ void admin_explain(struct request *r)
     int rc;
 
     if (bucket == NULL || key == NULL) {
-        reply_error(r, S3_InvalidArgument, "explain wants a bucket and a key");
+        reply_error(r, S3_InvalidArgument, "bucket and key are required");
         return;
     }
     if (!admin_is_ready(r)) {

@@ -78,7 +78,8 @@ void admin_job(struct request *r)
     }
     if (job_kind(job)->always) {
         reply_error(r, S3_InvalidArgument,
-                    "name: %s cannot be paused: requests rely on it", name);
+                    "name: %s cannot be paused, because requests depend on it",
+                    name);
         return;
     }
     job_pause(job, strcmp(paused, "true") == 0);

@@ -119,7 +119,7 @@ static void refuse(struct request *r, const char *name, int rc,
 {
     switch (rc) {
         case ERR_EXISTS:
-            reply_error(r, S3_PreconditionFailed, "%s: is there already", name);
+            reply_error(r, S3_PreconditionFailed, "%s: already exists", name);
             break;
         case ERR_NOT_FOUND:
             reply_error(r, S3_NotFound, "%s: there is no such key", name);
@@ -153,7 +153,7 @@ void admin_master_key_set(struct request *r)
     }
     if (name == NULL || !master_key_name_valid(name)) {
         reply_error(r, S3_InvalidArgument,
-                    "name: 1 to %d letters, digits and any of -_./",
+                    "name: must have 1 to %d letters, digits or any of -_./",
                     META_MASTER_NAME_MAX);
         return;
     }
@@ -167,7 +167,7 @@ void admin_master_key_set(struct request *r)
                                  request_param(r, "disable") != NULL, &err);
     } else {
         reply_error(r, S3_InvalidArgument,
-                    "say create, rotate, disable or enable");
+                    "expected create, rotate, disable or enable");
         return;
     }
     if (rc != 0) {

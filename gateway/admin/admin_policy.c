@@ -316,11 +316,12 @@ static bool is_inside(struct request *r, const struct store_policy *policy)
 
     buf_char(&names, '\0');
     if (n > 0) {
-        reply_error(r, S3_PreconditionFailed,
-                    "residency: every server has the catalogue and its keys "
-                    "and may repair, also server%s%s: drain and remove what "
-                    "stands elsewhere, or say data alone",
-                    n > 1 ? "s" : "", (const char *)names.data);
+        reply_error(
+            r, S3_PreconditionFailed,
+            "residency: catalogue, keys and repair require every server to be "
+            "in the listed zones, which excludes server%s%s: drain and remove "
+            "such servers, or restrict only data",
+            n > 1 ? "s" : "", (const char *)names.data);
     }
     buf_free(&names);
     return n == 0;
@@ -347,8 +348,10 @@ static int need_key(struct store *store, const char *name, struct err *err)
 
     return rc != ERR_NOT_FOUND
                ? 0
-               : err_set(err, rc, "there is no key %s (godwit kms create %s)",
-                         name, name);
+               : err_set(
+                     err, rc,
+                     "there is no key %s; create it with godwit kms create %s",
+                     name, name);
 }
 
 static size_t count_needs(const struct store_policy *policy)
@@ -474,8 +477,8 @@ static void propose(struct request *r, const char *bucket, const void *value,
         rc = device_policy_renew_all(r, bucket, &err);
         if (rc != 0) {
             err_wrap(&err, ERR_UNAVAILABLE,
-                     "the policy holds, but not every device was told what to "
-                     "leave out: say it again");
+                     "the policy is in effect, but not all devices' redact "
+                     "settings were updated: apply it again");
             rc = ERR_UNAVAILABLE;
         }
     }

@@ -106,7 +106,9 @@ static void control_close(void *state)
 
 static const struct job_kind control_job = {
     JOB_NAME("control"),
-    .purpose = "keeps the file by which local commands ask this server",
+    .purpose =
+        "maintains the file through which commands with --data reach this "
+        "server",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = control_open,

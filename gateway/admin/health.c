@@ -55,36 +55,39 @@ static void judge_service(struct judging *j, const struct health_facts *f)
 {
     add(j, "ready", fail_if(f->unready != NULL),
         f->removed ? "it was removed from the cluster: stop it"
-                   : "its log says what it waits for",
+                   : "the server's log says what it is waiting for",
         "%s", f->unready != NULL ? f->unready : "serves");
     if (f->leader_known && f->no_room != NULL) {
         add(j, "catalogue", f->unwritten ? HEALTH_FAILING : HEALTH_WARNING,
-            "make room there; all goes on by itself then", "%s", f->no_room);
+            "free space on that disk; writes then resume automatically", "%s",
+            f->no_room);
     } else {
         add(j, "catalogue", fail_if(!f->leader_known),
-            "bring back a majority of the servers that vote, or their links",
+            "bring back a majority of the voters, or repair the network "
+            "between them",
             "%s",
-            f->leader_known ? "is led" : "nobody leads: nothing is written");
+            f->leader_known ? "is led"
+                            : "has no leader, so nothing can be written");
     }
     add(j, "servers", warn_if(f->servers_silent > 0),
-        "godwit status says who is SILENT; gone for good: godwit node remove",
-        "%llu of %llu others are silent", (unsigned long long)f->servers_silent,
-        (unsigned long long)f->servers);
+        "godwit status marks them SILENT; remove permanently lost servers with "
+        "godwit node remove",
+        "%llu of %llu other servers are unreachable",
+        (unsigned long long)f->servers_silent, (unsigned long long)f->servers);
 }
 
 static void judge_drives(struct judging *j, const struct health_facts *f)
 {
     add(j, "drives", warn_if(f->drives_failed > 0),
-        "godwit status says why; replace the disk: an empty folder in its "
-        "place "
-        "becomes a drive",
-        "%llu of %llu here have failed; %llu bad blocks were rebuilt",
+        "godwit status shows the reason; replace the disk, and create an empty "
+        "folder in its place",
+        "%llu of %llu local drives have failed; %llu bad blocks were rebuilt",
         (unsigned long long)f->drives_failed, (unsigned long long)f->drives,
         (unsigned long long)f->corrupt_blocks);
     add(j, "space",
         warn_if(f->drives_full > 0 ||
                 (f->drives > 0 && f->free_percent < FREE_LOW_PERCENT)),
-        "add a drive or a server; data moves there by itself",
+        "add a drive or a server; data moves there automatically",
         "%llu drives are full; the fullest has %u%% free",
         (unsigned long long)f->drives_full, f->free_percent);
 }
@@ -93,13 +96,13 @@ static void judge_data(struct judging *j, const struct health_facts *f)
 {
     if (f->chunks_lost > 0) {
         add(j, "data", HEALTH_FAILING,
-            "bring back the drives and servers that are gone",
+            "bring back the missing drives and servers",
             "%llu chunks cannot be read", (unsigned long long)f->chunks_lost);
     } else {
         add(j, "data", warn_if(f->slots_homeless > 0),
-            "fewer zones, servers or drives than the code needs: add one",
-            "all is readable; %llu shards wait to be rebuilt, %llu slots have "
-            "nowhere to go",
+            "the erasure code needs more zones, servers or drives: add one",
+            "all data is readable; %llu shards await repair, %llu slots have "
+            "no drive available",
             (unsigned long long)f->repairs_waiting,
             (unsigned long long)f->slots_homeless);
     }
@@ -122,12 +125,11 @@ enum health_state health_judge(const struct health_facts *f,
     judge_drives(&j, f);
     judge_data(&j, f);
     add(&j, "memory", warn_if(f->pool_percent >= POOL_HIGH_PERCENT),
-        "uploads wait in line: give more by --memory, or another server",
-        "%llu%% of that for bodies is used",
-        (unsigned long long)f->pool_percent);
+        "uploads are waiting for memory: raise --memory, or add a server",
+        "%llu%% of --memory is in use", (unsigned long long)f->pool_percent);
     add(&j, "events", warn_if(f->targets_failing > 0 || f->events_lost > 0),
-        "godwit event ls says which target, and what is in the way",
-        "%llu targets take none, %llu events were lost",
+        "godwit event ls names the target and the reason",
+        "%llu targets are failing, %llu events were lost",
         (unsigned long long)f->targets_failing,
         (unsigned long long)f->events_lost);
     judge_time(&j, f);

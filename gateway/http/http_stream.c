@@ -88,7 +88,8 @@ static int fill_window(struct stream *s, struct window *w, struct err *err)
     object_bytes_free(s->request->store->objects, &w->bytes);
     rc = s->from->next(s->request, s->window_bytes, &w->bytes, err);
     if (rc == 0 && (w->bytes.len == 0 || w->bytes.len > s->left)) {
-        rc = err_set(err, ERR_CORRUPT, "the object ends early");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the object's data is shorter than its size");
     }
     if (rc == 0) {
         s->left -= w->bytes.len;
@@ -135,7 +136,8 @@ static void fill_ahead(struct stream *s)
     s->work.fn = fill_in_worker;
     request_hold(r);
     if (!workers_run(r->store->workers, &s->work)) {
-        s->status = err_set(&r->err, ERR_BUSY, "no worker for a read");
+        s->status =
+            err_set(&r->err, ERR_BUSY, "no worker thread is free for the read");
         s->filling = false;
         request_release(r);
     }

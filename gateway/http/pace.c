@@ -33,8 +33,8 @@ bool pace_request(struct request *r)
     if (!admitted) {
         r->pace.refused = true;
         reply_error(r, S3_SlowDown,
-                    "The bucket or its account is at its limit of requests a "
-                    "second.");
+                    "The bucket or its account has reached its limit of "
+                    "requests per second.");
     }
     return admitted;
 }

@@ -87,10 +87,10 @@ static bool is_token(const char *s)
 const char *request_header_bad(const char *name, const char *value)
 {
     if (!is_token(name)) {
-        return "a header name is not a token";
+        return "a header name contains an invalid character";
     }
     if (text_has_control(value, strlen(value))) {
-        return "a header value has a control byte";
+        return "a header value contains a control character";
     }
     return NULL;
 }
@@ -360,7 +360,8 @@ void request_in_worker(struct request *r, void (*fn)(struct request *r))
     r->work_fn = fn;
     r->work.fn = run_work;
     if (!workers_run(r->store->workers, &r->work)) {
-        reply_error(r, S3_SlowDown, "too many requests wait for a worker");
+        reply_error(r, S3_SlowDown,
+                    "too many requests are waiting for a worker thread");
         request_done(r);
     }
 }
@@ -400,7 +401,7 @@ static void proposal_done(struct meta_proposal *p)
         if (workers_run(r->store->workers, &r->work)) {
             return;
         }
-        p->status = err_set(&p->err, ERR_BUSY, "too many requests wait");
+        p->status = err_set(&p->err, ERR_BUSY, "too many requests are waiting");
     }
     post_proposed(r);
 }

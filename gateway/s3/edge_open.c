@@ -156,7 +156,7 @@ int edge_open_bytes(struct edge_opener *o, struct buf *bytes, struct err *err)
 
     if (rc == 0 && (head.flags != 0 || bytes->len < head.size + SEAL_SALT)) {
         rc = err_set(err, ERR_CORRUPT,
-                     "not an envelope that the cluster can open");
+                     "the cluster cannot decrypt this envelope format");
     }
     if (rc == 0) {
         rc = find_root(o, &head, err);

@@ -58,7 +58,7 @@ static int open_part(struct source *s, struct err *err)
     }
     free(parts);
     if (count == 0 || s->part.number != s->w->parts[s->next].number) {
-        return err_set(err, ERR_NO_UPLOAD, "a part is gone");
+        return err_set(err, ERR_NO_UPLOAD, "a part no longer exists");
     }
     if (s->sealed && !sse_part_key(s->upload_key, s->part.check, s->part_key)) {
         return err_set(err, ERR_CORRUPT, "a sealed part has no salt");
@@ -121,7 +121,7 @@ static int open_more(struct source *s, struct err *err)
     } else {
         rc = seal_opener_final(s->opener, s->text.data, &made, err);
         if (rc == 0 && made == 0) {
-            rc = err_set(err, ERR_MISMATCH, "it is too short");
+            rc = err_set(err, ERR_MISMATCH, "the sealed data is too short");
         }
     }
     s->text.len = rc == 0 ? made : 0;
@@ -171,7 +171,8 @@ static int begin(struct source *s, uint64_t *size, struct err *err)
         rc = seal_head_parse(s->first.data, s->first.len, &head, err);
     }
     if (rc == 0 && (head.flags != 0 || head.size > s->w->size_bytes)) {
-        rc = err_set(err, ERR_CORRUPT, "no envelope that a cluster opens");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the cluster cannot decrypt this envelope format");
     }
     if (rc == 0) {
         rc = seal_text_size(s->w->size_bytes - head.size, size, err);
@@ -264,8 +265,8 @@ int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
     if (rc == 0) {
         rc = name_it(r, w, &m, err);
     } else if (edge_open_stays(rc)) {
-        log_line(LOG_WARN, "stays sealed as it came", "device", r->user->name,
-                 "key", r->key, "reason", err->text, NULL);
+        log_line(LOG_WARN, "could not unseal; stored as received", "device",
+                 r->user->name, "key", r->key, "reason", err->text, NULL);
         rc = 0;
     }
     s3_move_close(&m, rc == 0 || rc == ERR_UNKNOWN);

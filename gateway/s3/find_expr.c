@@ -258,14 +258,14 @@ static int judge_operator(struct reader *r, const struct node *n)
     bool orders = n->op >= LT && n->op <= GE;
 
     if (n->field == FIND_MODIFIED && !orders) {
-        return complain(r, "< <= > or >= for a time");
+        return complain(r, "one of < <= > >= for a time");
     }
     if (n->field == FIND_SIZE && n->op == LIKE) {
-        return complain(r, "= != < <= > or >= for a size");
+        return complain(r, "one of = != < <= > >= for a size");
     }
     if (n->field != FIND_TAG && n->field != FIND_META &&
         n->field != FIND_SIZE && n->field != FIND_MODIFIED && orders) {
-        return complain(r, "= != or like for a text");
+        return complain(r, "=, != or like for text");
     }
     return 0;
 }
@@ -307,7 +307,7 @@ static struct node *add(struct reader *r, enum kind kind)
     struct node *n = NULL;
 
     if (r->e->count == FIND_EXPR_NODES_MAX) {
-        complain(r, "an expression of fewer parts");
+        complain(r, "an expression with fewer terms");
     } else {
         n = &r->e->nodes[r->e->count++];
         n->kind = kind;
@@ -345,7 +345,7 @@ static int take_one(struct reader *r, const struct node **out)
         return take_comparison(r, out);
     }
     if (r->depth == FIND_EXPR_DEPTH_MAX) {
-        return complain(r, "an expression of fewer levels");
+        return complain(r, "an expression with less nesting");
     }
     r->depth++;
     if (is(r, "not")) {
@@ -357,7 +357,7 @@ static int take_one(struct reader *r, const struct node **out)
         next(r);
         rc = take_any(r, out);
         if (rc == 0 && !is(r, ")")) {
-            rc = complain(r, "and, or or )");
+            rc = complain(r, "'and', 'or' or ')'");
         }
         if (rc == 0) {
             next(r);
@@ -433,7 +433,7 @@ int find_expr_read(const char *text, uint64_t now_ms, struct find_expr **out,
     next(&r);
     rc = take_any(&r, &r.e->root);
     if (rc == 0 && r.len > 0) {
-        rc = complain(&r, "and, or or the end");
+        rc = complain(&r, "'and', 'or' or the end");
     }
     if (rc != 0) {
         find_expr_free(r.e);

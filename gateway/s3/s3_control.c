@@ -37,7 +37,8 @@ static bool take_bucket(struct request *r, const char *escaped)
         snprintf(r->bucket, sizeof r->bucket, "%s", name);
     } else {
         reply_error(r, S3_InvalidRequest,
-                    "only buckets have tags here: arn:aws:s3:::BUCKET");
+                    "only buckets can be tagged through this API: use "
+                    "arn:aws:s3:::BUCKET");
     }
     buf_free(&arn);
     return good;

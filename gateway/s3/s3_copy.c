@@ -529,7 +529,9 @@ static void copy(struct object_copy *c)
             return;
         }
     }
-    reply_error(r, S3_SlowDown, "the source of the copy keeps changing");
+    reply_error(
+        r, S3_SlowDown,
+        "the source object changed repeatedly during the copy; try again");
 }
 
 void s3_copy_object(struct request *r)

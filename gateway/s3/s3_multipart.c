@@ -546,10 +546,10 @@ static bool end_check(struct completion *c)
     const struct s3_compose *o = &c->object;
 
     if (o->broken && c->told_kind) {
-        reply_error(r, S3_InvalidRequest,
-                    "The upload was created using a %s checksum. A part has "
-                    "none.",
-                    digest_name(o->kind));
+        reply_error(
+            r, S3_InvalidRequest,
+            "The upload was created using a %s checksum, but a part has none.",
+            digest_name(o->kind));
         return false;
     }
     if (!s3_compose_checksum(&c->object, c->value)) {
@@ -562,7 +562,7 @@ static bool end_check(struct completion *c)
         }
         if (c->value[0] == '\0' || kind != o->kind) {
             reply_error(r, S3_InvalidRequest,
-                        "%s: the parts have no such checksum",
+                        "%s: the parts were not uploaded with this checksum",
                         r->headers[i].name);
             return false;
         }

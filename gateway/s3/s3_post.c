@@ -48,7 +48,7 @@ static bool check_bytes(struct request *r, const struct s3_form *f)
             /* They become headers of answers. */
             if (((unsigned char)*p < ' ' && *p != '\t') || *p == 127) {
                 reply_error(r, S3_InvalidArgument,
-                            "the field %.64s has a control byte",
+                            "the field %.64s contains a control character",
                             fields[i].name);
                 return false;
             }

@@ -24,7 +24,7 @@ static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
     if (kept->value == NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "no rules");
     } else if (s3_cors_read(kept->value, kept->len, out, err) != S3_OK) {
-        rc = err_wrap(err, ERR_CORRUPT, "rules of %s", r->bucket);
+        rc = err_wrap(err, ERR_CORRUPT, "CORS rules of %s", r->bucket);
     }
     meta_bucket_free(&bucket);
     return rc;

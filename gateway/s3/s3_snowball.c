@@ -167,7 +167,8 @@ static int end_round(struct snowball *s, struct err *err)
         meta_propose(s->r->store->meta, &item->proposal);
     }
     while (!latch_wait(&s->latch, s->proposed, ROUND_WAIT_MS)) {
-        log_line(LOG_WARN, "members of a tar wait for the catalogue", NULL);
+        log_line(LOG_WARN,
+                 "files of a tar upload are waiting for the catalogue", NULL);
     }
     for (size_t i = 0; i < s->count; i++) {
         struct item *item = &s->items[i];
@@ -333,7 +334,7 @@ static int take_all(struct snowball *s, bool *replied, struct err *err)
     while (rc == 0 && more) {
         rc = tar_next(&reader, m, &more, err);
         if (rc == 0 && more && s->members++ == S3_SNOWBALL_MEMBERS_MAX) {
-            rc = err_set(err, ERR_LIMIT, "over %d members in a tar",
+            rc = err_set(err, ERR_LIMIT, "the tar has more than %d members",
                          S3_SNOWBALL_MEMBERS_MAX);
         } else if (rc == 0 && more) {
             rc = take_member(s, m, replied, err);
@@ -369,8 +370,8 @@ static bool read_asked(struct snowball *s)
     s3_put_conditions_free(&held);
     if (conditional || request_header(r, "x-godwit-sequence") != NULL) {
         reply_error(r, S3_NotImplemented,
-                    "conditions, and deliveries of devices, do not go with "
-                    "snowball-auto-extract");
+                    "snowball-auto-extract cannot be used in conditional "
+                    "requests or in deliveries from devices");
         return false;
     }
     return kept_headers_from(r, &s->acl) && s3_more_from(r, &s->more);

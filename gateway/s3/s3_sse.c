@@ -99,8 +99,8 @@ static bool judge_part(struct request *r, const struct sse_how *upload,
     }
     if (given->kind == SSE_C && upload->kind != SSE_C) {
         reply_error(r, S3_InvalidRequest,
-                    "The multipart upload initiate requested no encryption "
-                    "with a key of the client's; a part cannot ask for it.");
+                    "The multipart upload was initiated without a "
+                    "customer-provided key, so its parts cannot use one.");
         return false;
     }
     if (given->kind == SSE_NONE && upload->kind == SSE_C) {

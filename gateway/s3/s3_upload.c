@@ -334,8 +334,9 @@ static void start_job(struct s3_upload *u)
         u->busy = false;
         s3_claims_cancel(&u->claims);
         chunk_free(u, &u->job);
-        s3_upload_fail(u, err_set(&u->err, ERR_BUSY, "too many requests wait"),
-                       S3_OK);
+        s3_upload_fail(
+            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
+            S3_OK);
         request_release(u->request);
     }
 }
@@ -448,8 +449,9 @@ static bool sse_known(struct s3_upload *u)
     if (!workers_run(u->store->workers, &u->work)) {
         u->busy = false;
         request_release(u->request);
-        s3_upload_fail(u, err_set(&u->err, ERR_BUSY, "too many requests wait"),
-                       S3_OK);
+        s3_upload_fail(
+            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
+            S3_OK);
         return true;
     }
     return false;
@@ -702,8 +704,9 @@ static void start_end(struct s3_upload *u)
     request_hold(u->request);
     if (!workers_run(u->store->workers, &u->work)) {
         u->busy = false;
-        s3_upload_fail(u, err_set(&u->err, ERR_BUSY, "too many requests wait"),
-                       S3_OK);
+        s3_upload_fail(
+            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
+            S3_OK);
         s3_upload_reply_failure(u);
         request_release(u->request);
     }

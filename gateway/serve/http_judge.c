@@ -71,7 +71,7 @@ static bool check_length(struct request *r)
         } else if (strcasecmp(h->name, "transfer-encoding") == 0) {
             if (r->chunked || strcasecmp(h->value, "chunked") != 0) {
                 reply_error(r, S3_NotImplemented,
-                            "Transfer-Encoding other than chunked");
+                            "the only supported Transfer-Encoding is chunked");
                 return false;
             }
             r->chunked = true;
@@ -79,7 +79,7 @@ static bool check_length(struct request *r)
     }
     if (length != NULL && r->chunked) {
         reply_error(r, S3_BadRequest,
-                    "Content-Length and Transfer-Encoding exclude each other");
+                    "Content-Length and Transfer-Encoding cannot be combined");
         return false;
     }
     if (length != NULL) {
@@ -142,8 +142,9 @@ static bool parse_params(struct request *r)
                            : mem_strdup("");
             r->param_count++;
             if (!name_ok || !value_ok) {
-                reply_error(r, S3_InvalidURI,
-                            "a query parameter has a bad escape");
+                reply_error(
+                    r, S3_InvalidURI,
+                    "a query parameter has an invalid percent-encoding");
                 return false;
             }
         }
@@ -165,7 +166,8 @@ static bool set_key(struct request *r, const char *p)
     if (!ok) {
         free(r->key);
         r->key = NULL;
-        reply_error(r, S3_InvalidURI, "the key has a bad escape or a NUL");
+        reply_error(r, S3_InvalidURI,
+                    "the key has an invalid percent-encoding or a NUL byte");
         return false;
     }
     if (strlen(r->key) > META_KEY_MAX) {
@@ -227,7 +229,9 @@ static bool parse_target(struct request *r)
         strcpy(r->bucket, name);
     } else {
         reply_error(r, S3_InvalidBucketName, "%s",
-                    why != NULL ? why : "the bucket name has a bad escape");
+                    why != NULL
+                        ? why
+                        : "the bucket name has an invalid percent-encoding");
         free(name);
         return false;
     }
@@ -388,7 +392,8 @@ static bool check_bodyless(struct request *r)
 
     if (r->content_length > 0) {
         if (r->content_length > REQUEST_DOCUMENT_MAX) {
-            reply_error(r, S3_InvalidRequest, "this request takes no body");
+            reply_error(r, S3_InvalidRequest,
+                        "this request must not have a body");
             return false;
         }
         return true; /* drained; S3 ignores it too */
@@ -414,7 +419,7 @@ static bool judge_body(struct request *r)
 
     if (r->chunked && body != S3_BODY_OBJECT) {
         reply_error(r, S3_NotImplemented,
-                    "Transfer-Encoding is for the bytes of objects: send "
+                    "Transfer-Encoding is accepted only for object data: send "
                     "Content-Length");
         return false;
     }
@@ -469,8 +474,8 @@ static bool is_serving(struct request *r)
     }
     if (!atomic_load(&r->store->ready)) {
         reply_error(r, S3_ServiceUnavailable,
-                    "the server is starting: it waits for a majority of the "
-                    "servers that vote on the catalogue");
+                    "the server is starting, and is waiting for a majority of "
+                    "the catalogue's voters");
         return false;
     }
     return true;

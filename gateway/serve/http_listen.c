@@ -175,7 +175,7 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
     l->daemon = start_daemon(l);
     if (l->daemon == NULL) {
         free(l);
-        return err_set(err, ERR_IO, "http: libmicrohttpd does not start");
+        return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
     if (listen_at(address, len, &fd) != 0) {
         int rc = err_errno(err, "listen on %s", o->listen);
@@ -350,8 +350,11 @@ static struct gate *new_gate(const struct server_options *o,
     unsigned want = (unsigned)o->connections, room = gate_room(want, files);
 
     if (room < want) {
-        log_errf(LOG_WARN, "fewer connections than --connections",
-                 "%u: the process may open %lu files (ulimit -n)", room, files);
+        log_errf(LOG_WARN,
+                 "the limit on open files allows fewer connections than "
+                 "--connections",
+                 "only %u, because the process may open %lu files (ulimit -n)",
+                 room, files);
     }
     return gate_new(room, (unsigned)o->connections_per_ip);
 }

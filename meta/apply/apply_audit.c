@@ -28,7 +28,8 @@ static int log_get(struct step *s, struct log *l)
     int rc = step_find(s, q, &found);
 
     if (rc == 0 && (!found || sqlite3_column_bytes(q, 1) != AUDIT_HASH)) {
-        rc = err_set(s->err, ERR_CORRUPT, "audit log: no state");
+        rc = err_set(s->err, ERR_CORRUPT,
+                     "audit log: its state row is missing or damaged");
     }
     if (rc == 0) {
         l->number = column_u64(q, 0);

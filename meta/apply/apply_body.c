@@ -35,7 +35,7 @@ int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
     meta_db_done(s->db, STMT_RUN_GET);
     if (r->there && !is_sound(r)) {
         rc = err_set(s->err, ERR_CORRUPT,
-                     "run %016llx%016llx: %llu rows name it, and it is %s",
+                     "run %016llx%016llx: has %llu references, but is %s",
                      (unsigned long long)r->hi, (unsigned long long)r->lo,
                      (unsigned long long)r->refs,
                      r->garbage != 0 ? "garbage" : "not garbage");
@@ -116,9 +116,10 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
         return rc;
     }
     if (!r.there || r.refs == 0) {
-        return err_set(s->err, ERR_CORRUPT,
-                       "run %016llx%016llx: named but not counted",
-                       (unsigned long long)r.hi, (unsigned long long)r.lo);
+        return err_set(
+            s->err, ERR_CORRUPT,
+            "run %016llx%016llx: is referenced, but has no reference count",
+            (unsigned long long)r.hi, (unsigned long long)r.lo);
     }
     r.refs--;
     if (r.refs == 0) {
@@ -146,8 +147,8 @@ int apply_run_forget(struct step *s, const uint8_t *manifest)
     }
     if (r.refs != 0) {
         return err_set(s->err, ERR_CORRUPT,
-                       "run %016llx%016llx: to be forgotten, and %llu rows "
-                       "name it",
+                       "run %016llx%016llx: cannot be deleted, because it "
+                       "still has %llu references",
                        (unsigned long long)r.hi, (unsigned long long)r.lo,
                        (unsigned long long)r.refs);
     }
@@ -175,8 +176,8 @@ int apply_parts_release(struct step *s, uint64_t body)
             continue;
         }
         if (len < COMMAND_RUN_SIZE) {
-            rc = err_set(s->err, ERR_CORRUPT, "part: manifest of %zu bytes",
-                         len);
+            rc = err_set(s->err, ERR_CORRUPT,
+                         "part: a manifest of %zu bytes is too short", len);
             break;
         }
         rc = apply_manifest_release(s, content, len);
@@ -218,8 +219,10 @@ static int content_release(struct step *s, uint64_t body)
     len = (size_t)sqlite3_column_bytes(q, 2);
     if (!found || len < COMMAND_RUN_SIZE) {
         meta_db_done(s->db, STMT_BODY_GET);
-        return err_set(s->err, ERR_CORRUPT, "body %llu: manifest of %zu bytes",
-                       (unsigned long long)body, len);
+        return err_set(
+            s->err, ERR_CORRUPT,
+            "body %llu: its manifest is missing or too short (%zu bytes)",
+            (unsigned long long)body, len);
     }
     manifest = mem_dup(sqlite3_column_blob(q, 2), len);
     meta_db_done(s->db, STMT_BODY_GET);
@@ -245,14 +248,16 @@ int apply_body_release(struct step *s, uint64_t body)
         return rc;
     }
     if (!found) {
-        return err_set(s->err, ERR_CORRUPT, "body %llu: named but missing",
+        return err_set(s->err, ERR_CORRUPT,
+                       "body %llu: is referenced, but does not exist",
                        (unsigned long long)body);
     }
     kind = column_u64(q, 0);
     refs = column_u64(q, 2);
     meta_db_done(s->db, STMT_BODY_HEAD);
     if (refs == 0) {
-        return err_set(s->err, ERR_CORRUPT, "body %llu: named but not counted",
+        return err_set(s->err, ERR_CORRUPT,
+                       "body %llu: is referenced, but its reference count is 0",
                        (unsigned long long)body);
     }
     if (refs > 1) {

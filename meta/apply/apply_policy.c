@@ -43,7 +43,7 @@ static int keep(struct step *s, const void *bytes, size_t len)
     }
     rc = store_policy_read(bytes, len, &p, s->err);
     if (rc != 0) {
-        return err_wrap(s->err, ERR_CORRUPT, "policy of a bucket");
+        return err_wrap(s->err, ERR_CORRUPT, "stored bucket policy");
     }
     meta_policy_free(m);
     m = mem_alloc(sizeof *m);
@@ -259,7 +259,7 @@ static int judge_servers(struct step *s, const struct store_policy *new)
         }
     }
     if (step != SQLITE_DONE) {
-        return meta_db_error(s->db, "zones of servers", s->err);
+        return meta_db_error(s->db, "read the servers' zones", s->err);
     }
     meta_db_done(s->db, STMT_SERVER_ZONES);
     return 0;

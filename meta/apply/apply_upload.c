@@ -188,8 +188,8 @@ static int part_release(struct step *s, uint64_t body, uint32_t number)
     meta_db_done(s->db, STMT_PART_GET);
     if (content != NULL) {
         if (len < COMMAND_RUN_SIZE) {
-            rc = err_set(s->err, ERR_CORRUPT, "part: manifest of %zu bytes",
-                         len);
+            rc = err_set(s->err, ERR_CORRUPT,
+                         "part: a manifest of %zu bytes is too short", len);
         } else {
             rc = apply_manifest_release(s, content, len);
         }

@@ -25,7 +25,8 @@ static int garbage_remove(struct step *s, uint64_t id)
         return rc; /* done before: the janitor may ask twice */
     }
     if (sqlite3_column_bytes(q, 0) < COMMAND_RUN_SIZE) {
-        return err_set(s->err, ERR_CORRUPT, "garbage %llu: no manifest",
+        return err_set(s->err, ERR_CORRUPT,
+                       "garbage entry %llu: has no manifest",
                        (unsigned long long)id);
     }
     memcpy(head, sqlite3_column_blob(q, 0), sizeof head);
@@ -204,8 +205,8 @@ static int apply_one(struct meta_apply *a, uint64_t id,
         /* Who proposed it could read it. To pass over it would make of this
          * copy another catalogue. */
         return err_wrap(err, ERR_VERSION,
-                        "the log has what this version does not know; install "
-                        "the one that the other servers have");
+                        "the log contains a command that this version does not "
+                        "know; install the version that the other servers run");
     }
     if (c.type != COMMAND_OBJECT_PUT) {
         a->bucket.len = 0; /* it may change one */

@@ -39,16 +39,16 @@ static int refuse_key(const struct audit_check *c,
     if (c->named) {
         return err_set(err, ERR_CORRUPT,
                        "checkpoint %llu is signed by the key %s, which is not "
-                       "trusted; after kms root rotate name the old and the "
-                       "new one by --key",
+                       "trusted; after kms root rotate, pass both the old and "
+                       "the new key with --key",
                        (unsigned long long)p->number, hex);
     }
-    return err_set(err, ERR_CORRUPT,
-                   "checkpoint %llu is signed by %s, and those before by %s: "
-                   "if the root key was replaced between them (kms root "
-                   "rotate), name both by --key",
-                   (unsigned long long)p->number, hex,
-                   text_hex(c->keys[0], AUDIT_KEY, before));
+    return err_set(
+        err, ERR_CORRUPT,
+        "checkpoint %llu is signed by %s, but earlier ones by %s: if the root "
+        "key was replaced (kms root rotate), pass both with --key",
+        (unsigned long long)p->number, hex,
+        text_hex(c->keys[0], AUDIT_KEY, before));
 }
 
 static int check_signature(struct audit_check *c,
@@ -62,7 +62,7 @@ static int check_signature(struct audit_check *c,
     audit_checkpoint_text(p, c->cluster, text);
     if (!sign_verify(p->key, text, sizeof text, p->signature)) {
         return err_set(err, ERR_CORRUPT,
-                       "checkpoint %llu: its signature is not good",
+                       "checkpoint %llu: its signature is invalid",
                        (unsigned long long)p->number);
     }
     return 0;
@@ -80,13 +80,13 @@ static int check_checkpoint(struct audit_check *c,
         c->base = c->last = p->number;
         memcpy(c->hash, p->hash, AUDIT_HASH);
     } else if (p->number != c->last) {
-        return err_set(err, ERR_CORRUPT,
-                       "a checkpoint of entry %llu stands behind entry %llu",
-                       (unsigned long long)p->number,
-                       (unsigned long long)c->last);
+        return err_set(
+            err, ERR_CORRUPT,
+            "the checkpoint for entry %llu follows entry %llu instead",
+            (unsigned long long)p->number, (unsigned long long)c->last);
     } else if (memcmp(p->hash, c->hash, AUDIT_HASH) != 0) {
         return err_set(err, ERR_CORRUPT,
-                       "checkpoint %llu was signed over another log",
+                       "checkpoint %llu was signed for a different log",
                        (unsigned long long)p->number);
     }
     c->checkpoints++;
@@ -111,7 +111,7 @@ static int check_entry(struct audit_check *c, const struct audit_line *l,
 
     if (e->number != c->last + 1) {
         return err_set(err, ERR_CORRUPT,
-                       "entry %llu stands where %llu is to be: entries were "
+                       "found entry %llu where %llu was expected: entries were "
                        "removed, added or moved",
                        (unsigned long long)e->number,
                        (unsigned long long)c->last + 1);
@@ -119,8 +119,8 @@ static int check_entry(struct audit_check *c, const struct audit_line *l,
     audit_chain(c->hash, l->bytes->data, l->bytes->len);
     if (memcmp(c->hash, l->hash, AUDIT_HASH) != 0) {
         return err_set(err, ERR_CORRUPT,
-                       "entry %llu or one before it was changed: its hash is "
-                       "not that of the chain",
+                       "entry %llu or one before it was changed: its hash does "
+                       "not match the chain",
                        (unsigned long long)e->number);
     }
     if (e->clock_ms < c->clock_ms && !sets_clock_back(e)) {
@@ -150,9 +150,9 @@ int audit_check_line(struct audit_check *c, const char *line, size_t len,
     int rc = audit_line_read(line, len, &l, err);
 
     if (rc == 0 && (l.kind == AUDIT_LINE_HEAD) != (c->lines == 0)) {
-        rc = err_set(
-            err, ERR_CORRUPT,
-            c->lines == 0 ? "is not the head of a log" : "a second head");
+        rc = err_set(err, ERR_CORRUPT,
+                     c->lines == 0 ? "is not the header of an audit log"
+                                   : "unexpected second header");
     }
     if (rc == 0) {
         switch (l.kind) {
@@ -179,13 +179,13 @@ int audit_check_end(struct audit_check *c, struct err *err)
 {
     if (!c->at_checkpoint || c->entries == 0) {
         return err_set(err, ERR_CORRUPT,
-                       "no checkpoint stands at the end: lines were removed, "
-                       "or the log was not exported to its end");
+                       "the log does not end with a checkpoint: lines were "
+                       "removed, or the export is incomplete");
     }
     if (c->base != c->cut) {
         return err_set(err, ERR_CORRUPT,
-                       "the log begins behind entry %llu, and says that it was "
-                       "cut there at %llu: entries were removed",
+                       "the log begins after entry %llu, but its last recorded "
+                       "cut was at %llu: entries were removed",
                        (unsigned long long)c->base, (unsigned long long)c->cut);
     }
     return 0;

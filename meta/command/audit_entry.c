@@ -157,7 +157,7 @@ int audit_draft_read(const void *p, size_t len, struct audit_entry *out,
     }
     if (format != FORMAT || kind_name(kind) == NULL || denied > 1 ||
         rule_name(rule) == NULL || !wire_done(&r)) {
-        return err_set(err, ERR_CORRUPT, "audit entry: bad near byte %zu",
+        return err_set(err, ERR_CORRUPT, "audit entry: invalid near byte %zu",
                        len - r.left);
     }
     e.kind = (enum audit_kind)kind;
@@ -174,7 +174,8 @@ int audit_entry_read(const void *p, size_t len, struct audit_entry *out,
     int rc;
 
     if (len < AUDIT_HEAD) {
-        return err_set(err, ERR_CORRUPT, "audit entry: %zu bytes", len);
+        return err_set(err, ERR_CORRUPT, "audit entry: %zu bytes are too few",
+                       len);
     }
     rc = audit_draft_read(bytes + AUDIT_HEAD, len - AUDIT_HEAD, out, err);
     if (rc == 0) {
@@ -360,7 +361,8 @@ static int take_checkpoint(const char *json, struct audit_line *out,
     if (!take_hex(json, "hash", c->hash, AUDIT_HASH) ||
         !take_hex(json, "key", c->key, AUDIT_KEY) ||
         !take_hex(json, "signature", c->signature, AUDIT_SIGNATURE)) {
-        return err_set(err, ERR_CORRUPT, "hash, key or signature: is none");
+        return err_set(err, ERR_CORRUPT,
+                       "hash, key or signature is missing or invalid");
     }
     memcpy(out->hash, c->hash, AUDIT_HASH);
     return 0;
@@ -381,7 +383,7 @@ static int take_line(const char *json, struct audit_line *out, struct err *err)
                take_hex(json, "cluster", out->cluster, 16)) {
         out->kind = AUDIT_LINE_HEAD;
     } else {
-        rc = err_set(err, ERR_CORRUPT, "type: is none of an audit log");
+        rc = err_set(err, ERR_CORRUPT, "type: not a line type of an audit log");
     }
     free(type);
     return rc;
@@ -410,7 +412,8 @@ int audit_line_read(const char *line, size_t len, struct audit_line *out,
                 break;
         }
         if (again.len != len + 1 || memcmp(again.data, line, len) != 0) {
-            rc = err_set(err, ERR_CORRUPT, "is not written as it was made");
+            rc = err_set(err, ERR_CORRUPT,
+                         "differs from the format that export writes");
         }
     }
     buf_free(&again);

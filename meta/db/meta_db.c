@@ -166,8 +166,8 @@ int meta_db_finish(struct meta_db *db, struct err *err)
     int rc = 0;
 
     if (meta_wal_held(path) > 0) {
-        rc = err_set(err, ERR_FULL, "%s: the disk has no room for all of it",
-                     path);
+        rc = err_set(err, ERR_FULL,
+                     "%s: the disk is too full to write all of it", path);
     }
     meta_db_close(db);
     return rc;

@@ -6,7 +6,6 @@
 
 void meta_stop(const char *what, const char *text)
 {
-    log_errf(LOG_ERROR, "the catalogue stops the process", "%s: %s", what,
-             text);
+    log_errf(LOG_ERROR, "fatal catalogue error, exiting", "%s: %s", what, text);
     _exit(META_STOP_EXIT);
 }

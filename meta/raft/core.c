@@ -188,7 +188,7 @@ void core_append(struct raft_core *c, struct raft_entry *e)
     }
     if (e->type == RAFT_ENTRY_MEMBERS) {
         if (!raft_servers_decode(&servers, e->data, e->len)) {
-            c->out->wrong = "members in the log cannot be read";
+            c->out->wrong = "the membership entry in the log cannot be decoded";
             return;
         }
         push_members(c, e->index, servers);

@@ -55,7 +55,7 @@ static bool hear(struct raft_core *c, const struct raft_message *m)
     }
     if (m->term > c->term || c->state != RAFT_FOLLOWER) {
         if (c->state == RAFT_LEADER && m->term == c->term) {
-            c->out->wrong = "another member leads in the same term";
+            c->out->wrong = "another member is leader in the same term";
         }
         core_step_down(c, m->term);
     }
@@ -80,8 +80,7 @@ static void take_entries(struct raft_core *c, const struct raft_message *m,
             }
             if (e->index <= c->commit) {
                 c->out->wrong =
-                    "a leader has another entry where one is "
-                    "committed";
+                    "the leader's entry conflicts with a committed one";
                 return;
             }
             core_cut(c, e->index);

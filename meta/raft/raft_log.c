@@ -528,7 +528,8 @@ int raft_log_append(struct raft_log *l, const struct raft_log_entry *entries,
     int rc = prepare_to_change(l, err);
 
     if (l->uncut) { /* else what is new would be taken for stored */
-        return err_set(err, ERR_FULL, "%s: the log could not be cut", l->dir);
+        return err_set(err, ERR_FULL, "%s: the log could not be truncated",
+                       l->dir);
     }
     while (done < n && entries[done].index <= l->last) {
         done++; /* stored before the disk was full */

@@ -56,7 +56,7 @@ int raft_log_head_decode(const uint8_t *block, struct raft_log_head *out,
     h.bytes = load_u64(block + 40);
     if (h.first == 0 || h.bytes < 2 * RAFT_LOG_BLOCK ||
         h.bytes % RAFT_LOG_BLOCK != 0 || h.bytes > UINT32_MAX) {
-        return err_set(err, ERR_CORRUPT, "segment header makes no sense");
+        return err_set(err, ERR_CORRUPT, "segment header has invalid fields");
     }
     *out = h;
     return 0;

@@ -108,8 +108,8 @@ static int read_head(struct raft_log *l, struct raft_log_segment *g,
     }
     if (h.sequence != g->sequence || h.bytes != (uint64_t)st.st_size) {
         return err_set(err, ERR_CORRUPT,
-                       "%s: offset 0: header of segment %llx with %llu bytes, "
-                       "the file has %lld",
+                       "%s: offset 0: the header says segment %llx with %llu "
+                       "bytes, but the file has %lld",
                        path, (unsigned long long)h.sequence,
                        (unsigned long long)h.bytes, (long long)st.st_size);
     }
@@ -150,7 +150,8 @@ static int load_segment(struct raft_log *l, struct scan *s, uint8_t **out,
         }
         if (n <= 0) {
             rc = n < 0 ? err_errno(err, "%s: offset %zu: read", s->path, have)
-                       : err_set(err, ERR_CORRUPT, "%s: offset %zu: file ends",
+                       : err_set(err, ERR_CORRUPT,
+                                 "%s: offset %zu: unexpected end of file",
                                  s->path, have);
         } else {
             have += (size_t)n;
@@ -180,8 +181,8 @@ static int check_tail(const struct scan *s, struct err *err)
             r.batch > s->next) {
             return err_set(
                 err, ERR_CORRUPT,
-                "%s: offset %llu: record %llu is damaged, and "
-                "record %llu of a later write follows at %llu",
+                "%s: offset %llu: record %llu is damaged, but the later record "
+                "%llu follows at %llu",
                 s->path, (unsigned long long)s->at, (unsigned long long)s->next,
                 (unsigned long long)r.entry.index, (unsigned long long)at);
         }
@@ -258,8 +259,8 @@ static int scan_segment(struct raft_log *l, size_t i, uint64_t after,
         rc = rc == 0 ? write_last_again(l, &s, err) : rc;
     } else if ((s.next > after ? s.next : after + 1) < bound) {
         rc = err_set(err, ERR_CORRUPT,
-                     "%s: offset %llu: record %llu is damaged or missing; the "
-                     "log goes on with %llu in a later file",
+                     "%s: offset %llu: record %llu is damaged or missing, but "
+                     "the log continues with %llu in a later file",
                      s.path, (unsigned long long)s.at,
                      (unsigned long long)s.next, (unsigned long long)bound);
     }
@@ -291,7 +292,7 @@ int raft_log_read(struct raft_log *l, uint64_t after, raft_log_entry_fn fn,
                 : l->segments[0].first;
     if (start > after + 1) {
         return err_set(err, ERR_CORRUPT,
-                       "%s: the log starts with record %llu, the snapshot "
+                       "%s: the log starts with record %llu, but the snapshot "
                        "ends with %llu",
                        l->dir, (unsigned long long)start,
                        (unsigned long long)after);

@@ -192,8 +192,8 @@ int raft_message_decode(const void *p, size_t len, struct raft_message *out,
     type = get_u8(&r);
     if (version != VERSION || type < RAFT_APPEND || type > RAFT_STAND) {
         return err_set(err, ERR_BAD_INPUT,
-                       "raft message: version %u, type %u are not known",
-                       version, type);
+                       "raft message: unknown version %u or type %u", version,
+                       type);
     }
     m.type = type;
     m.term = get_u64(&r);
@@ -221,7 +221,7 @@ int raft_message_decode(const void *p, size_t len, struct raft_message *out,
     }
     if (!wire_done(&r)) {
         raft_message_free(&m);
-        return err_set(err, ERR_BAD_INPUT, "raft message of type %u: not whole",
+        return err_set(err, ERR_BAD_INPUT, "raft message of type %u: malformed",
                        type);
     }
     *out = m;

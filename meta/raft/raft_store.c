@@ -168,7 +168,7 @@ static void save_done(struct job *j)
 
 void raft_store_save(struct raft_store *s, uint64_t term, uint64_t vote)
 {
-    struct job *j = job_new(s, "raft: term and vote", save_run, save_done);
+    struct job *j = job_new(s, "raft: save term and vote", save_run, save_done);
 
     j->term = term;
     j->vote = vote;
@@ -361,8 +361,8 @@ static void install_begins(struct job *first)
 /* The log's writer is first done with all that was asked before. */
 void raft_store_install(struct raft_store *s, const struct raft_base *base)
 {
-    struct job *j =
-        job_new(s, "raft: snapshot of another", nothing_run, install_begins);
+    struct job *j = job_new(s, "raft: install the leader's snapshot",
+                            nothing_run, install_begins);
 
     CHECK(s->last < base->index);
     s->last = base->index;

@@ -49,9 +49,9 @@ int raft_vote_load(struct raft_log *l, struct raft_vote *out, struct err *err)
         }
     }
     if (sequence == 0) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: offset 0: neither slot of term and vote is whole",
-                       path);
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s: offset 0: both copies of the term and vote are damaged", path);
     }
     l->vote_sequence = sequence;
     *out = best;

@@ -186,7 +186,7 @@ static int find_base(struct meta_db *db, uint64_t base,
     meta_db_done(db, STMT_AUDIT_POINT_LIST);
     if (rc == 0 && point.number != base) {
         rc = err_set(err, ERR_CORRUPT,
-                     "audit log: no checkpoint where it was cut");
+                     "audit log: no checkpoint precedes its first entry");
     }
     memcpy(hash, point.hash, AUDIT_HASH);
     return rc;
@@ -214,7 +214,7 @@ static int follow(struct meta_db *db, uint64_t *number,
             sqlite3_column_bytes(s, 0) != AUDIT_HASH ||
             memcmp(sqlite3_column_blob(s, 0), hash, AUDIT_HASH) != 0) {
             rc = err_set(err, ERR_CORRUPT,
-                         "audit log: entry %llu does not chain",
+                         "audit log: entry %llu does not match the hash chain",
                          (unsigned long long)*number + 1);
             break;
         }

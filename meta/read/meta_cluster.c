@@ -96,7 +96,8 @@ static int cluster_on(struct meta_db *db, struct meta_cluster *out,
         out->created_ms = column_u64(s, 1);
         out->revision = column_u64(s, 2);
     } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "no cluster was made here yet");
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "this server has not created or joined a cluster yet");
     }
     meta_db_done(db, STMT_CLUSTER_GET);
     return rc;

@@ -476,14 +476,14 @@ static const struct {
      " WHERE bucket NOT IN (SELECT id FROM bucket) UNION ALL"
      " SELECT bucket, hex(key) FROM history"
      " WHERE bucket NOT IN (SELECT id FROM bucket)"},
-    {"history in a bucket that never kept versions:",
+    {"older version in a bucket that never had versioning:",
      "SELECT bucket, hex(key) AS key FROM history WHERE bucket IN"
      " (SELECT id FROM bucket WHERE (flags & 3) = 0)"},
-    {"current version that is a marker, or not the newest:",
+    {"current version that is a delete marker, or not the newest:",
      "SELECT v.bucket, hex(v.key) AS key FROM version v"
      " WHERE (v.flags & 2) <> 0 OR EXISTS (SELECT 1 FROM history h"
      "  WHERE h.bucket = v.bucket AND h.key = v.key AND h.seq >= v.seq)"},
-    {"hidden key without a marker:",
+    {"key with no current version and no delete marker:",
      "SELECT h.bucket, hex(h.key) AS key FROM history h"
      " WHERE (h.flags & 2) = 0 AND NOT EXISTS (SELECT 1 FROM version v"
      "  WHERE v.bucket = h.bucket AND v.key = h.key)"
@@ -493,20 +493,20 @@ static const struct {
      "SELECT v.bucket, hex(v.key) AS key FROM version v JOIN history h"
      " ON h.bucket = v.bucket AND h.key = v.key"
      " WHERE (v.flags & 1) <> 0 AND (h.flags & 1) <> 0"},
-    {"bucket with Object Lock that does not keep versions:",
+    {"bucket with Object Lock but without versioning:",
      "SELECT id AS bucket, flags FROM bucket WHERE (flags & 7) NOT IN (0, 1, "
      "2, 5)"},
     {"upload without a bucket:",
      "SELECT bucket, hex(id) AS upload FROM upload"
      " WHERE bucket NOT IN (SELECT id FROM bucket)"},
-    {"key to be looked at that has no version, or no rules:",
+    {"key scheduled for expiry that has no version or no rules:",
      "SELECT bucket, hex(key) AS key FROM due d WHERE bucket > 0 AND ("
      " ifnull((SELECT due FROM bucket WHERE id = d.bucket), 0) = 0"
      " OR NOT EXISTS (SELECT 1 FROM version v"
      "  WHERE v.bucket = d.bucket AND v.key = d.key)"
      " AND NOT EXISTS (SELECT 1 FROM history h"
      "  WHERE h.bucket = d.bucket AND h.key = d.key))"},
-    {"change of a key in a bucket without rules:",
+    {"key queued for expiry in a bucket without rules:",
      "SELECT bucket, number FROM changed c WHERE"
      " ifnull((SELECT due FROM bucket WHERE id = c.bucket), 0) = 0"
      " AND NOT EXISTS (SELECT 1 FROM due d"
@@ -514,7 +514,7 @@ static const struct {
     {"object without a body:",
      NAMES "SELECT bucket, hex(key) AS key, body FROM names"
            " WHERE body NOT IN (SELECT id FROM body)"},
-    {"body counted wrong:",
+    {"body with a wrong reference count:",
      NAMES "SELECT b.id AS body, b.refs AS counted, ifnull(v.n, 0) AS named"
            " FROM body b LEFT JOIN"
            " (SELECT body, count(*) AS n FROM names GROUP BY body) v"
@@ -528,7 +528,7 @@ static const struct {
      " ifnull(sum(p.size), 0) AS bytes FROM body b"
      " LEFT JOIN part p ON p.body = b.id WHERE b.kind = 3 GROUP BY b.id"
      " HAVING b.parts <> count(p.number) OR max(p.number) <> b.parts"},
-    {"object with another size than its parts:",
+    {"object whose size differs from the sum of its parts:",
      NAMES "SELECT v.bucket, hex(v.key) AS key, v.size, p.size AS parts"
            " FROM names v JOIN body b ON b.id = v.body AND b.kind = 3"
            " JOIN (SELECT body, sum(size) AS size FROM part GROUP BY body) p"
@@ -538,26 +538,26 @@ static const struct {
      " JOIN body b ON b.id = p.body AND b.kind = 3"
      " WHERE p.offset <> ifnull((SELECT q.offset + q.size FROM part q"
      "  WHERE q.body = p.body AND q.number = p.number - 1), 0)"},
-    {"run named but not counted so:",
+    {"run with a wrong reference count:",
      NAMED " SELECT n.hi, n.lo, n.n AS named, r.refs AS counted FROM named n"
            " LEFT JOIN run r ON r.hi = n.hi AND r.lo = n.lo"
            " WHERE r.refs IS NOT n.n"},
-    {"run counted but not named:",
+    {"run with a reference count but no references:",
      NAMED " SELECT r.hi, r.lo, r.refs AS counted FROM run r"
            " LEFT JOIN named n ON n.hi = r.hi AND n.lo = r.lo"
            " WHERE r.refs <> 0 AND n.n IS NULL"},
-    {"changes that are owed counted wrong:",
+    {"wrong count of changes that await replication:",
      "SELECT bucket, owed, bytes FROM link l WHERE owed <>"
      " (SELECT count(*) FROM owed o WHERE o.bucket = l.bucket) OR bytes <>"
      " (SELECT ifnull(sum(size), 0) FROM owed o WHERE o.bucket = l.bucket)"
      " UNION SELECT bucket, 0, 0 FROM owed WHERE bucket NOT IN"
      " (SELECT bucket FROM link)"},
-    {"keys of which not the first change that is owed is sent:",
+    {"key whose oldest change is not the next to be replicated:",
      "SELECT bucket, key FROM owed GROUP BY bucket, key"
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"body in a bundle that does not know it, or is another's:",
+    {"body that its shared chunk does not list, or lists wrongly:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -565,14 +565,14 @@ static const struct {
      " SELECT s.body FROM bundled s LEFT JOIN body b ON b.id = s.body"
      " WHERE b.kind IS NOT 2 OR run_hi(b.content) <> s.hi"
      " OR run_lo(b.content) <> s.lo"},
-    {"holes of no bundle:",
+    {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
-    {"garbage without a run, or not the run's:",
+    {"garbage entry that does not match its run:",
      "SELECT g.id AS garbage FROM garbage g LEFT JOIN run r"
      " ON r.hi = run_hi(g.manifest) AND r.lo = run_lo(g.manifest)"
      " WHERE r.garbage IS NOT g.id OR r.refs <> 0"},
-    {"run that nothing names and that is not garbage:",
+    {"unreferenced run that is not marked as garbage:",
      "SELECT hi, lo, garbage FROM run WHERE refs = 0"
      " AND garbage NOT IN (SELECT id FROM garbage)"},
     {"server without a zone:",
@@ -581,11 +581,11 @@ static const struct {
     {"drive without a server:",
      "SELECT id AS drive, server FROM drive"
      " WHERE server NOT IN (SELECT id FROM server)"},
-    {"drive of a server that was removed or is no node:",
+    {"drive of a server that was removed or lacks the role node:",
      "SELECT d.id AS drive, d.server, s.state, s.roles FROM drive d"
      " JOIN server s ON s.id = d.server"
      " WHERE d.state <> 2 AND (s.state = 2 OR (s.roles & 2) = 0)"},
-    {"server or drive out of its bounds:",
+    {"server, drive or zone with an invalid field:",
      "SELECT 'server' AS what, id FROM server WHERE state NOT IN (0, 1, 2)"
      " OR roles NOT BETWEEN 1 AND 7 OR length(fingerprint) <> 32"
      " OR length(token) NOT IN (0, 32) OR id NOT BETWEEN 1 AND 65535"
@@ -594,10 +594,10 @@ static const struct {
      " OR id NOT BETWEEN 0 AND 65534"
      " UNION ALL SELECT 'zone', id FROM zone"
      " WHERE id NOT BETWEEN 1 AND 65535"},
-    {"token out of its bounds:",
+    {"token with an invalid field:",
      "SELECT hex(hash) AS token, uses FROM token WHERE length(hash) <> 32"
      " OR uses < 0 OR expires <= created"},
-    {"ids that the counters do not know:",
+    {"id counter that is not above the highest id in use:",
      "SELECT next_server, next_drive, next_zone FROM cluster WHERE"
      " next_server <= ifnull((SELECT max(id) FROM server), 0)"
      " OR next_drive <= ifnull((SELECT max(id) FROM drive), -1)"
@@ -610,18 +610,18 @@ static const struct {
     {"no server keeps the catalogue:",
      "SELECT hex(id) AS cluster FROM cluster WHERE NOT EXISTS"
      " (SELECT 1 FROM server WHERE state <> 2 AND (roles & 4) <> 0)"},
-    {"events that wait counted wrong:",
+    {"wrong count of queued events:",
      "SELECT name FROM event_target t WHERE waiting <>"
      " (SELECT count(*) FROM event WHERE target = t.name)"},
-    {"event for no target:",
+    {"event without a target:",
      "SELECT target FROM event WHERE target NOT IN"
      " (SELECT name FROM event_target)"},
-    {"bucket with other flags than its rules for events:",
+    {"bucket whose flags do not match its notification rules:",
      "SELECT name FROM bucket b WHERE ((flags & 16) <> 0) <>"
      " EXISTS (SELECT 1 FROM bucket_config WHERE bucket = b.id AND kind = 12)"},
     /* Each column is the recount less the count. total() cannot overflow, and
      * is exact below 2^53. */
-    {"usage of a bucket counted wrong:",
+    {"wrong usage count of a bucket:",
      "WITH r(bucket, key, b, o, v, m, u, p) AS ("
      " SELECT bucket, key, size, 1, 1, 0, 0, 0 FROM version UNION ALL"
      " SELECT bucket, key, size, 0, (flags & 2) = 0, (flags & 2) <> 0, 0, 0"
@@ -644,7 +644,7 @@ static const struct {
      " (SELECT subject FROM limits UNION SELECT subject FROM allowance)"
      " WHERE instr(subject, '/') = 0"
      " AND subject NOT IN (SELECT name FROM bucket)"},
-    {"rows counted wrong:",
+    {"wrong row count:",
      "SELECT * FROM state WHERE"
      " buckets <> (SELECT count(*) FROM bucket)"
      " OR objects <> (SELECT count(*) FROM version)"

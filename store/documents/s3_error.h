@@ -25,14 +25,14 @@
       "try again.")                                                            \
     X(DeleteConflict, 409,                                                     \
       "It has subordinate entities, which must be removed first.")             \
-    X(EntityAlreadyExists, 409, "There is one of that name already.")          \
+    X(EntityAlreadyExists, 409, "An entity with that name already exists.")    \
     X(ExpiredTokenException, 400, "The identity token has expired.")           \
     X(IDPCommunicationError, 400, "The identity provider does not answer.")    \
-    X(InvalidIdentityToken, 400, "The identity token is not good.")            \
+    X(InvalidIdentityToken, 400, "The identity token is not valid.")           \
     X(PackedPolicyTooLarge, 400, "The session's tags are too long.")           \
     X(InvalidInput, 400, "An invalid or out-of-range value was supplied.")     \
-    X(LimitExceeded, 409, "That would be more than the limit.")                \
-    X(NoSuchEntity, 404, "There is none of that name.")                        \
+    X(LimitExceeded, 409, "The request would exceed a limit.")                 \
+    X(NoSuchEntity, 404, "The specified entity does not exist.")               \
     X(MalformedPolicy, 400, "Policy has invalid syntax.")                      \
     X(MalformedPolicyDocument, 400, "The policy is malformed.")                \
     X(MalformedACLError, 400,                                                  \

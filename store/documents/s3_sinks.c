@@ -41,7 +41,9 @@ static int check_key_format(const struct s3_node *format, struct err *err)
         rc = s3_node_text(date, &text, err);
         if (rc == 0 && strcmp(text, "EventTime") != 0 &&
             strcmp(text, "DeliveryTime") != 0) {
-            rc = err_set(err, ERR_BAD_INPUT, "no such PartitionDateSource");
+            rc = err_set(
+                err, ERR_BAD_INPUT,
+                "PartitionDateSource must be EventTime or DeliveryTime");
         }
     }
     return rc;

@@ -234,7 +234,7 @@ static void on_start(void *arg, const XML_Char *name, const XML_Char **attrs)
         return;
     }
     if (r->depth == 0 && strcmp(name, r->root) != 0) {
-        fail(r, ERR_BAD_INPUT, "the document must be", r->root);
+        fail(r, ERR_BAD_INPUT, "the root element must be", r->root);
         return;
     }
     if (r->depth > 0) {
@@ -453,7 +453,7 @@ int xml_read_delete(const void *p, size_t len, struct xml_delete *out,
     int rc = parse(&r, p, len);
 
     if (rc == 0 && d.count == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "Delete names no Object");
+        rc = err_set(err, ERR_BAD_INPUT, "Delete contains no Object");
     }
     if (rc != 0) {
         xml_delete_free(&d);
@@ -582,7 +582,7 @@ int xml_read_complete(const void *p, size_t len, struct xml_complete *out,
 
     if (rc == 0 && c.count == 0) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "CompleteMultipartUpload names no Part");
+                     "CompleteMultipartUpload contains no Part");
     }
     if (rc != 0) {
         xml_complete_free(&c);

@@ -57,10 +57,10 @@ struct audit *audit_new(struct store *store)
     a->store = store;
     atomic_store(&a->level, AUDIT_LEVEL_DENIED);
     a->entries = metric_counter("godwit_audit_entries_total", NULL,
-                                "Access decisions written to the audit log.");
-    a->dropped = metric_counter(
-        "godwit_audit_dropped_total", NULL,
-        "Access decisions counted but not written to the audit log.");
+                                "Requests written to the audit log.");
+    a->dropped =
+        metric_counter("godwit_audit_dropped_total", NULL,
+                       "Requests counted but not written to the audit log.");
     CHECK(pthread_mutex_init(&a->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&a->flush_mutex, NULL) == 0);
     return a;
@@ -377,7 +377,8 @@ static void audit_close(void *state)
 
 const struct job_kind audit_job = {
     JOB_NAME("audit"),
-    .purpose = "writes access decisions to the audit log, and signs it",
+    .purpose =
+        "writes allowed and denied requests to the audit log, and signs it",
     .place = JOB_EVERY_SERVER,
     .always = true, /* entries for which there is no room are lost */
     .open = audit_open,

@@ -297,7 +297,7 @@ static int empty_all(struct bundles *b, unsigned partition, struct err *err)
     f = mem_alloc(sizeof *f);
     f->b = b;
     rc = begin(f, err);
-    job_begin(b->job, "emptying shared chunks", 0);
+    job_begin(b->job, "compacting shared chunks", 0);
     for (size_t i = 0; i < count && rc == 0 && job_goes_on(b->job); i++) {
         rc = empty_one(f, partition, &list[i], err);
         if (rc != 0 && !f->stuck) { /* it is not in the way of the others */

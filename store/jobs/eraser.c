@@ -179,7 +179,7 @@ static void *eraser_open(void *arg, struct job *job)
     e->store = arg;
     e->job = job;
     e->erased = metric_counter("godwit_erased_versions_total", NULL,
-                               "Versions proposed for erasure.");
+                               "Object versions submitted for erasure.");
     e->store->eraser = e;
     return e;
 }

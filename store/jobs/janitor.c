@@ -149,12 +149,12 @@ static void round_of(struct janitor *j)
     }
     if (leader && job_goes_on(j->job)) {
         struct err err = {{0}};
-        complain("audit log of other partitions",
+        complain("could not collect the audit entries of other partitions",
                  meta_gather_audit(j->store->meta, &err), &err);
     }
     if (leader && job_goes_on(j->job) && now >= j->buckets_at_ms) {
         struct err err = {{0}};
-        complain("buckets of other partitions",
+        complain("could not update the buckets in other partitions",
                  meta_settle_buckets(j->store->meta, &err), &err);
         j->buckets_at_ms = now + BUCKETS_EVERY_MS;
     }
@@ -194,9 +194,9 @@ static void *janitor_open(void *arg, struct job *job)
     j->job = job;
     j->garbage_runs = metric_counter("godwit_garbage_runs_total", NULL,
                                      "Runs of chunks deleted from drives.");
-    j->uploads_aborted =
-        metric_counter("godwit_uploads_expired_total", NULL,
-                       "Unfinished multipart uploads aborted by age.");
+    j->uploads_aborted = metric_counter(
+        "godwit_uploads_expired_total", NULL,
+        "Unfinished multipart uploads aborted because of their age.");
     j->orphan_shards =
         metric_counter("godwit_orphan_shards_total", NULL,
                        "Unreferenced shards that were collected.");

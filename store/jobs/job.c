@@ -157,7 +157,7 @@ struct job *job_start(const struct job_kind *kind, void *store,
     j->store = store;
     j->leads = leads;
     j->rounds = metric_histogram("godwit_job_round_seconds", kind->labels,
-                                 "How long rounds of background jobs took.");
+                                 "Duration of each round of a background job.");
     CHECK(pthread_mutex_init(&j->mutex, NULL) == 0);
     latch_cond_init(&j->cond);
     j->state = kind->open(store, j);

@@ -116,7 +116,7 @@ static void *sharing_open(void *arg, struct job *job)
 
 const struct job_kind rates_job = {
     JOB_NAME("rates"),
-    .purpose = "shares limits of requests and bandwidth with other servers",
+    .purpose = "divides rate limits among the servers",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = sharing_open,

@@ -144,7 +144,8 @@ static int copy_some(struct copy *c, struct object_get *get, uint64_t left,
         rc = object_get_read(get, to, room, &len, err);
     }
     if (rc == 0 && len == 0) {
-        rc = err_set(err, ERR_CORRUPT, "a run of chunks is too short");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the stored data is shorter than the object");
     }
     if (rc != 0) {
         return rc;
@@ -585,7 +586,7 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     rc = walk(r, b->name, count_one, NULL, err);
     if (rc == 0) {
         char task[JOB_TASK_MAX];
-        snprintf(task, sizeof task, "storing %s anew", b->name);
+        snprintf(task, sizeof task, "rewriting %s", b->name);
         job_begin(r->job, task, r->progress.bytes);
         rc = walk(r, b->name, recode_one, p, err);
     }
@@ -693,9 +694,9 @@ static void *recode_open(void *arg, struct job *job)
 
     r->store = arg;
     r->job = job;
-    r->runs =
-        metric_counter("godwit_runs_recoded_total", NULL,
-                       "Runs of chunks rewritten for their bucket's settings.");
+    r->runs = metric_counter(
+        "godwit_runs_recoded_total", NULL,
+        "Runs of chunks rewritten to match their bucket's settings.");
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
     r->store->recode = r;
     return r;

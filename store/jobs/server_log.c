@@ -55,9 +55,10 @@ struct server_logs *server_logs_new(struct store *store)
 
     l->store = store;
     l->lines = metric_counter("godwit_access_log_lines_total", NULL,
-                              "Lines of buckets' access logs.");
-    l->dropped = metric_counter("godwit_access_log_dropped_total", NULL,
-                                "Lines for which there was no room.");
+                              "Lines written to buckets' access logs.");
+    l->dropped =
+        metric_counter("godwit_access_log_dropped_total", NULL,
+                       "Access log lines dropped because the buffer was full.");
     l->objects = metric_counter("godwit_access_log_objects_total", NULL,
                                 "Access logs delivered.");
     CHECK(pthread_mutex_init(&l->mutex, NULL) == 0);
@@ -164,7 +165,8 @@ static int check_owner(struct store *store, const struct open_log *o,
     int rc = access_bucket(store, o->to.target, &b, err);
 
     if (rc == 0 && strcmp(b->owner, o->owner) != 0) {
-        rc = err_set(err, ERR_DENIED, "the target is another owner's");
+        rc =
+            err_set(err, ERR_DENIED, "the target bucket has a different owner");
     }
     access_bucket_free(b);
     return rc;
@@ -294,8 +296,8 @@ static bool deliver_one(struct server_logs *l, bool all)
     if (rc == 0) {
         metric_add(l->objects, 1);
     } else {
-        log_line(LOG_WARN, "access log is not delivered", "bucket", o->bucket,
-                 "target", o->to.target, "reason", err.text, NULL);
+        log_line(LOG_WARN, "could not deliver an access log", "bucket",
+                 o->bucket, "target", o->to.target, "reason", err.text, NULL);
     }
     give_back(l, o, again);
     return !again;

@@ -47,22 +47,22 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
     switch (time_judge(f)) {
         case TIME_WAS_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
-                     "the store's time is %s, and has been %s", agreed, latest);
-            return "new objects are dated by the later time: if the clocks are "
-                   "right, godwit clock set-back; if not, set them";
+                     "the store's time is %s, but was once %s", agreed, latest);
+            return "new objects get the later date: run godwit clock set-back "
+                   "if the clocks are right now, or else correct them";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, the store's time is %s",
                      own, agreed);
-            return f->alone ? "the clock was set while the server runs: if it "
-                              "is right, restart the server"
-                            : "set the clock; if it is right, set those of the "
-                              "other servers and restart them";
+            return f->alone ? "the clock was set while the server was running: "
+                              "if it is right, restart the server"
+                            : "correct this clock; if it is right, correct the "
+                              "other servers' clocks and restart them";
         case TIME_OWN_BEHIND:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, the store's time is %s",
                      own, agreed);
-            return "set the clock, or those of the other servers";
+            return "correct this clock, or those of the other servers";
         default:
             snprintf(says, TIME_SAYS_MAX, "the clocks agree");
             return "";

@@ -107,7 +107,9 @@ static void *usage_open(void *arg, struct job *job)
 
 const struct job_kind usage_job = {
     JOB_NAME("usage"),
-    .purpose = "counts what buckets hold, and divides limits among partitions",
+    .purpose =
+        "counts the usage of buckets, and divides their limits among "
+        "partitions",
     .place = JOB_LEADER,
     .open = usage_open,
     .round = usage_round,

@@ -127,7 +127,7 @@ static int no_root(struct err *err)
 {
     return err_set(
         err, ERR_UNAVAILABLE,
-        "this server has no master key; give it one with --master-key");
+        "this server has no root key; give it one with --master-key");
 }
 
 /* ---- wrapping ---- */
@@ -355,8 +355,8 @@ static int find(struct store *store, const char *name, uint32_t number,
         rc = no_root(err);
     } else if (!out->good) {
         rc = err_set(err, ERR_UNAVAILABLE,
-                     "the key %s is wrapped by another master key than this "
-                     "server has",
+                     "the key %s was encrypted with a root key that this "
+                     "server does not have",
                      name);
     }
     if (rc != 0) {
@@ -468,8 +468,7 @@ static int next_number(struct store *store, const char *name, bool rotate,
     for (size_t i = 0; i < k->count && rc == 0; i++) {
         if (!k->list[i].good) {
             rc = err_set(err, ERR_UNAVAILABLE,
-                         "the master key of this server does not open the key "
-                         "%s",
+                         "this server's root key cannot decrypt the key %s",
                          k->list[i].name);
         }
     }
@@ -525,7 +524,7 @@ static struct meta_master_key *seal_all(const struct master_keys *k,
         const struct opened *o = &k->list[i];
         if (!o->good) {
             err_set(err, ERR_UNAVAILABLE,
-                    "the master key of this server does not open the key %s",
+                    "this server's root key cannot decrypt the key %s",
                     o->name);
             free(rows);
             return NULL;
@@ -584,15 +583,15 @@ static int judge_roots(const struct store *store, size_t roots, size_t keys,
     int rc = 0;
 
     if (keys > 0 && roots == 0) {
-        rc = err_set(
-            err, ERR_NOT_FOUND,
-            "%s: is missing, but the encryption keys are wrapped by it. Bring "
-            "it back, or serve only unencrypted objects with --master-key none",
-            source);
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "%s: is missing, but the master keys are encrypted with "
+                     "it. Restore it, or serve only unencrypted objects with "
+                     "--master-key none",
+                     source);
     } else if (shut[0] != '\0') {
         rc = err_set(
             err, ERR_MISMATCH,
-            "%s: does not open the key %s of this catalogue: it belongs to "
+            "%s: cannot decrypt the key %s of this catalogue: it belongs to "
             "another store, or is outdated. Provide the right one, or serve "
             "only unencrypted objects with --master-key none",
             source, shut);
@@ -639,7 +638,7 @@ int master_keys_begin(struct store *store, struct err *err)
         rc = master_keys_add(store, MASTER_S3, false, &number, &why);
     }
     if (rc != 0 && rc != ERR_EXISTS) {
-        log_errf(LOG_WARN, "encryption with keys of the server", "%s",
+        log_errf(LOG_WARN, "could not create the default master key", "%s",
                  why.text);
     }
     return 0;

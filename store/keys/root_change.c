@@ -58,8 +58,8 @@ static int take_theirs(struct store *store, const uint8_t *keys,
 
     if (rc == 0 && (!has(&theirs, keys) || !has(&theirs, keys + ROOT_KEY))) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "%s: must have the new key in its first line and the "
-                     "present one in the second",
+                     "%s: must have the new key on its first line and the "
+                     "current key on the second",
                      source);
     }
     if (rc == 0) {
@@ -81,8 +81,9 @@ static int take_ours(struct store *store, const char *path, const uint8_t *keys,
     master_keys_roots(store, &old, &wraps);
     if (old.count > 0 && !has(&old, keys + ROOT_KEY)) {
         mem_wipe(&old, sizeof old);
-        return err_set(err, ERR_DENIED,
-                       "a new root key must come with the present one");
+        return err_set(
+            err, ERR_DENIED,
+            "a new root key must be sent together with the current one");
     }
     root_keys_add(&all, keys);
     root_keys_add(&all, keys + ROOT_KEY);
@@ -128,9 +129,9 @@ void root_change_end(struct store *store)
         keys.count = wraps + 1;
         if (root_keys_save(own, &keys, &err) == 0) {
             master_keys_use(store, &keys);
-            log_errf(LOG_INFO, "the old root key is gone", "%s", own);
+            log_errf(LOG_INFO, "the old root key was removed", "%s", own);
         } else {
-            log_errf(LOG_WARN, "the old root key is still there", "%s",
+            log_errf(LOG_WARN, "could not remove the old root key", "%s",
                      err.text);
         }
     }
@@ -153,7 +154,7 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
     master_keys_roots(store, &have, &wraps);
     first = have;
     if (have.count == 0) {
-        rc = err_set(err, ERR_PRECONDITION, "this server has no master key");
+        rc = err_set(err, ERR_PRECONDITION, "this server has no root key");
     } else if (own == NULL) {
         rc = root_source_read(store, &first, err);
     } else if (wraps == 0) {
@@ -164,8 +165,8 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
         memcpy(keys + ROOT_KEY, have.key[wraps], ROOT_KEY);
         if (mem_diff(keys, keys + ROOT_KEY, ROOT_KEY) == 0) {
             rc = err_set(err, ERR_PRECONDITION,
-                         "%s: its first line is the present key; put the new "
-                         "one before it, on every server",
+                         "%s: its first line is the current key; put the new "
+                         "key before it, on every server",
                          source);
         }
     }

@@ -18,9 +18,8 @@ int root_source_check(const struct server_options *o, struct err *err)
 
     return said <= 1 ? 0
                      : err_set(err, ERR_BAD_INPUT,
-                               "master-key: give one of master-key, "
-                               "master-key-passphrase and "
-                               "master-key-command");
+                               "master-key: give only one of master-key, "
+                               "master-key-passphrase and master-key-command");
 }
 
 char *root_source_own(const struct store *store)

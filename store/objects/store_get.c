@@ -99,7 +99,8 @@ static int take_segment(struct store_get *s, size_t len, const uint8_t **out,
                 return rc;
             }
             if (s->ahead.len == 0) {
-                return err_set(err, ERR_CORRUPT, "a sealed run is too short");
+                return err_set(err, ERR_CORRUPT,
+                               "the encrypted data is too short");
             }
         }
     }
@@ -191,7 +192,8 @@ static int open_run(struct store_get *s, struct err *err)
     }
     if (s->offset < start || s->offset - start >= size ||
         (manifest == NULL && inline_bytes == NULL)) {
-        return err_set(err, ERR_CORRUPT, "an object has no bytes at %llu",
+        return err_set(err, ERR_CORRUPT,
+                       "the object has no data at offset %llu",
                        (unsigned long long)s->offset);
     }
     s->run_left = size - (s->offset - start);
@@ -255,7 +257,8 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
         return rc;
     }
     if (out->len == 0) {
-        return err_set(err, ERR_CORRUPT, "a run of chunks is too short");
+        return err_set(err, ERR_CORRUPT,
+                       "the stored data is shorter than the object");
     }
     advance(s, out->len);
     return 0;

@@ -121,7 +121,8 @@ int store_put_room(struct store_put *p, uint8_t **out, size_t *room,
         p->chunk =
             pool_get_block(p->store->pool, buffer_bytes(p), BUFFER_WAIT_MS);
         if (p->chunk == NULL) {
-            return err_set(err, ERR_BUSY, "no buffer became free");
+            return err_set(err, ERR_BUSY,
+                           "timed out waiting for a free buffer");
         }
     }
     *out = p->chunk + p->filled;

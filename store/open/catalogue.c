@@ -59,9 +59,10 @@ static int enter(struct stopped *s, const struct server_options *o, bool make,
         s->server = id.server;
         if (id.server != 0 && memcmp(id.cluster, s->store->cluster_id,
                                      sizeof s->store->cluster_id) != 0) {
-            rc = err_set(
-                err, ERR_MISMATCH,
-                "%s: cluster and identity belong to different clusters", data);
+            rc = err_set(err, ERR_MISMATCH,
+                         "%s: its files cluster and identity belong to "
+                         "different clusters",
+                         data);
         }
         identity_free(&id);
     }
@@ -94,10 +95,11 @@ static int choose_root(const struct stopped *s, struct root_keys *roots,
     int rc = read_roots(s, roots, err);
 
     if (rc == 0 && roots->count != 1 && !root_source_is_none(s->store)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "%s: has %s root key that could seal the backup; name its "
-                     "file with --master-key, or use --master-key none",
-                     source, roots->count == 0 ? "no" : "more than one");
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "%s: has %s root key that could encrypt the backup; name the key's "
+            "file with --master-key, or use --master-key none",
+            source, roots->count == 0 ? "no" : "more than one");
     }
     free(source);
     return rc;
@@ -196,10 +198,10 @@ int store_catalogue_rebuild(const struct server_options *o,
     if (rc == 0 && r->from != NULL) {
         rc = restore(&s, r, err);
     } else if (rc == 0 && !r->member) {
-        rc = err_set(
-            err, ERR_PRECONDITION,
-            "%s: this server stands alone, so it cannot have lost a majority",
-            o->data);
+        rc = err_set(err, ERR_PRECONDITION,
+                     "%s: this server is not in a cluster, so it cannot have "
+                     "lost a majority",
+                     o->data);
     } else if (rc == 0) {
         r->replace = true;
         rc = meta_rebuild(r, err);
@@ -217,8 +219,8 @@ int store_catalogue_rejoin(const char *data, char **aside, struct err *err)
 
     if (rc == 0 && s.server == 0) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "%s: this server stands alone, so there is no other "
-                     "server to copy from",
+                     "%s: this server is not in a cluster, so there is no "
+                     "other server to copy from",
                      data);
     }
     if (rc == 0) {

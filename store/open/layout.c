@@ -84,7 +84,7 @@ int layout_check_policy(const struct store *store, struct ec_policy made,
     if (store->options->ec != NULL && !ec_policy_same(made, store->policy)) {
         return err_set(err, ERR_BAD_INPUT,
                        "this store was made with --ec %s; start it with the "
-                       "same, or without --ec",
+                       "same value, or without --ec",
                        ec_policy_text(made, text));
     }
     return 0;
@@ -107,7 +107,7 @@ static int check_drives(const struct placement_map *map, unsigned drives,
         (had < drives && map->count * map_slots(map) >= 4 * drives)) {
         return err_set(
             err, ERR_BAD_INPUT,
-            "this store was made over %u drives, and now has %u; start it with "
+            "this store was made with %u drives, but now has %u; start it with "
             "the same number (only a server with --cluster can add drives)",
             had, drives);
     }
@@ -126,8 +126,8 @@ static void warn_of_few(const struct placement_map *map, unsigned drives)
     describe(list, drives);
     survival = map_survives(map, list, drives);
     snprintf(text, sizeof text,
-             "%u drives for %u shards: some hold several of a chunk, so the "
-             "store survives the loss of %u drives",
+             "%u drives for %u shards: some drives hold several shards of a "
+             "chunk, so the store survives the loss of %u drives",
              drives, map_slots(map), survival.drives);
     log_line(LOG_WARN, "fewer drives than shards", "why", text, NULL);
 }
@@ -168,13 +168,14 @@ static int check_new(const struct store *store, unsigned drives,
         shards += s.shards;
     }
     if (rc == 0 && (shards > 0 || aside != NULL)) {
-        rc = err_set(
-            err, ERR_PRECONDITION,
-            "%s: the catalogue of this store is missing (its drives "
-            "hold %llu shards%s%s): put it back there, or run \"godwit "
-            "catalogue restore\" with a backup",
-            dir, (unsigned long long)shards,
-            aside != NULL ? ", and there is " : "", aside != NULL ? aside : "");
+        rc =
+            err_set(err, ERR_PRECONDITION,
+                    "%s: the catalogue of this store is missing (its drives "
+                    "hold %llu shards%s%s): put it back there, or run \"godwit "
+                    "catalogue restore\" with a backup",
+                    dir, (unsigned long long)shards,
+                    aside != NULL ? ", and an old catalogue is in " : "",
+                    aside != NULL ? aside : "");
     }
     free(aside);
     free(dir);
@@ -264,9 +265,9 @@ int layout_add_policy(struct store *store, struct ec_policy policy,
                                        demands->data.count};
     }
     if (zones.realm != 0 && store->cluster == NULL) {
-        return err_set(err, ERR_NOT_FOUND,
-                       "a store of one machine has no zones (--cluster, "
-                       "--zone)");
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "a single server has no zones; they need --cluster and --zone");
     }
     if (object_store_knows(store->objects, policy, zones.realm)) {
         return 0;

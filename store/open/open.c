@@ -283,7 +283,7 @@ int store_check_segments(const struct store *store, struct ec_policy policy,
     if (store->options->segment_bytes != 0 &&
         store->options->segment_bytes < need) {
         return err_set(err, ERR_BAD_INPUT,
-                       "segment-bytes: at least %llu bytes for --ec %s",
+                       "segment-bytes: must be at least %llu bytes for --ec %s",
                        (unsigned long long)need, ec_policy_text(policy, text));
     }
     return 0;
@@ -494,9 +494,10 @@ static int open_cluster(struct store *store, struct err *err)
         rc = store_write_cluster(store, err);
     } else if (rc == 0 && memcmp(store->cluster_id, cluster_id(store->cluster),
                                  sizeof store->cluster_id) != 0) {
-        rc = err_set(err, ERR_MISMATCH,
-                     "%s: cluster and identity belong to different clusters",
-                     o->data);
+        rc = err_set(
+            err, ERR_MISMATCH,
+            "%s: its files cluster and identity belong to different clusters",
+            o->data);
     }
     if (rc == 0) {
         rc = check_partitions(store, err);
@@ -586,8 +587,8 @@ static int open_own_drives(struct store *store, struct err *err)
     }
     if (rc == 0 && (given > count || given < drives_in_use(&r, ids, count))) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "drive: this server has %zu drives, and not %zu: pass the "
-                     "same --drive or --drives as it has",
+                     "drive: this server has %zu drives, not %zu: pass the "
+                     "same --drive or --drives options as when it runs",
                      count, given);
     }
     meta_registry_free(&r);

@@ -161,8 +161,8 @@ static int open_store(struct verify *v, struct err *err)
                        store->options->data);
     }
     v->report(v->arg,
-              "of a cluster: only its own drives and its copy of the catalogue "
-              "are checked");
+              "this server is in a cluster: only its own drives and its copy "
+              "of the catalogue are checked");
     return store_open_stopped(store, err);
 }
 

@@ -164,7 +164,7 @@ def test_what_is_not_rebuilt_yet_keeps_the_next_lost_server():
         for member in rest:
             refused = remove_by_force(member, 3)
             assert refused.returncode == 1, refused
-            for text in "still being rebuilt", "paused", "--accept-loss":
+            for text in "being found or rebuilt", "paused", "--accept-loss":
                 assert text in refused.stderr, refused
         third.start()
         all_there(c, count)
@@ -269,8 +269,8 @@ def test_a_wildcard_needs_an_address_to_tell(three):
     for listen, more, text in (
             ("0.0.0.0", [], "--advertise ADDR:PORT"),
             ("[::]", [], "--advertise ADDR:PORT"),
-            ("0.0.0.0", ["--advertise", "0.0.0.0:1"], "of one machine"),
-            ("0.0.0.0", ["--advertise", "here"], "of one machine")):
+            ("0.0.0.0", ["--advertise", "0.0.0.0:1"], "a single machine"),
+            ("0.0.0.0", ["--advertise", "here"], "a single machine")):
         fourth.listen = f"{listen}:{fourth.cluster_port}"
         fourth.more = more
         fourth.may_end = True
@@ -354,7 +354,7 @@ def test_rebalance_waits_until_nothing_is_to_move(three):
     for member in three.members:  # who leads and who does not
         result = member.cli("cluster", "rebalance", timeout=WAIT)
         assert result.returncode == 0, result
-        assert "nothing is to move" in result.stdout
+        assert "nothing is left to move" in result.stdout
         slots = [sum(d["slots"] for d in drives_of(three, n))
                  for n in range(1, 5)]
         assert max(slots) - min(slots) <= 0.1 * sum(slots) / 4, slots

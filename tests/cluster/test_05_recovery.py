@@ -172,7 +172,7 @@ def test_a_cluster_is_restored_from_a_backup(three):
     os.mkdir(alone)
     shutil.copy(os.path.join(first.data, "master.key"), alone)
     refused = catalogue("restore", "--data", alone, "--from", path, ok=False)
-    assert "is of a cluster" in refused.stderr
+    assert "belongs to a cluster" in refused.stderr
 
 
 def test_a_stopped_server_is_verified_by_itself(three):

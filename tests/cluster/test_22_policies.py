@@ -54,7 +54,7 @@ def test_each_bucket_has_its_policy_and_the_mover_sees_to_all():
                 put[bucket, key] = body(key)
         refused = members[1].cli("bucket", "set", "one", "--ec", "12+2+2")
         assert refused.returncode != 0
-        assert "needs 16 of them" in refused.stdout + refused.stderr
+        assert "needs 16 drives" in refused.stdout + refused.stderr
 
         def reads(from_members):
             for (bucket, key), want in put.items():

@@ -114,7 +114,7 @@ def test_a_policy_keeps_every_server_in_its_zones(tmp_path):
         assert "rules[1].recode.ec" in refused.stderr, refused
         assert one.status()["cluster"]["layout"]["groups"] == 256
         told = one.cli("policy", "dry-run", str(file))
-        assert "stands in us" in told.stdout, told
+        assert "is in zone us" in told.stdout, told
         refused = one.cli("policy", "apply", str(file))
         assert refused.returncode != 0 and " in us)" in refused.stderr, refused
         assert one.cli("node", "remove", "3").returncode == 0

@@ -187,7 +187,7 @@ def test_a_refused_start_takes_no_new_drive(tmp, make_server):
     s = make_server("--ec", "2+1", "--segment-bytes=8MiB", *drives)
     s.stop()
     s.flags.append(f"--drive={tmp}/new")
-    with pytest.raises(AssertionError, match="made over 3 drives"):
+    with pytest.raises(AssertionError, match="made with 3 drives"):
         s.start()
     s.flags.pop()
     s.start()
@@ -208,12 +208,12 @@ def test_a_failed_drive_is_removed_and_its_disk_replaced(make_server, restart):
         return json.loads(s.cli("status", "--json", check=False).stdout
                           )["drives"][2]
 
-    assert "drive 2 is well" in remove("2")
+    assert "drive 2 is healthy" in remove("2")
     assert "no drive 77" in remove("77")
     held = row()["shards"]
     shutil.rmtree(s.drive(2))
     eventually(lambda: row()["state"] == "failed", what="the loss")
-    assert "the place stays" in remove("2")
+    assert "once it has a new disk" in remove("2")
     if restart:
         s.stop()
     os.mkdir(s.drive(2))

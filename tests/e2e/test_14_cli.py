@@ -45,7 +45,7 @@ def test_a_bucket_that_is_there_is_left_as_it_is(server, s3):
     server.cli("mb", "s3://cli-there")
     s3.put_bucket_acl(Bucket="cli-there", ACL="public-read")
     again = server.cli("mb", "s3://cli-there", check=False)
-    assert again.returncode == 1 and b"is there already" in again.stderr
+    assert again.returncode == 1 and b"already exists" in again.stderr
     server.cli("mb", "--ignore-existing", "s3://cli-there")
     server.cli("bench", "put", "--bucket", "cli-there", "--duration", "20ms")
     assert grants() == 2
@@ -152,7 +152,7 @@ def test_several_folders_keep_their_names(server, raw, tmp):
     server.cli("cp", "-r", "--no-clobber", sources[0], "s3://cli-many/to/one")
     done = server.cli("cp", "--no-clobber", sources[2], "s3://cli-many/to/",
                       check=False)
-    assert done.returncode == 1 and b"is there already" in done.stderr
+    assert done.returncode == 1 and b"already exists" in done.stderr
     assert raw.get("cli-many", "to/three").body == b"three"
 
 
@@ -166,7 +166,7 @@ def test_no_copy_replaces_another_of_the_same_command(server, raw, tmp):
     done = server.cli("cp", "-r", "s3://cli-self/a", "s3://cli-self/",
                       check=False)
     assert done.returncode == 1
-    assert b"a/a/x: not copied: would replace a part" in done.stderr
+    assert b"a/a/x: not copied: would overwrite another" in done.stderr
     assert raw.get("cli-self", "a/x").body == b"a/x"
     assert raw.get("cli-self", "x").body == b"a/x"
     done = server.cli("cp", "-r", "s3://cli-self", tmp, check=False)

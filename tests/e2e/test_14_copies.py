@@ -29,8 +29,8 @@ def test_odd_keys_are_files_within_the_folder(server, s3, bucket, tmp):
     done = server.cli("cp", "-r", f"s3://{bucket}", to, check=False)
     assert done.returncode == 1
     told = done.stderr.decode()
-    for key, why in (("../out", "would leave the folder"),
-                     ("in/../../out", "would leave the folder"),
+    for key, why in (("../out", "the key would lead outside"),
+                     ("in/../../out", "the key would lead outside"),
                      ("twice//k", "another key maps to the same file"),
                      ("full/", "is not a valid file name"),
                      ("", "5 not copied")):
@@ -98,7 +98,7 @@ def test_objects_go_to_another_store_with_what_they_have(stores, s3, bucket):
     assert godwit("cp", "--quiet", *one).stderr == ""
     s3.put_object(Bucket=bucket, Key="outside", Body=b"changed")
     done = godwit("cp", "--no-clobber", *one)
-    assert done.returncode == 1 and "is there already" in done.stderr
+    assert done.returncode == 1 and "already exists" in done.stderr
     assert there.get_object(Bucket="photos", Key="outside")[
         "Body"].read() == b"no"
 
@@ -132,8 +132,8 @@ def test_stores_that_are_not_named_well_are_refused(stores, tmp):
             (("--from-profile", "none", "s3://a/k", tmp),
              "no section [none]"),
             (("--from-profile", "old", tmp, "s3://b/k"),
-             "--from-profile: SOURCE is not in a store"),
+             "--from-profile: SOURCE does not begin with s3://"),
             (("--to-endpoint", new.endpoint, "s3://b/k", tmp),
-             "--to-endpoint: TARGET is not in a store")):
+             "--to-endpoint: TARGET does not begin with s3://")):
         done = godwit("cp", *words)
         assert done.returncode in (1, 2) and why in done.stderr, done.stderr

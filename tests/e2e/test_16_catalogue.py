@@ -115,7 +115,7 @@ def test_what_is_no_whole_backup_is_refused(make_server, tmp):
     s.raw().request("PUT", "bkt")
     path = kept(s, tmp)
     refused(catalogue("backup", "--data", s.data, "--output", path),
-            path, "is there already")
+            path, "already exists")
     refused(catalogue("restore", "--data", s.data, "--from", path),
             "another godwit server uses")
     refused(catalogue("recover", "--data", s.data), "--yes")
@@ -123,9 +123,9 @@ def test_what_is_no_whole_backup_is_refused(make_server, tmp):
     with open(path, "rb") as file:
         whole = file.read()
     bad = os.path.join(tmp, "bad")
-    for change, word in [(whole[:-1], "is torn"), (whole[:100], "is torn"),
-                         (whole + b"x", "is torn"),
-                         (b"x" + whole[1:], "is no backup"),
+    for change, word in [(whole[:-1], "is truncated"), (whole[:100], "is truncated"),
+                         (whole + b"x", "is truncated"),
+                         (b"x" + whole[1:], "is not a catalogue backup"),
                          (whole[:5000] + b"\0\xff" + whole[5002:],
                           "SHA-256")]:
         with open(bad, "wb") as file:
@@ -137,7 +137,7 @@ def test_what_is_no_whole_backup_is_refused(make_server, tmp):
                       kept(other, tmp, "other"), "--force"),
             "another cluster")
     for what in ("recover", "rejoin"):
-        refused(catalogue(what, "--data", s.data, "--yes"), "stands alone")
+        refused(catalogue(what, "--data", s.data, "--yes"), "not in a cluster")
     refused(catalogue("backup", "--data", os.path.join(tmp, "none"),
                       "--output", bad), "No such file")
     s.start()

@@ -59,7 +59,7 @@ def test_key_makes_a_private_file_and_never_replaces_one(tmp, key):
     before = read(path)
     assert b"AGE-SECRET-KEY-1" in before and to.encode() in before
     again = godwit("identity", "create", "--output", path, status=1)
-    assert b"is there already" in again.stderr
+    assert b"already exists" in again.stderr
     assert read(path) == before
     assert godwit("identity", "show", path).stdout.decode().split() == [to]
     printed = godwit("identity", "create").stdout
@@ -164,7 +164,7 @@ def test_what_does_not_open_leaves_no_file(server, raw, tmp, key):
             ("right", other, b"not sealed to this identity"),
             ("changed", path, b"tag does not match"),
             ("cut", path, b"tag does not match"),
-            ("plain", path, b"not sealed: neither an envelope")):
+            ("plain", path, b"not sealed: neither in Godwit's format")):
         for command in (("cp", "--identity", identity, "s3://shut/" + name,
                          back),
                         ("cat", "--identity", identity, "s3://shut/" + name)):

@@ -63,7 +63,7 @@ def test_what_cannot_be_set_is_refused(server, bucket):
         assert done.returncode != 0
         return done.stderr
     assert b"zstd or off" in says("set", bucket, "--compression", "gzip")
-    assert b"an option to set" in says("set", bucket)
+    assert b"at least one option" in says("set", bucket)
     assert b"bucket" in says("show", "no-such-bucket")
     assert b"not the name" in says("show", f"s3://{bucket}/key")
     assert b"expected show" in says("drop", bucket)
@@ -240,7 +240,7 @@ def test_each_policy_bears_what_it_promises(six):
 def test_what_the_drives_cannot_hold_is_refused_with_what_it_would_bear(six):
     done = six.cli("bucket", "set", "bkt", "--ec", "6+2+2", check=False)
     assert done.returncode != 0
-    assert b"needs 10 of them" in done.stderr, done.stderr
+    assert b"needs 10 drives" in done.stderr, done.stderr
     assert b"survives the loss of any 1 drive" in done.stderr
     for bad in ("4", "17+2", "4+2+9", "x"):
         assert six.cli("bucket", "set", "bkt", "--ec", bad,

@@ -403,7 +403,7 @@ def test_the_ports_own_certificate_is_no_device(server, tmp_path):
     d.certificate_path = os.path.join(folder, "https.crt")
     d.key_path = os.path.join(folder, "https.key")
     reply = d.put("x/a", b"no")
-    assert reply.status == 403 and "not that of a device" in str(reply.body)
+    assert reply.status == 403 and "not belong to a device" in str(reply.body)
 
 
 def test_renewal_by_the_same_and_by_another_key(server, tmp_path):

@@ -161,7 +161,7 @@ def test_a_catalogue_that_was_set_aside_has_it_still(make_server, tmp):
     s.start()
     aside, = glob.glob(os.path.join(s.data, "meta.aside-*"))
     asked = erase(s, "s3://people/ann", "--wait", check=False)
-    assert asked.returncode == 1 and f"{aside} has" in asked.stderr, asked
+    assert asked.returncode == 1 and f"{aside} still" in asked.stderr, asked
     number = number_of(asked)
     said = show(s, number)
     assert (said["state"], said["clean"], said["unclean"], said["aside"]) == (
@@ -185,7 +185,7 @@ def test_what_is_kept_blocks_and_goes_when_it_may(store, s3, bucket):
                   ObjectLockMode="COMPLIANCE",
                   ObjectLockRetainUntilDate=until)
     dry = erase(store, f"s3://{bucket}", "--recursive", "--dry-run").stdout
-    assert "1 on hold and 1 retained" in dry
+    assert "1 versions on hold and 1 retained" in dry
     asked = erase(store, f"s3://{bucket}", "--recursive", "--wait",
                   check=False)
     assert asked.returncode == 1 and "blocked" in asked.stderr
@@ -257,7 +257,7 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
                            ("b", "key destroyed", 1)):
         assert s3.get_object(Bucket=bucket, Key="b")["Body"].read() == \
             blob(9000, 1)
-        assert "unless a copy has it" in erase(
+        assert "unless copies share them" in erase(
             store, f"s3://{bucket}/{key}", "--dry-run").stdout
         number = number_of(erase(store, f"s3://{bucket}/{key}", "--wait"))
         assert ("1 shared with a copy;" in
@@ -333,7 +333,7 @@ def test_what_is_asked_wrongly_is_refused_by_name(store, s3, bucket):
             ((f"s3://{bucket}",), "--recursive"),
             (("s3://",), "bucket"),
             ((f"s3://{bucket}/k", "--subject", "a=b"), "need a whole bucket"),
-            ((f"s3://{bucket}", "--subject", "ab"), "no policy"),
+            ((f"s3://{bucket}", "--subject", "ab"), "names no subject"),
             ((f"s3://{bucket}", "--subject", "A B=c"), "field"),
             ((f"s3://{bucket}/k", "--version", "zz"), "version id"),
             ((f"s3://{bucket}/k", "--version", "null", "--recursive"), "one"),

@@ -129,7 +129,7 @@ def test_the_command_line_signs_with_the_token(store, tmp_path):
     assert store.cli("cat", "s3://alices/in/k", "--profile", "temp", env={
         "AWS_SHARED_CREDENTIALS_FILE": str(file)}).stdout == b"body"
     bench = store.cli("bench", "put", env=env, check=False)
-    assert bench.returncode == 1 and b"of a session" in bench.stderr
+    assert bench.returncode == 1 and b"not temporary" in bench.stderr
 
 
 def test_get_session_token_and_caller_identity(store):

@@ -510,7 +510,7 @@ def test_access_logs_wait_for_a_key_that_is_disabled(logging_store):
     s.cli("kms", "disable", "shut")
     enable(s3, "patient", "shut", "")
     s3.head_bucket(Bucket="patient")
-    eventually(lambda: "access log is not delivered" in s.log())
+    eventually(lambda: "could not deliver an access log" in s.log())
     s.cli("kms", "enable", "shut")
     eventually(lambda: "REST.HEAD.BUCKET" in {
         x["operation"] for x in log_lines(s3, "shut", "")})

@@ -83,7 +83,7 @@ def test_without_the_right_key_nothing_starts(store, tmp):
     assert f"{path}: is missing" in refused(s)
     assert not os.path.exists(path)  # another would open nothing either
     write(path, "00" * 32)
-    assert f"{path}: does not open the key s3" in refused(s)
+    assert f"{path}: cannot decrypt the key s3" in refused(s)
     write(path, "00" * 31)
     assert f"{path}: line 1: is not 64 hex digits" in refused(s)
     s.flags += ["--master-key", "none"]
@@ -111,15 +111,15 @@ def test_it_comes_from_where_the_operator_keeps_it(store, tmp):
     assert opens(s)
     s.stop()
     s.flags[-1] = "exit 7"
-    assert "exit 7: ended with status 7" in refused(s)
-    assert "give one of" in refused(s, "--master-key", path)
+    assert "exit 7: exited with status 7" in refused(s)
+    assert "give only one of" in refused(s, "--master-key", path)
     write(path, "correct horse battery staple")
     p = store("--master-key-passphrase", path)
     p.restart()
     assert opens(p)
     p.stop()
     write(path, "wrong horse battery staple")
-    assert "does not open the key s3" in refused(p)
+    assert "cannot decrypt the key s3" in refused(p)
 
 
 def check_audit(s, old):
@@ -127,7 +127,7 @@ def check_audit(s, old):
     said = s.cli("audit", "verify", check=False)
     new = json.loads(s.cli("audit", "level", "--json").stdout)["key"]
     assert said.returncode == 1 and old != new
-    for word in old, new, "name both by --key":
+    for word in old, new, "pass both with --key":
         assert word in said.stderr.decode(), said
     said = s.cli("audit", "verify", "--key", old, "--key", new)
     assert f"{old} {new}" in said.stdout.decode()
@@ -155,7 +155,7 @@ def test_another_takes_its_place(store):
     assert s.raw().put(s.bucket, "k2", BODY, S3).status == 200
     s.stop()
     write(path, old.strip())
-    assert "does not open" in refused(s)
+    assert "cannot decrypt" in refused(s)
 
 
 # Long enough not to stand in sealed bytes by chance, as one of three letters did.
@@ -181,7 +181,7 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
     def state():
         return s.cli("erase", "ls").stdout
 
-    assert b"backups from before have" in state(), said
+    assert b"earlier backups contain" in state(), said
 
     def restore(*more):
         return subprocess.run(
@@ -190,10 +190,10 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
             env=environment())
 
     s.cli("kms", "root", "rotate")
-    assert b"no backup from before opens" in state()
+    assert b"earlier backups can no longer" in state()
     s.stop()
     done = restore()
-    assert done.returncode != 0 and "is sealed by the root key" in done.stderr
+    assert done.returncode != 0 and "is encrypted with the root key" in done.stderr
     # Who kept the key of that day has it all: this is what the key is for.
     done = restore("--master-key", old)
     assert done.returncode == 0, done

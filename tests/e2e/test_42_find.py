@@ -86,7 +86,7 @@ def test_pages_go_on_where_they_ended(store, photos):
 def test_a_mistake_is_told_with_its_column(store, photos):
     reply = ask(store, photos, "size > 1 & size < 2")
     assert (reply.status, reply.code) == (400, "InvalidArgument")
-    assert b"column 10: and, or or the end expected" in reply.body
+    assert b"column 10: 'and', 'or' or the end expected" in reply.body
 
 
 def test_who_may_list_but_not_read_finds_no_more_than_a_listing(store, photos):

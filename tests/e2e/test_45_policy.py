@@ -266,8 +266,8 @@ def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
     write(residency={"data": ["de-1"]})
     no_zones, no_key = dry_run()
     assert no_zones.startswith("residency.data: ")
-    assert no_key == ("rules[0].privacy.key: there is no key lacking (godwit "
-                      "kms create lacking)")
+    assert no_key == ("rules[0].privacy.key: there is no key lacking; create it "
+                      "with godwit kms create lacking")
     said = server.cli("policy", "dry-run", str(file)).stdout.decode()
     assert f"it would be refused: {no_key}\n" in said
     write()

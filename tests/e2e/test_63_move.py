@@ -160,4 +160,4 @@ def test_what_cannot_come_is_told(stores):
     assert "no-such-bucket" in told
     assert new.get_bucket_cors(Bucket="loud")["CORSRules"]
     _, told = move("--from-endpoint", new.meta.endpoint_url, ok=False)
-    assert "is this store itself" in told
+    assert "are the same store" in told

@@ -78,9 +78,9 @@ static void what_is_no_text_is_refused_with_its_line(void **state)
         {BYTES("a\nb\xfc\n"), "line 2 is neither UTF-8 nor UTF-16"},
         {BYTES("a#\xfc"), "line 1 is neither UTF-8 nor UTF-16"},
         {BYTES("a\nb\nc\0d"), "line 3 has a NUL byte"},
-        {BYTES("\xff\xfe{\0\n\0}"), "line 2 has half a character"},
-        {BYTES("\xff\xfe\x34\xd8x\0"), "line 1 has half a character"},
-        {BYTES("\xff\xfe\x1e\xdd"), "line 1 has half a character"},
+        {BYTES("\xff\xfe{\0\n\0}"), "line 2 has an unpaired"},
+        {BYTES("\xff\xfe\x34\xd8x\0"), "line 1 has an unpaired"},
+        {BYTES("\xff\xfe\x1e\xdd"), "line 1 has an unpaired"},
     };
 
     (void)state;

@@ -244,7 +244,7 @@ static void keys_are_files_within_their_folder(void **state)
     }
     for (size_t i = 0; i < COUNT(outside); i++) {
         assert_string_equal(download_name(outside[i], &name),
-                            "would leave the folder");
+                            "the key would lead outside the target folder");
     }
     for (size_t i = 0; i < COUNT(folders); i++) {
         assert_string_equal(download_name(folders[i], &name),

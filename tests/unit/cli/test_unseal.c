@@ -118,8 +118,8 @@ static void what_is_not_sealed_is_refused(void **state)
     for (size_t len = 0; len < 40; len++) {
         err.text[0] = '\0';
         assert_int_equal(unseal_all(&b, 7, &out, &err), ERR_BAD_INPUT);
-        assert_string_equal(err.text,
-                            "not sealed: neither an envelope nor an age file");
+        assert_string_equal(
+            err.text, "not sealed: neither in Godwit's format nor an age file");
         buf_char(&b, 'x');
     }
     assert_int_equal(out.len, 0);
@@ -188,7 +188,7 @@ static void bad_identity_files_say_where(void **state)
     assert_non_null(strstr(err.text, "/key:2: not an identity"));
     free(text);
     assert_int_equal(read_text("# nothing\n", &got, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "/key: no identity in it"));
+    assert_non_null(strstr(err.text, "/key: contains no identity"));
     for (int i = 0; i <= UNSEAL_IDENTITIES_MAX; i++) {
         buf_printf(&many, "%s\n", secret);
     }

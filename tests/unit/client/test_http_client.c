@@ -172,7 +172,7 @@ static void a_broken_source_breaks_the_request(void **state)
     assert_string_equal(err.text, "as told");
     stream = (struct stream){.data = data, .len = 10, .step = 10};
     assert_int_equal(http_client_request(c, &q, &r, &err), ERR_IO);
-    assert_non_null(strstr(err.text, "ends before"));
+    assert_non_null(strstr(err.text, "shorter than"));
     http_client_free(c);
     canned_stop(s);
 }

@@ -248,7 +248,7 @@ static void a_bad_token_lets_nobody_in_and_says_why(void **state)
     /* Of another cluster. */
     pki_token_new(ca, &other);
     pki_token_format(&other, text);
-    must_refuse(w, text, ERR_DENIED, "not of the token's cluster");
+    must_refuse(w, text, ERR_DENIED, "not belong to the token's cluster");
     free(t);
     /* Too late. */
     t = token(&w->sites[1], 20, 1);

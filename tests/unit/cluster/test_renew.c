@@ -562,7 +562,7 @@ static void what_fails_is_said_once_an_hour_and_louder_at_the_end(void **state)
     clock_sleep_ms(1100);
     atomic_store(&ahead_ms, 60000);
     await_line(1, "level=warn", "certificate not renewed",
-               "no other server is reachable; it ends in 28 days", line,
+               "no other server is reachable; it expires in 28 days", line,
                sizeof line);
     clock_sleep_ms(1200); /* some rounds */
     assert_int_equal(
@@ -572,8 +572,8 @@ static void what_fails_is_said_once_an_hour_and_louder_at_the_end(void **state)
                sizeof line);
     atomic_store(&back_ms, (uint64_t)0 - 23 * DAY_MS); /* later */
     atomic_store(&ahead_ms, 60000 + 2 * HOUR_MS);
-    await_line(1, "level=error", "certificate not renewed", "it ends in 5 days",
-               line, sizeof line);
+    await_line(1, "level=error", "certificate not renewed",
+               "it expires in 5 days", line, sizeof line);
     atomic_store(&back_ms, (uint64_t)0 - 30 * DAY_MS);
     atomic_store(&ahead_ms, 60000 + 3 * HOUR_MS);
     await_line(1, "level=error", "certificate not renewed", "it ended 1 days",

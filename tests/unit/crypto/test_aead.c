@@ -84,7 +84,8 @@ static void open_refuses_every_flipped_bit_and_wipes(void **state)
         assert_int_equal(aead_open(a_key, a_nonce, "ad", 2, sealed,
                                    sizeof sealed, out, &err),
                          ERR_MISMATCH);
-        assert_string_equal(err.text, "sealed bytes: the tag does not match");
+        assert_string_equal(
+            err.text, "sealed bytes: the authentication tag does not match");
         assert_memory_equal(out, zeros, sizeof out);
         sealed[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
@@ -226,8 +227,9 @@ static void segment_does_not_open_elsewhere(void **state)
     /* Reordering. */
     assert_int_equal(aead_stream_open(s, 0, false, sealed, len, out, &err),
                      ERR_MISMATCH);
-    assert_string_equal(err.text,
-                        "segment 0: sealed bytes: the tag does not match");
+    assert_string_equal(
+        err.text,
+        "segment 0: sealed bytes: the authentication tag does not match");
     assert_int_equal(aead_stream_open(other, 1, false, sealed, len, out, NULL),
                      ERR_MISMATCH);
     free(plain);

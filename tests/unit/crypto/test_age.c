@@ -257,7 +257,8 @@ static void a_file_by_passphrase_is_named(void **state)
     assert_int_equal(read_file(&own[0], (const uint8_t *)file, sizeof file - 1,
                                5, &out, &err),
                      ERR_UNSUPPORTED);
-    assert_string_equal(err.text, "age file: sealed by passphrase");
+    assert_string_equal(err.text,
+                        "age file: passphrase encryption is not supported");
     buf_free(&out);
 }
 

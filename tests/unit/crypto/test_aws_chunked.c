@@ -395,12 +395,12 @@ static void broken_framing_is_refused_with_its_reason(void **state)
         {"1\r\na\n", "no CRLF after"},
         {"1\r\na\ra", "no CRLF after"},
         {"0\r\n\n", "LF without CR"},
-        {"0\r\n\r\n\r\n", "bytes after the end"},
-        {"0\r\n\r\nx", "bytes after the end"},
+        {"0\r\n\r\n\r\n", "extra bytes"},
+        {"0\r\n\r\nx", "extra bytes"},
         {"0\r\nx-amz-other:1\r\n", "x-amz-other was not declared"},
-        {"0\r\n" CRC ":1\r\n" CRC ":1\r\n", "comes twice"},
-        {"0\r\n" CRC "\r\n", "not name:value"},
-        {"0\r\n:1\r\n", "not name:value"},
+        {"0\r\n" CRC ":1\r\n" CRC ":1\r\n", "appears twice"},
+        {"0\r\n" CRC "\r\n", "form name:value"},
+        {"0\r\n:1\r\n", "form name:value"},
         {"0\r\nx-amz-trailer-signature:" SEED "\r\n", "not expected"},
     };
     (void)state;

@@ -116,8 +116,9 @@ static void unwrap_refuses_changes_cuts_and_other_contexts(void **state)
     assert_int_equal(
         keyring_unwrap(f->keys, "bucket/kez", 10, w, WRAPPED, out, &err),
         ERR_MISMATCH);
-    assert_string_equal(err.text,
-                        "keyring: key 1: sealed bytes: the tag does not match");
+    assert_string_equal(
+        err.text,
+        "keyring: key 1: sealed bytes: the authentication tag does not match");
     for (size_t i = 4; i < WRAPPED; i++) {
         w[i] ^= 0x10;
         assert_int_equal(unwrap(f, w), ERR_MISMATCH);
@@ -174,7 +175,7 @@ static void shredded_key_opens_nothing_and_its_number_is_not_reused(
             keyring_unwrap(f->keys, "bucket/key", 10, two, WRAPPED, out, &err),
             ERR_NOT_FOUND);
         assert_string_equal(err.text,
-                            "keyring: key 2 is not there or was shredded");
+                            "keyring: key 2 does not exist or was shredded");
         assert_int_equal(keyring_shred(f->keys, 2, NULL), ERR_NOT_FOUND);
         reopen(f);
     }
@@ -304,7 +305,7 @@ static void lines_that_make_no_sense_are_refused(void **state)
     assert_non_null(strstr(err.text, "it holds no key"));
     assert_int_equal(open_lines(f, "1 " K64 "\n1 " K64 "\n", &err),
                      ERR_CORRUPT);
-    assert_non_null(strstr(err.text, "key 2 is not a number and a key"));
+    assert_non_null(strstr(err.text, "key 2: expected a number and a key"));
     assert_int_equal(open_lines(f, "2 " K64 "\n1 " K64 "\n", NULL),
                      ERR_CORRUPT);
     assert_int_equal(open_lines(f, "0 " K64 "\n", NULL), ERR_CORRUPT);

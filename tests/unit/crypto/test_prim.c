@@ -369,8 +369,9 @@ static void opening_refuses_every_flipped_bit_and_wipes(void **state)
             assert_int_equal(prim_open(algorithm, key, nonce, "ad", 2, sealed,
                                        sizeof sealed, out, &err),
                              ERR_MISMATCH);
-            assert_string_equal(err.text,
-                                "sealed bytes: the tag does not match");
+            assert_string_equal(
+                err.text,
+                "sealed bytes: the authentication tag does not match");
             assert_memory_equal(out, zeros, sizeof out);
             sealed[bit / 8] ^= (uint8_t)(1u << bit % 8);
         }

@@ -145,13 +145,13 @@ static void what_is_no_key_is_refused(void **state)
     refused(HALF "x0112233445566778899aabbccddeeff", NULL,
             "F: line 1: is not 64 hex digits");
     refused("# " KEY, NULL, "F: line 1: is not 64 hex digits");
-    refused("", NULL, "F: there is no key in it");
-    refused("\n \r\n", NULL, "F: there is no key in it");
+    refused("", NULL, "F: contains no key");
+    refused("\n \r\n", NULL, "F: contains no key");
     refused(KEY "\n" KEY "\n" KEY "\n" KEY "\n" KEY "\n" KEY "\n" KEY "\n" KEY
                 "\n" KEY,
             NULL, "F: more than 8 keys");
     refused("elevenbytes\n", salt,
-            "F: line 1: is a passphrase of fewer than 12 bytes");
+            "F: line 1: the passphrase must have at least 12 bytes");
 }
 
 /* hashlib.scrypt(b"correct horse battery", salt=bytes(range(16)), n=2**17, r=8,
@@ -182,9 +182,9 @@ static void a_command_prints_keys(void **state)
     assert_int_equal(root_keys_ask("echo " KEY, &got, NULL), 0);
     assert_int_equal(got.count, 1);
     assert_int_equal(root_keys_ask("echo " KEY "; exit 3", &got, &err), ERR_IO);
-    assert_string_equal(err.text, "echo " KEY "; exit 3: ended with status 3");
+    assert_string_equal(err.text, "echo " KEY "; exit 3: exited with status 3");
     assert_int_equal(root_keys_ask("true", &got, &err), ERR_CORRUPT);
-    assert_string_equal(err.text, "true: there is no key in it");
+    assert_string_equal(err.text, "true: contains no key");
 }
 
 static void marks_tell_keys_apart(void **state)

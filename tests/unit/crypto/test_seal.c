@@ -241,8 +241,7 @@ static void impossible_body_sizes_are_refused(void **state)
             seal_text_size(SEAL_SALT + SEAL_CHUNK_SEALED + n, &size, &err),
             ERR_CORRUPT);
     }
-    assert_string_equal(err.text,
-                        "sealed text: 65568 is not a possible length");
+    assert_string_equal(err.text, "sealed text: invalid length 65568");
     assert_int_equal(seal_text_size(UINT64_MAX, &size, NULL), ERR_CORRUPT);
 }
 
@@ -377,8 +376,8 @@ static void chunks_moved_dropped_or_repeated_are_found(void **state)
     swap(body + unit, body + 2 * unit, unit);
     assert_shut(&b, text, len, &err);
     assert_string_equal(err.text,
-                        "sealed text: chunk 1: sealed bytes: the tag "
-                        "does not match");
+                        "sealed text: chunk 1: sealed bytes: the "
+                        "authentication tag does not match");
     swap(body + unit, body + 2 * unit, unit);
     swap(body + 2 * unit, body + 3 * unit, unit); /* the last, too */
     assert_shut(&b, text, len, &err);
@@ -390,8 +389,8 @@ static void chunks_moved_dropped_or_repeated_are_found(void **state)
     b.len -= unit; /* the last one dropped */
     assert_shut(&b, text, len, &err);
     assert_string_equal(err.text,
-                        "sealed text: chunk 2: sealed bytes: the tag "
-                        "does not match");
+                        "sealed text: chunk 2: sealed bytes: the "
+                        "authentication tag does not match");
     b.len += unit;
     memmove(body, body + unit, 3 * unit); /* the first dropped */
     b.len -= unit;
@@ -465,9 +464,10 @@ static void heads_that_cannot_be_are_named(void **state)
         {0, 'X', ERR_CORRUPT, "envelope: not one"},
         {4, 2, ERR_VERSION, "envelope: version 2"},
         {5, 0x82, ERR_UNSUPPORTED, "envelope: flags 0x82"},
-        {6, 95, ERR_CORRUPT, "envelope: header of 95 bytes"},
-        {7, 0xff, ERR_CORRUPT, "envelope: header of 65376 bytes"},
-        {10, 1, ERR_CORRUPT, "seal: link 65536 of at most 65536"},
+        {6, 95, ERR_CORRUPT, "envelope: invalid header size of 95 bytes"},
+        {7, 0xff, ERR_CORRUPT, "envelope: invalid header size of 65376 bytes"},
+        {10, 1, ERR_CORRUPT,
+         "seal: ratchet link 65536 is above the maximum of 65536"},
         {12, 'X', ERR_CORRUPT, "seal header: wrong magic number"},
     };
     struct seal_segment *s = segment_for(1, AES);
@@ -591,7 +591,8 @@ static void ranges_open_by_themselves(void **state)
         }
     }
     assert_int_equal(range_of(&root, &b, len, 1, 0, NULL, &err), ERR_RANGE);
-    assert_string_equal(err.text, "the sealed text has 196625 bytes");
+    assert_string_equal(
+        err.text, "the range is outside the 196625 bytes of the sealed text");
     assert_int_equal(range_of(&root, &b, 0, len + 1, 0, NULL, NULL), ERR_RANGE);
     assert_int_equal(range_of(&root, &b, 5, UINT64_MAX, 0, NULL, NULL),
                      ERR_RANGE);
@@ -652,7 +653,8 @@ static void a_range_fed_too_much_is_refused(void **state)
                            out, &made, NULL),
         0);
     assert_int_equal(seal_reader_final(r, out, &made, &err), ERR_MISMATCH);
-    assert_string_equal(err.text, "sealed text: more than was sealed");
+    assert_string_equal(err.text,
+                        "sealed text: extra bytes follow the last chunk");
     assert_int_equal(seal_reader_update(r, "x", 1, out, &made, NULL),
                      ERR_MISMATCH);
     assert_int_equal(seal_reader_final(r, out, &made, NULL), ERR_MISMATCH);

@@ -228,7 +228,8 @@ static void links_end_at_their_bound(void **state)
         assert_int_equal(seal_segment_next(g.segment, &key, NULL), 0);
     }
     assert_int_equal(seal_segment_next(g.segment, &key, &err), ERR_LIMIT);
-    assert_string_equal(err.text, "seal segment: all 65536 links are used");
+    assert_string_equal(err.text,
+                        "seal segment: all 65536 ratchet links are used up");
     assert_int_equal(seal_open_root(&g.own[0], g.header, g.len, &root, NULL),
                      0);
     assert_int_equal(seal_root_key(&root, SEAL_LINKS_MAX, &key, &err),
@@ -296,16 +297,17 @@ static void versions_and_algorithms_to_come_are_named(void **state)
     header[4] = 2;
     assert_int_equal(seal_header_parse(header, g.len, &parsed, &err),
                      ERR_VERSION);
-    assert_string_equal(err.text, "seal header: version 2");
+    assert_string_equal(err.text, "seal header: unknown version 2");
     header[4] = 1;
     header[5] = 1;
     assert_int_equal(seal_header_parse(header, g.len, &parsed, &err),
                      ERR_UNSUPPORTED);
-    assert_string_equal(err.text, "seal header: algorithm 1");
+    assert_string_equal(err.text, "seal header: unknown algorithm 1");
     header[5] = CHACHA;
     assert_int_equal(seal_open_root(&g.own[0], header, g.len, &root, &err),
                      ERR_MISMATCH);
-    assert_string_equal(err.text, "seal header: changed, or for another key");
+    assert_string_equal(err.text,
+                        "seal header: it was altered, or is for another key");
     seal_segment_free(g.segment);
 }
 

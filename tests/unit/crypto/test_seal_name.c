@@ -121,7 +121,8 @@ static void another_key_or_place_does_not_open(void **state)
     (void)state;
     assert_int_equal(opens(&others, &a, NULL, &err), ERR_MISMATCH);
     assert_string_equal(err.text,
-                        "sealed name: changed, moved, or of another key");
+                        "sealed name: it was altered, moved to another prefix, "
+                        "or sealed with another key");
     buf_append(&moved, b.data,
                (size_t)(strchr((char *)b.data, '/') - (char *)b.data));
     buf_str(&moved, strchr((char *)a.data, '/'));

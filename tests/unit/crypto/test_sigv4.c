@@ -318,7 +318,7 @@ static void malformed_authorization_is_refused_with_its_reason(void **state)
         {"AWS4-HMAC-SHA256 Credential=" ACCESS_KEY
          "/20130525/us-east-1/s3/aws4_request"
          ",SignedHeaders=" NAMES ",Signature=" SIGNATURE,
-         "20130525, is not that of the request, 20130524"},
+         "20130525, differs from the request's date, 20130524"},
     };
 
     (void)state;
@@ -593,7 +593,7 @@ static void malformed_query_is_refused_with_its_reason(void **state)
         {"SignedHeaders=host", "SignedHeaders=%zz", "X-Amz-SignedHeaders"},
         {"X-Amz-Signature=", "X-Amz-Signature=0", "64 hex digits"},
         {"X-Amz-Signature=", "X-Amz-S=", "64 hex digits"},
-        {"X-Amz-Date=", "X-Amz-Date=1&X-Amz-Date=", "X-Amz-Date comes twice"},
+        {"X-Amz-Date=", "X-Amz-Date=1&X-Amz-Date=", "X-Amz-Date appears twice"},
     };
     char *q = presign("", 60);
     struct sigv4_auth auth;

@@ -179,7 +179,7 @@ static void more_than_m_lost_is_refused(void **state)
     fill(&s, 4, 2);
     assert_int_equal(codec_rebuild(codec_get(4, 2), LEN, s.p, 0x07, 0x38, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "3 shards are left of the 4 that are needed");
+    assert_string_equal(err.text, "only 3 of the 4 required shards are left");
     assert_int_equal(codec_rebuild(codec_get(1, 2), LEN, s.p, 0, 7, &err),
                      ERR_UNAVAILABLE);
 }

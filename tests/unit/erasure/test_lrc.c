@@ -336,7 +336,7 @@ static void without_groups_any_k_are_read_and_data_first(void **state)
     assert_false(plan.local);
     assert_int_equal(lrc_plan(4, 0, 2, 0x07, 0x08, &plan, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "3 shards are left of the 4 that are needed");
+    assert_string_equal(err.text, "only 3 of the 4 required shards are left");
     assert_true(lrc_decodes(4, 0, 2, 0x3c));
     assert_false(lrc_decodes(4, 0, 2, 0x38));
 }

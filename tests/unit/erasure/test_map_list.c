@@ -135,10 +135,10 @@ static void each_condition_is_refused_by_name(void **state)
         uint8_t value;
         const char *says;
     } rows[] = {
-        {1, 0, "head"},   {1, 1, "head"},       {1, 33, "head"},
-        {1, 2, "left"},   {1, 4, "cut off"},    {2, 1, "head"},
-        {3, 1, "head"},   {8, 1, "version"},    {8, 3, "version"},
-        {9, 0, "policy"}, {7, 0xff, "cut off"},
+        {1, 0, "head"},         {1, 1, "head"},         {1, 33, "head"},
+        {1, 2, "extra"},        {1, 4, "truncated"},    {2, 1, "head"},
+        {3, 1, "head"},         {8, 1, "version"},      {8, 3, "version"},
+        {9, 0, "erasure code"}, {7, 0xff, "truncated"},
     };
     struct map_drive drives[FLEET_MAX];
     size_t count = fleet(drives, 6, 2);
@@ -215,9 +215,9 @@ static void what_the_drives_cannot_hold_is_refused(void **state)
                      ERR_PRECONDITION);
     assert_string_equal(
         err.text,
-        "6+2+2 should survive the loss of any 3 drives and needs 10 of them; "
-        "with the current drives it survives the loss of any 1 "
-        "drive, or any 1 node, or any 1 zone");
+        "6+2+2 should survive the loss of any 3 drives, and needs 10 drives; "
+        "with the current drives it survives the loss of any 1 drive, or any 1 "
+        "node, or any 1 zone");
     assert_int_equal(map_list_add(&l, rs42, &anywhere, drives, count, &err),
                      ERR_EXISTS);
     assert_int_equal(l.count, 1);

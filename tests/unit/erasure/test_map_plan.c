@@ -626,13 +626,11 @@ static void no_usable_drive_is_an_error(void **state)
     assert_int_equal(
         map_make((struct ec_policy){.k = 4, .m = 2}, 10, NULL, 0, &map, &err),
         ERR_UNAVAILABLE);
-    assert_string_equal(err.text,
-                        "placement map: no drive is up that may hold a shard");
+    assert_string_equal(err.text, "placement map: no usable drive is up");
     even_fleet(&f, 1, 1, 6);
     make(&f, (struct ec_policy){.k = 4, .m = 2}, &map);
     assert_int_equal(map_plan(&map, NULL, 0, &plan, &err), ERR_UNAVAILABLE);
-    assert_string_equal(err.text,
-                        "placement plan: no drive is up that may hold a shard");
+    assert_string_equal(err.text, "placement plan: no usable drive is up");
     f.drives[1].id = 0;
     assert_int_equal(map_plan(&map, f.drives, f.count, &plan, &err),
                      ERR_BAD_INPUT);

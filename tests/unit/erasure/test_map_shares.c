@@ -243,7 +243,7 @@ static void bad_lists_are_refused(void **state)
     (void)state;
     assert_int_equal(map_shares_new(NULL, 0, 6, 1, NULL, &s, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "no drive is up that may hold a shard");
+    assert_string_equal(err.text, "no usable drive is up");
     even(fleet, 1, 1, 3);
     fleet[2].id = 0;
     assert_int_equal(map_shares_new(fleet, 3, 6, 1, NULL, &s, &err),
@@ -257,7 +257,7 @@ static void bad_lists_are_refused(void **state)
     assert_int_equal(
         map_shares_new(fleet, PLACEMENT_DRIVES_MAX + 1, 6, 1, NULL, &s, &err),
         ERR_LIMIT);
-    assert_string_equal(err.text, "10001 drives are more than 10000");
+    assert_string_equal(err.text, "10001 drives exceed the maximum of 10000");
 }
 
 int main(void)

@@ -122,11 +122,10 @@ static void a_mistake_is_told_with_its_column(void **state)
         {"size", "column 5: a comparison is missing"},
         {"size >", "column 7: a value is missing"},
         {"size like 1",
-         "column 6: = != < <= > or >= for a size expected, not "
-         "like"},
-        {"key < a", "column 5: = != or like for a text expected, not <"},
+         "column 6: one of = != < <= > >= for a size expected, not like"},
+        {"key < a", "column 5: =, != or like for text expected, not <"},
         {"modified = 2026-01-01",
-         "column 10: < <= > or >= for a time expected, not ="},
+         "column 10: one of < <= > >= for a time expected, not ="},
         {"modified > yesterday",
          "column 12: a time such as 2026-01-31 or 2026-01-31T08:00:00Z "
          "expected, "
@@ -136,9 +135,8 @@ static void a_mistake_is_told_with_its_column(void **state)
          "not 2026-01-01"},
         {"key = \"open", "column 7: a value expected, not \"open"},
         {"key = \"\xc3\xa4\" nor",
-         "column 11: and, or or the end expected, "
-         "not nor"},
-        {"(size > 1", "column 10: and, or or ) is missing"},
+         "column 11: 'and', 'or' or the end expected, not nor"},
+        {"(size > 1", "column 10: 'and', 'or' or ')' is missing"},
         {"size > 1 and",
          "column 13: key, size, modified, age, type, etag, "
          "tag.NAME or meta.NAME is missing"},
@@ -172,15 +170,14 @@ static void parts_and_levels_have_bounds(void **state)
     }
     strcat(text, "(tag.a");
     assert_int_equal(find_expr_read(text, NOW, &e, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text,
-                        "column 33: an expression of fewer levels "
-                        "expected, not (");
+    assert_string_equal(
+        err.text, "column 33: an expression with less nesting expected, not (");
     strcpy(text, "tag.a");
     for (size_t i = 0; i < FIND_EXPR_NODES_MAX / 2; i++) {
         strcat(text, " or tag.a");
     }
     assert_int_equal(find_expr_read(text, NOW, &e, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "an expression of fewer parts"));
+    assert_non_null(strstr(err.text, "an expression with fewer terms"));
 }
 
 static void a_prefix_is_found_in_what_must_hold(void **state)

@@ -451,7 +451,7 @@ static void verify_finds_a_wrong_count(void **state)
     assert_int_equal(meta_db_exec(&b.db, "UPDATE usage SET bytes = 99", NULL),
                      0);
     assert_int_equal(meta_verify_on(&b.db, keep_defect, &defects), 1);
-    assert_non_null(strstr((char *)defects.data, "usage of a bucket"));
+    assert_non_null(strstr((char *)defects.data, "wrong usage count"));
     assert_int_equal(meta_db_exec(&b.db, "UPDATE usage SET bytes = 100", NULL),
                      0);
     buf_free(&defects);

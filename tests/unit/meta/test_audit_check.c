@@ -350,7 +350,7 @@ static void a_log_made_anew_needs_the_key(void **state)
     add_checkpoint(&m, secret);
     assert_int_equal(check_with(NULL, m.text.data, m.text.len, &err),
                      ERR_CORRUPT);
-    assert_non_null(strstr(err.text, ", and those before by "));
+    assert_non_null(strstr(err.text, ", but earlier ones by "));
     buf_free(&m.text);
 }
 

@@ -354,13 +354,13 @@ static void a_run_is_garbage_exactly_when_nothing_names_it(void **state)
     command_object_put(&b.command, "b", "again", NULL, &content, "e", "at", 2,
                        2);
     finds_damage(&b, "UPDATE run SET garbage = 9 WHERE refs = 1",
-                 "1 rows name it, and it is garbage");
-    finds_damage(&b, "UPDATE run SET refs = 0",
-                 "0 rows name it, and it is not");
+                 "1 references, but is garbage");
+    finds_damage(&b, "UPDATE run SET refs = 0", "0 references, but is not");
     id = number(&b, "SELECT id FROM garbage");
     buf_clear(&b.command);
     command_garbage_done(&b.command, &id, 1);
-    finds_damage(&b, "UPDATE run SET refs = 1, garbage = 0", "to be forgotten");
+    finds_damage(&b, "UPDATE run SET refs = 1, garbage = 0",
+                 "cannot be deleted");
     buf_clear(&b.command);
     base_close(&b);
 }

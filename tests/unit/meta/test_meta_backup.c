@@ -225,15 +225,15 @@ static void a_torn_file_is_refused_wherever_it_ends(void **state)
     assert_int_equal(fs_read(w->file, 1 << 24, &all, NULL), 0);
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
         fs_write(w->file, all.data, ends[i], 0600, NULL);
-        refused(w, ERR_CORRUPT, "is torn");
+        refused(w, ERR_CORRUPT, "is truncated");
     }
     for (size_t cut = 1; cut <= META_BACKUP_TAIL + 1; cut++) {
         fs_write(w->file, all.data, all.len - cut, 0600, NULL);
-        refused(w, ERR_CORRUPT, "is torn");
+        refused(w, ERR_CORRUPT, "is truncated");
     }
     buf_append(&all, "x", 1);
     fs_write(w->file, all.data, all.len, 0600, NULL);
-    refused(w, ERR_CORRUPT, "is torn");
+    refused(w, ERR_CORRUPT, "is truncated");
     buf_free(&all);
 }
 
@@ -248,7 +248,7 @@ static void one_wrong_byte_is_refused_wherever_it_is(void **state)
         all.data[i] ^= 0x10;
         fs_write(w->file, all.data, all.len, 0600, NULL);
         refused(w, ERR_CORRUPT,
-                i < 8     ? "is no backup"
+                i < 8     ? "is not a catalogue backup"
                 : i < 128 ? "header is damaged"
                           : "SHA-256 does not match");
         all.data[i] ^= 0x10;
@@ -341,7 +341,7 @@ static void only_the_root_key_of_its_day_opens_it(void **state)
     assert_int_equal(
         meta_backup_extract(w->file, 0, w->out, &later, &info, &err),
         ERR_DENIED);
-    assert_non_null(strstr(err.text, "is sealed by the root key"));
+    assert_non_null(strstr(err.text, "is encrypted with the root key"));
     assert_int_equal(meta_backup_extract(w->file, 0, w->out, NULL, &info, &err),
                      ERR_DENIED);
     assert_int_equal(

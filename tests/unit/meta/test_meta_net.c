@@ -603,7 +603,7 @@ static atomic_bool went_on;
 static void note_going_on(const char *line, void *arg)
 {
     quiet(line, arg);
-    if (strstr(line, "a copy goes on") != NULL) {
+    if (strstr(line, "resuming the download") != NULL) {
         atomic_store(&went_on, true);
     }
 }

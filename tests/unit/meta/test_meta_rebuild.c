@@ -289,7 +289,7 @@ static void what_does_not_fit_is_refused_and_changes_nothing(void **state)
     fs_write(w->file, all.data, all.len - 1, 0600, NULL);
     r = order(w, w->file, true);
     assert_int_equal(meta_rebuild(&r, &err), ERR_CORRUPT);
-    assert_non_null(strstr(err.text, "torn"));
+    assert_non_null(strstr(err.text, "truncated"));
     assert_int_equal(era_of(w->dir), 0);
     m = must_open(w->dir);
     assert_true(has(m, "old"));

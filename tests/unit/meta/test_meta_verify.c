@@ -85,22 +85,24 @@ static void broken_registry(struct meta_db *db)
     broken(db,
            "UPDATE server SET state = 2 WHERE id ="
            " (SELECT server FROM drive WHERE state <> 2 LIMIT 1)",
-           "drive of a server that was removed or is no node");
+           "drive of a server that was removed or lacks the role node");
     broken(db,
            "UPDATE server SET roles = 4 WHERE id ="
            " (SELECT server FROM drive WHERE state <> 2 LIMIT 1)",
-           "drive of a server that was removed or is no node");
-    broken(db, "UPDATE server SET state = 3", "out of its bounds: what=server");
-    broken(db, "UPDATE drive SET weight = 0", "out of its bounds: what=drive");
+           "drive of a server that was removed or lacks the role node");
+    broken(db, "UPDATE server SET state = 3",
+           "with an invalid field: what=server");
+    broken(db, "UPDATE drive SET weight = 0",
+           "with an invalid field: what=drive");
     broken(db, "INSERT INTO zone VALUES (65536, 'y')",
-           "out of its bounds: what=zone");
-    broken(db, "UPDATE token SET uses = -1", "token out of its bounds");
+           "with an invalid field: what=zone");
+    broken(db, "UPDATE token SET uses = -1", "token with an invalid field");
     broken(db, "UPDATE cluster SET next_server = 1",
-           "ids that the counters do not know");
+           "id counter that is not above the highest id in use");
     broken(db, "UPDATE cluster SET next_drive = 0",
-           "ids that the counters do not know");
+           "id counter that is not above the highest id in use");
     broken(db, "UPDATE cluster SET next_zone = 1",
-           "ids that the counters do not know");
+           "id counter that is not above the highest id in use");
     broken(db, "DELETE FROM cluster", "servers without a cluster");
     broken(db, "UPDATE server SET state = 2", "no server keeps the catalogue");
 }
@@ -111,19 +113,19 @@ static void broken_versions(struct meta_db *db)
            "DELETE FROM bucket WHERE id = (SELECT bucket FROM history LIMIT 1)",
            "object without a bucket");
     broken(db, "UPDATE bucket SET flags = 0",
-           "history in a bucket that never kept versions");
+           "older version in a bucket that never had versioning");
     broken(db, "UPDATE bucket SET flags = 4",
-           "bucket with Object Lock that does not keep versions");
+           "bucket with Object Lock but without versioning");
     broken(db, "UPDATE version SET flags = flags | 2",
-           "current version that is a marker");
+           "current version that is a delete marker");
     broken(db,
            "UPDATE version SET seq = 0 WHERE (bucket, key) IN"
            " (SELECT bucket, key FROM history)",
-           "current version that is a marker, or not the newest");
+           "current version that is a delete marker, or not the newest");
     broken(db,
            "DELETE FROM version WHERE (bucket, key) IN"
            " (SELECT bucket, key FROM history WHERE flags <> 2)",
-           "hidden key without a marker");
+           "key with no current version and no delete marker");
     broken(db,
            "UPDATE version SET flags = 1 WHERE (bucket, key) IN"
            " (SELECT bucket, key FROM history WHERE (flags & 1) <> 0)",
@@ -133,7 +135,7 @@ static void broken_versions(struct meta_db *db)
            " WHERE (flags & 2) = 0 LIMIT 1)",
            "object without a body");
     broken(db, "DELETE FROM history WHERE (flags & 2) = 0",
-           "body counted wrong");
+           "body with a wrong reference count");
 }
 
 static void every_broken_reference_is_reported(void **state)
@@ -155,8 +157,9 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db,
            "DELETE FROM body WHERE id = (SELECT body FROM version LIMIT 1)",
            "object without a body");
-    broken(&db, "UPDATE body SET refs = refs + 1", "body counted wrong");
-    broken(&db, "DELETE FROM version", "body counted wrong");
+    broken(&db, "UPDATE body SET refs = refs + 1",
+           "body with a wrong reference count");
+    broken(&db, "DELETE FROM version", "body with a wrong reference count");
     broken(&db,
            "UPDATE part SET body = 1 WHERE body ="
            " (SELECT body FROM part LIMIT 1)",
@@ -166,26 +169,28 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db,
            "UPDATE version SET size = size + 1 WHERE body IN"
            " (SELECT id FROM body WHERE kind = 3)",
-           "another size than its parts");
+           "differs from the sum of its parts");
     broken(&db,
            "UPDATE part SET offset = offset + 1 WHERE body IN"
            " (SELECT id FROM body WHERE kind = 3)",
            "part at a wrong offset");
     broken(&db, "UPDATE run SET refs = refs + 1 WHERE refs > 0",
-           "run named but not counted so");
+           "run with a wrong reference count");
     broken(&db, "DELETE FROM run WHERE refs > 0",
-           "run named but not counted so");
+           "run with a wrong reference count");
     broken(&db, "INSERT INTO run VALUES (1, 2, 3, 0)",
-           "run counted but not named");
+           "run with a reference count but no references");
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
-           "changes that are owed counted wrong");
-    broken(&db, "DELETE FROM bundled", "body in a bundle that does not know");
+           "wrong count of changes that await replication");
+    broken(&db, "DELETE FROM bundled",
+           "body that its shared chunk does not list");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "body in a bundle that does not know");
-    broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)", "holes of no bundle");
-    broken(&db, "DELETE FROM run WHERE refs = 0", "garbage without a run");
-    broken(&db, "DELETE FROM garbage", "not garbage");
-    broken(&db, "UPDATE state SET objects = objects + 1", "rows counted wrong");
+           "body that its shared chunk does not list");
+    broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
+           "deleted bytes recorded for a shared chunk that does not exist");
+    broken(&db, "DELETE FROM run WHERE refs = 0", "does not match its run");
+    broken(&db, "DELETE FROM garbage", "not marked as garbage");
+    broken(&db, "UPDATE state SET objects = objects + 1", "wrong row count");
     broken_versions(&db);
     broken_registry(&db);
     meta_db_close(&db);

@@ -252,7 +252,7 @@ static void a_peer_that_is_not_there_is_unavailable(void **state)
     assert_non_null(strstr(c.err.text, "127.0.0.1:1"));
     net_peer(w->one, 9, net_address(w->two)); /* another answers there */
     assert_int_equal(net_call_wait(w->one, 9, &c), ERR_UNAVAILABLE);
-    assert_non_null(strstr(c.err.text, "server 2 answers"));
+    assert_non_null(strstr(c.err.text, "belongs to server 2"));
 }
 
 static void *kill_two(void *arg)
@@ -321,7 +321,7 @@ static void a_peer_that_falls_silent_is_given_up(void **state)
     link_proxy_set(proxy, LINK_HOLD);
     c.timeout_ms = 10 * 60000;
     assert_int_equal(net_call_wait(w->one, 2, &c), ERR_UNKNOWN);
-    assert_non_null(strstr(c.err.text, "nothing was heard"));
+    assert_non_null(strstr(c.err.text, "nothing was received"));
     link_proxy_free(proxy);
 }
 
@@ -442,7 +442,7 @@ static void a_slow_resolver_stops_only_calls_to_that_name(void **state)
     net_peer(n, 2, net_address(w->two));
     for (int i = 0; i < 3; i++) { /* others are called meanwhile */
         assert_int_equal(net_call_wait(n, 1, &c), ERR_UNAVAILABLE);
-        assert_non_null(strstr(c.err.text, "is being looked up"));
+        assert_non_null(strstr(c.err.text, "has not finished"));
         assert_int_equal(net_call_wait(n, 2, &c), 0);
         forget(&c);
     }

@@ -140,7 +140,8 @@ static void a_range_outside_the_shard_is_refused(void **state)
     assert_int_equal(shard_put_wait(store, key(1), data, 100, NULL), 0);
     assert_int_equal(shard_get_wait(store, key(1), 0, 101, out, &err),
                      ERR_RANGE);
-    assert_string_equal(err.text, "drive 3: bytes 0+101 of a shard of 100");
+    assert_string_equal(err.text,
+                        "drive 3: range 0+101 is outside a shard of 100 bytes");
     assert_int_equal(shard_get_wait(store, key(1), 101, 1, out, NULL),
                      ERR_RANGE);
     assert_int_equal(shard_get_wait(store, key(1), 100, 0, out, NULL),
@@ -194,8 +195,8 @@ static void lengths_over_the_limits_are_refused(void **state)
     assert_int_equal(shard_put_wait(store, key(1), data, 900 << 10, &err), 0);
     assert_int_equal(shard_put_wait(store, key(2), data, MIB, &err), ERR_LIMIT);
     assert_string_equal(err.text,
-                        "drive 3: a shard of 1048576 bytes does not fit in a "
-                        "segment of 1048576");
+                        "drive 3: a shard of 1048576 bytes does not "
+                        "fit in a segment of 1048576");
 }
 
 static void what_waits_is_one_batch_in_the_order_asked(void **state)

@@ -244,7 +244,7 @@ static void a_wrong_field_is_named(void **state)
     assert_int_equal(decode_with(&asks[0], 28, ones, 4, &err), ERR_BAD_INPUT);
     assert_string_equal(err.text, "shard put: length: 4294967295");
     assert_int_equal(decode_with(&asks[0], 21, two, 1, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "shard put: a byte kept zero: 2");
+    assert_string_equal(err.text, "shard put: a reserved byte is not zero: 2");
     assert_int_equal(decode_with(&asks[1], 24, ones, 4, &err), ERR_BAD_INPUT);
     assert_string_equal(err.text, "shard get: offset: 4294967295");
     assert_int_equal(decode_with(&asks[1], 28, two, 1, &err), ERR_BAD_INPUT);

@@ -65,7 +65,7 @@ static void what_is_wrong_is_named_by_its_path(void **state)
     is_refused("{}", "version: is missing");
     is_refused("{\"version\":2}", "version: only version 1 exists");
     is_refused("{\"version\":1,\"bucket\":\"b\"}",
-               "bucket: a text of 3 to 63 bytes");
+               "bucket: a string of 3 to 63 bytes");
     is_refused("{\"version\":1,\"bucket\":\"clinic\"}", "rules: is missing");
     is_refused("{\"version\":1,\"rules\":[]}",
                "rules: an array of 1 to 100 rules");
@@ -73,11 +73,11 @@ static void what_is_wrong_is_named_by_its_path(void **state)
                "rules[0]: every rule needs a name");
     is_refused("{\"version\":1,\"rules\":[{\"name\":\"a\"},{\"name\":\"a\"}]}",
                "rules[1]: rules[0] has the name a, too");
-    is_refused("{\"version\":1,\"subject\":\"Person\"}",
-               "subject: a name of metadata: a-z 0-9 - _ . and at most 128 "
-               "bytes");
+    is_refused(
+        "{\"version\":1,\"subject\":\"Person\"}",
+        "subject: a metadata name of a-z 0-9 - _ . with at most 128 bytes");
     is_refused("{\"version\":1,\"redact\":{\"json\":[\"gps\",3]}}",
-               "redact.json[1]: a text of 1 to 128 bytes");
+               "redact.json[1]: a string of 1 to 128 bytes");
     a_rule_is_refused("\"colour\":1", "rules[1].colour: not known");
     a_rule_is_refused("\"retention\":3",
                       "rules[1].retention: an object was expected");
@@ -367,8 +367,8 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
     is_refused(RESIDENCY("\"parity\":[\"a\"]"),
                "residency.parity: must name the same zones as data");
     is_refused(RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
-               "residency.keys: every server has the catalogue and its keys "
-               "and may repair, but these lists have no zone in common");
+               "residency.keys: catalogue, keys and repair have no zone in "
+               "common, but every server must be in all of them");
 }
 
 int main(void)

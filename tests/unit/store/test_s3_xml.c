@@ -179,7 +179,7 @@ static void an_error_says_the_line_and_what_was_wrong(void **state)
     read_delete("<Delete>\n\n<Object></Object></Delete>", &d, &err);
     assert_string_equal(err.text, "line 3: an Object has no Key");
     read_delete("<Remove/>", &d, &err);
-    assert_string_equal(err.text, "line 1: the document must be: Delete");
+    assert_string_equal(err.text, "line 1: the root element must be: Delete");
 }
 
 static void conditions_that_we_lack_are_refused_by_name(void **state)
