@@ -13,7 +13,8 @@ const save = (bucket, rules) => s3("PUT", bucket, undefined, { query: { notifica
 
 // Of one rule: its target, and what a name has to begin and end with.
 const targetOf = (rule) => ["Queue", "Topic", "CloudFunction"]
-  .map((name) => text(rule, name)).join("").split(":").at(-1);
+  .map((name) => text(rule, name)).join("")
+  .replace(/^(arn:minio:.*):[^:]*$/, "$1").split(":").at(-1);
 const filterOf = (rule) => ["prefix", "suffix"].map((name) =>
   text(all(all(all(rule, "Filter")[0], "S3Key")[0], "FilterRule")
     .find((f) => text(f, "Name").toLowerCase() === name), "Value"));
@@ -40,8 +41,8 @@ export async function notifications(bucket) {
   const hasTargets = known?.targets.length !== 0;
 
   return panel("Event notifications", hasTargets && button("Add notification", add, "small"),
-    hint("The bucket can notify an HTTP endpoint when objects change. ", !hasTargets &&
-      [h("a", { href: "#/events" }, "Add a target"), " first."]),
+    hint("The bucket can notify an HTTP endpoint or a broker when objects change. ",
+      !hasTargets && [h("a", { href: "#/events" }, "Add a target"), " first."]),
     rules.length > 0 && table("Event notifications", [["When an object is"], ["Prefix"],
       ["Suffix"], ["Target"], ["", "do"]], rules.map((rule, i) => [
       all(rule, "Event").map((e) => label(e.textContent)).join(", "),

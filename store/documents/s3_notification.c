@@ -1,8 +1,9 @@
 /* <NotificationConfiguration>: which events of a bucket go where.
  *
  * A destination is a target of events (meta/read/meta_event.h), named by the
- * end of an ARN of SQS, SNS or Lambda, whatever its region and account. What is
- * kept is the rules, as apply obeys them, and behind them the document.
+ * end of an ARN of SQS, SNS or Lambda, whatever its region and account, or by
+ * the account of one of MinIO's, arn:minio:sqs:REGION:NAME:TYPE. What is kept
+ * is the rules, as apply obeys them, and behind them the document.
  *
  * Source: AWS S3 API Reference, PutBucketNotificationConfiguration; S3 User
  * Guide, "Configuring event notifications using object key name filtering".
@@ -18,6 +19,8 @@
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
+
+#define MINIO_ARN "arn:minio:sqs:"
 
 static const struct service {
     const char *element, *destination; /* of the document */
@@ -50,22 +53,29 @@ static enum s3_error refuse(struct err *err, const char *fmt, const char *what)
     return S3_InvalidArgument;
 }
 
-/* The name at the end of an ARN; NULL: it is none of the service. */
-static const char *target_of(const struct service *s, const char *arn)
+/* Finds the target's name in @arn. Returns false if @arn is not an ARN of the
+ * service. */
+static bool find_target(const struct service *s, const char *arn,
+                        struct command_bytes *name)
 {
-    const char *p = arn;
+    bool minio = s == &services[0] && text_starts(arn, MINIO_ARN);
+    const char *p = arn, *last = strrchr(arn, ':');
+    size_t len;
 
-    if (!text_starts(arn, s->arn)) {
-        return NULL;
+    if (!minio && !text_starts(arn, s->arn)) {
+        return false;
     }
-    for (unsigned i = 0; i < s->colons && p != NULL; i++) {
+    for (unsigned i = 0; i < s->colons - minio && p != NULL; i++) {
         p = strchr(p, ':');
         p = p != NULL ? p + 1 : NULL;
     }
-    return p != NULL && *p != '\0' && strchr(p, ':') == NULL &&
-                   strlen(p) <= META_EVENT_NAME_MAX
-               ? p
-               : NULL;
+    len = p != NULL ? strcspn(p, ":") : 0;
+    if (len == 0 || len > META_EVENT_NAME_MAX || last[1] == '\0' ||
+        last != (minio ? p + len : p - 1)) {
+        return false;
+    }
+    *name = (struct command_bytes){(const uint8_t *)p, len};
+    return true;
 }
 
 /* ---- one configuration: read, and written again ---- */
@@ -163,7 +173,7 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
     const struct s3_node *id = s3_node_child(node, "Id");
     const struct s3_node *to = s3_node_child(node, s->destination);
     struct event_rule rule = {.events = 0};
-    const char *text = "", *arn = "", *target;
+    const char *text = "", *arn = "";
     char *made = mem_printf("rule-%zu", n + 1);
     enum s3_error e = S3_OK;
 
@@ -174,14 +184,12 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
         e = s3_config_malformed(err);
     }
     text = text[0] != '\0' ? text : made;
-    target = e == S3_OK ? target_of(s, arn) : NULL;
-    if (e == S3_OK && target == NULL) {
+    if (e == S3_OK && !find_target(s, arn, &rule.target)) {
         e = refuse(err, "The ARN is not well formed: %.300s", arn);
     } else if (e == S3_OK && strlen(text) > EVENT_ID_MAX) {
         e = refuse(err, "%s", "Id has over 255 characters");
     }
     if (e == S3_OK) {
-        rule.target = bytes_of(target);
         rule.id = bytes_of(text);
         xml_open(doc, s->element);
         xml_text(doc, "Id", text);

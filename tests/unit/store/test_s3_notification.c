@@ -67,6 +67,24 @@ static void a_document_gives_its_rules(void **state)
     buf_free(&b);
 }
 
+static void minios_arn_names_a_target(void **state)
+{
+    struct event_rules rules;
+    struct event_rule r;
+    struct buf b;
+
+    (void)state;
+    assert_int_equal(
+        judge(DOC(QUEUE("<Queue>arn:minio:sqs:eu:orders:kafka</Queue>" PUT)),
+              &b, NULL),
+        S3_OK);
+    assert_true(event_rules_open(b.data, b.len, &rules));
+    assert_true(event_rules_next(&rules, &r));
+    assert_int_equal(r.target.len, strlen("orders"));
+    assert_memory_equal(r.target.p, "orders", r.target.len);
+    buf_free(&b);
+}
+
 static void what_cannot_be_is_refused(void **state)
 {
     static const struct {
@@ -82,6 +100,16 @@ static void what_cannot_be_is_refused(void **state)
         {DOC("<EventBridgeConfiguration/>"), S3_NotImplemented},
         {DOC(QUEUE("<Queue>jobs</Queue>" PUT)), S3_InvalidArgument},
         {DOC(QUEUE("<Queue>arn:aws:sqs:::</Queue>" PUT)), S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:aws:sqs:::a:b</Queue>" PUT)),
+         S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:minio:sqs:</Queue>" PUT)), S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:minio:sqs::a</Queue>" PUT)), S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:minio:sqs::a:</Queue>" PUT)),
+         S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:minio:sqs:::kafka</Queue>" PUT)),
+         S3_InvalidArgument},
+        {DOC(QUEUE("<Queue>arn:minio:sqs::a:b:c</Queue>" PUT)),
+         S3_InvalidArgument},
         {DOC(QUEUE("<Queue>arn:aws:sns:::jobs</Queue>" PUT)),
          S3_InvalidArgument},
         {DOC(QUEUE(TO "<Event>s3:ObjectRestore:Post</Event>")),
@@ -108,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_document_gives_its_rules),
+        cmocka_unit_test(minios_arn_names_a_target),
         cmocka_unit_test(what_cannot_be_is_refused),
     };
 
