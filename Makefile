@@ -16,7 +16,7 @@ comma := ,
 VARIANT := $(if $(filter-out gcc,$(CC)),-$(notdir $(CC)))$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 B ?= build$(VARIANT)
 
-FOLDERS := base policy crypto fleet net erasure node object meta cluster client store gateway cli edge-agent
+FOLDERS := base policy crypto fleet net erasure node object meta cluster client events store gateway cli edge-agent
 VERSION := 0.1.0
 
 CFLAGS ?= -O2 -g
@@ -53,9 +53,10 @@ MAY_object := base crypto net erasure node
 MAY_meta := base crypto net policy erasure
 MAY_cluster := base crypto net erasure node object meta
 MAY_client := base crypto
-MAY_store := base client crypto fleet net erasure object meta cluster policy
-MAY_gateway := base client crypto fleet net erasure object meta cluster policy store
-MAY_cli := base crypto fleet net erasure node object meta cluster client store gateway policy
+MAY_events := base
+MAY_store := base client events crypto fleet net erasure object meta cluster policy
+MAY_gateway := base client events crypto fleet net erasure object meta cluster policy store
+MAY_cli := base crypto fleet net erasure node object meta cluster client events store gateway policy
 MAY_edge-agent := base crypto fleet policy
 
 # What a folder needs at link time: itself and, in turn, what those need.
@@ -70,15 +71,17 @@ LINK_object := object node net erasure crypto base
 LINK_meta := meta net policy erasure crypto base
 LINK_cluster := cluster meta object node net policy erasure crypto base
 LINK_client := client crypto base
-LINK_store := store client fleet cluster meta object node net policy erasure crypto base
-LINK_gateway := gateway store client fleet cluster meta object node net policy erasure crypto base
-LINK_cli := cli gateway store fleet client cluster meta object node net policy erasure crypto base
+LINK_events := events base
+LINK_store := store client events fleet cluster meta object node net policy erasure crypto base
+LINK_gateway := gateway store client events fleet cluster meta object node net policy erasure crypto base
+LINK_cli := cli gateway store fleet client events cluster meta object node net policy erasure crypto base
 LINK_edge-agent := edge-agent fleet policy crypto_mbed base
 link_archives = $(foreach f,$(LINK_$(1)),$(B)/lib$(f).a)
 link_libs = $(foreach f,$(LINK_$(1)),$(LIBS_$(f)))
 
-# A folder's files, with those of its rooms. crypto/mbed is a library of its own.
-srcs = $(sort $(wildcard $(1)/*.c) $(filter-out crypto/mbed/%,$(wildcard $(1)/*/*.c)))
+# A folder's files, with those of its rooms. crypto/mbed is a library of its own,
+# and events/send has programs.
+srcs = $(sort $(wildcard $(1)/*.c) $(filter-out crypto/mbed/% events/send/%,$(wildcard $(1)/*/*.c)))
 objs = $(patsubst %.c,$(B)/%.o,$(call srcs,$(1)))
 
 .DEFAULT_GOAL := all
@@ -93,6 +96,26 @@ $(B)/godwit: $(B)/cli/main.o $(call link_archives,cli)
 $(B)/godwit-edge: $(B)/edge-agent/main.o $(call link_archives,edge-agent)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $< $(call link_archives,edge-agent) $(call link_libs,edge-agent)
+
+# The programs that send events to brokers. Each links one broker's library, which
+# the server itself never needs.
+SENDERS := $(patsubst %,$(B)/godwit-send-%,kafka amqp mqtt nats redis postgres)
+SEND_LIBS_kafka := -lrdkafka
+SEND_LIBS_amqp := -lrabbitmq
+SEND_LIBS_mqtt := -lmosquitto
+SEND_LIBS_nats := -lnats
+SEND_LIBS_redis := -lhiredis -lssl -lcrypto
+SEND_LIBS_postgres := -lpq
+.PHONY: events events-built deps-events
+events: deps-events ## install the brokers' libraries, and build build/godwit-send-*
+	$(Q)$(MAKE) --no-print-directory events-built
+events-built: $(SENDERS)
+$(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(call link_archives,events)
+	@echo "  LD    $@"
+	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(SEND_LIBS_$*) $(call link_libs,events)
+
+deps-events:
+	$(Q)packaging/deps.sh build events
 
 Q := $(if $(V),,@)
 
@@ -189,11 +212,16 @@ unit-built: $(UNIT_BIN)
 portable: ## build, and run unit tests, on Debian 12 and 13 and for arm64 (root or sudo)
 	$(Q)$(SUDO) tests/portable.sh
 
-e2e: all ## end-to-end tests only
+e2e: all $(SENDERS) ## end-to-end tests only
 	$(Q)$(RUN_TESTS) $(sort $(wildcard tests/e2e/test_*.py))
 
 cluster: all $(B)/tests/godwit-next ## tests of many servers, and of histories, only
 	$(Q)$(RUN_TESTS) $(sort $(wildcard tests/cluster/test_*.py))
+
+.PHONY: soak-brokers
+soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which are killed under load
+	$(Q)packaging/deps.sh soak
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/soak/real_brokers.py
 
 # The program as it will be when it reads one format more (meta/format.h): the
 # test of an upgrade puts it in the place of this one.
@@ -222,7 +250,7 @@ test: deps ## install what is missing, build, run all tests
 
 # Unit tests run under the sanitizers, in a build of their own.
 SANITIZED := $(if $(SAN),$(B),build-address-undefined)
-test-built: all $(B)/sim $(B)/tests/godwit-next
+test-built: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
 	$(Q)$(MAKE) --no-print-directory SAN=$(or $(SAN),address$(comma)undefined) \
 	    CFLAGS="-O1 -g" B=$(SANITIZED) unit-built
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
@@ -249,9 +277,10 @@ $(B)/tests/fuzz/fuzz_edge_%: $(B)/tests/fuzz/fuzz_edge_%.o $(call link_archives,
 
 package-test: package ## install, upgrade and purge the package in a fresh Debian
 	$(Q)tests/package.sh $(B)/godwit_$(VERSION)_$$(dpkg --print-architecture).deb \
-	    $(B)/godwit-edge_$(VERSION)_$$(dpkg --print-architecture).deb
+	    $(B)/godwit-edge_$(VERSION)_$$(dpkg --print-architecture).deb \
+	    $(B)/godwit-events_$(VERSION)_$$(dpkg --print-architecture).deb
 
-.PHONY: package package-arm64 package-edge package-test
+.PHONY: package-events package package-arm64 package-edge package-test
 .PHONY: deps deps-build run bench lint format layers cppcheck install install-completion clean help
 deps: ## install missing packages (Debian 12 or 13; root or sudo)
 	$(Q)packaging/deps.sh
@@ -297,7 +326,7 @@ C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] 
 # Warnings come when a file is compiled, so this has a folder of its own. Where
 # nothing was built yet, LINT_BUILD=build saves compiling all of it twice.
 LINT_BUILD ?= build-lint
-lint: ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
+lint: deps-events ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
 	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=$(LINT_BUILD) \
 	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/%,$(filter %.c,$(C_FILES))))
 	$(Q)tests/lint.sh
@@ -317,6 +346,8 @@ install-%: $(B)/%
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1
 	$< man > $(DESTDIR)$(PREFIX)/share/man/man1/$*.1
 install-godwit: install-completion
+install-godwit-events: events ## install the senders for brokers to PREFIX/lib/godwit
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/lib/godwit $(SENDERS)
 install-completion: $(B)/godwit
 	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 	$< completion > $(DESTDIR)$(PREFIX)/share/bash-completion/completions/godwit
@@ -325,6 +356,7 @@ package: deps-build $(B)/godwit ## .deb packages in build/, for this machine and
 	$(Q)packaging/deps.sh package cross
 	$(Q)packaging/deb/build.sh godwit $(VERSION) $(B) \
 	    $$(dpkg --print-architecture) $(B)/godwit
+	$(Q)$(MAKE) --no-print-directory package-events
 	$(Q)[ "$$(dpkg --print-architecture)" = arm64 ] || $(MAKE) --no-print-directory package-arm64
 	$(Q)for arch in x86_64 arm64 armhf; do \
 	    $(MAKE) --no-print-directory package-edge ARCH=$$arch || exit; done
@@ -334,6 +366,10 @@ package-arm64: $(B)/godwit ## .deb of the server for arm64, for this machine's r
 	    'make --no-print-directory -s -j$$(nproc) "$$B/godwit"; \
 	     $(GNU_arm64)-strip -o $(B)/godwit-arm64 "$$B/godwit"'
 	$(Q)packaging/deb/build.sh godwit $(VERSION) $(B) arm64 $(B)/godwit-arm64
+
+package-events: events ## .deb of the senders for brokers, for this machine
+	$(Q)packaging/deps.sh package
+	$(Q)packaging/deb/build.sh godwit-events $(VERSION) $(B) $$(dpkg --print-architecture)
 
 package-edge: $(B)/godwit-edge ## .deb of the static agent for ARCH
 	$(Q)packaging/deps.sh package

@@ -18,13 +18,19 @@ struct options {
     bool json;
     char *url;
     char *secret_file;
+    char *password_file;
     uint64_t room;
 };
 
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "url", STRING, url, NULL, 0, 0, "URL",
-            "target add: where to POST events, https://HOST/PATH."),
+            "target add: where to send events: https://HOST/PATH, or a "
+            "broker's URL."),
+    CLI_ROW(struct options, "password-file", STRING, password_file, NULL, 0, 0,
+            "FILE",
+            "target add: the password for the broker. An existing target keeps "
+            "its own while the URL's scheme, user and hosts stay the same."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "target add: the secret that signs messages (16 to 256 bytes). By "
@@ -79,7 +85,7 @@ static int list(const struct options *o, struct err *err)
 
 static int add(const struct options *o, const char *name, struct err *err)
 {
-    struct buf json = {0}, secret = {0}, body = {0};
+    struct buf json = {0}, secret = {0}, password = {0}, body = {0};
     char *drawn;
     int rc = 0;
 
@@ -89,12 +95,19 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (o->secret_file != NULL) {
         rc = text_file_value(o->secret_file, SECRET_FILE_MAX, &secret, err);
     }
+    if (rc == 0 && o->password_file != NULL) {
+        rc = text_file_value(o->password_file, SECRET_FILE_MAX, &password, err);
+    }
     if (rc == 0) {
         buf_char(&body, '{');
         put_json_member(&body, "name", name, false);
         put_json_member(&body, "url", o->url, false);
         if (secret.len > 0) {
             put_json_member(&body, "secret", (const char *)secret.data, false);
+        }
+        if (password.len > 0) {
+            put_json_member(&body, "password", (const char *)password.data,
+                            false);
         }
         put_json_u64(&body, "room", o->room, true);
         buf_char(&body, '}');
@@ -112,6 +125,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     }
     buf_wipe(&json);
     buf_wipe(&secret);
+    buf_wipe(&password);
     buf_wipe(&body);
     return rc;
 }
@@ -148,12 +162,19 @@ static int run(int argc, char **argv)
 const struct cli_command cli_event = {
     "event",
     "ls | target add NAME --url URL | target rm NAME",
-    "manage the HTTP targets of event notifications",
-    "A target receives events by HTTP. Each message is a POST of S3 event "
+    "manage the targets of event notifications",
+    "A target is an HTTP endpoint or a message broker. An endpoint gets a POST "
+    "of S3 event "
     "records in JSON, signed with the target's secret (x-godwit-signature, see "
     "docs/EVENTS.md). A bucket's PutBucketNotificationConfiguration selects "
     "events and names the target as arn:aws:sqs:::NAME. An event is kept until "
-    "the target answers 2xx.\n\n"
+    "the endpoint answers 2xx, or the broker confirms it.\n\n"
+    "Brokers need the package godwit-events. Their URLs are "
+    "kafka://HOST/TOPIC, "
+    "amqp://HOST/VHOST?exchange=NAME&routing-key=KEY, mqtt://HOST/TOPIC, "
+    "nats://HOST/SUBJECT, redis://HOST?stream=NAME and "
+    "postgres://USER@HOST/DATABASE?table=NAME. Add +tls to the scheme for TLS, "
+    "and USER@ before the host to log in.\n\n"
     "ls shows for each target how many events are waiting, sent and dropped, "
     "and the last error. Repeat target add to change a target. target rm "
     "removes one that no bucket uses.",

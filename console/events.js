@@ -13,18 +13,27 @@ async function set(t = {}) {
       !t.name && field("Name", h("input", { name: "name", required: true, maxlength: 64,
         pattern: "[A-Za-z0-9_\\-]+" }),
       "Use letters, digits, hyphens and underscores. Buckets refer to the target by this name."),
-      field("URL", h("input", { name: "url", type: "url", required: true,
+      field("URL", h("input", { name: "url", required: true, spellcheck: "false",
         value: t.url ?? "", placeholder: "https://HOST/PATH" }),
-      "The endpoint must accept POST requests and return 2xx once it has stored the event."),
+      "An HTTP endpoint that returns 2xx once it has stored the event, or a broker: " +
+        "kafka://HOST/TOPIC, amqp://HOST?routing-key=QUEUE, mqtt://HOST/TOPIC, " +
+        "nats://HOST/SUBJECT, redis://HOST?stream=NAME or " +
+        "postgres://USER@HOST/DATABASE?table=NAME. Add +tls to a broker's scheme for TLS."),
       field("Secret", h("input", { name: "secret", minlength: 16, maxlength: 256,
         autocomplete: "off" }),
-      `The store signs events with it. Leave it empty to ${t.name ? "keep it" : "generate one"}.`),
+      "For an HTTP endpoint: the store signs events with it. " +
+        `Leave it empty to ${t.name ? "keep it" : "generate one"}.`),
+      field("Password", h("input", { name: "password", type: "password", maxlength: 1024,
+        autocomplete: "new-password" }),
+      `For a broker. It is never shown again.${t.name
+        ? " Leave it empty to keep it for the same user and hosts." : ""}`),
       field("Queue length", h("input", { name: "room", type: "number", min: 1,
         max: 10000000, value: t.room ?? 100000 }),
       "When the queue is full, further events are lost and counted."),
     ],
-    act: ({ name = t.name, url, secret, room }) => admin("POST", "events", {}, {
-      body: JSON.stringify({ name, url, room: Number(room), ...(secret && { secret }) }) }),
+    act: ({ name = t.name, url, secret, password, room }) => admin("POST", "events", {}, {
+      body: JSON.stringify({ name, url, room: Number(room), ...(secret && { secret }),
+        ...(password && { password }) }) }),
   });
   if (!made) return;
   if (made.secret) {
@@ -55,8 +64,9 @@ export async function show(_, signal) {
     redraw(body, [targets.length > 0 ? table("Targets", [["Target", "long"],
       ["State", "long"], ["Queued", "number"], ["Sent", "number side"],
       ["", "do"]], targets.map(row))
-      : empty("No targets yet", h("p", {}, "A target is an HTTP endpoint that gets events when ",
-        "objects are created or deleted. Events are queued while it is down."))]);
+      : empty("No targets yet", h("p", {}, "A target is an HTTP endpoint or a message broker ",
+        "that gets events when objects are created or deleted. ",
+        "Events are queued while it is down."))]);
   }
 
   await live(look, signal);

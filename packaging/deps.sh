@@ -1,10 +1,10 @@
 #!/bin/sh
 # Install the packages of deps.txt that are missing. Quiet when none is.
-# usage: deps.sh [KIND ...]; build, unit and test when none is named
+# usage: deps.sh [KIND ...]; build, events, unit and test when none is named
 # With FOR=arm64 in the environment libraries are those of that processor.
 set -eu
 cd "$(dirname "$0")"
-[ $# -gt 0 ] || set -- build unit test
+[ $# -gt 0 ] || set -- build events unit test
 release=$(cut -d. -f1 /etc/debian_version)
 missing=
 for package in $(for kind in "$@"; do

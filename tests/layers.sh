@@ -37,7 +37,7 @@ judge() {
         house("^microhttpd\\.h$", "gateway")
         house("^gnutls/", "gateway")
         house("^expat(_external)?\\.h$", "store gateway client")
-        house("^openssl/", "crypto client test")
+        house("^openssl/", "crypto client events test")
         house("^isa-l(\\.h$|/)|^(erasure_code|crc|crc64|raid|igzip_lib|gf_vect_mul|mem_routines)\\.h$",
               "erasure crypto bench")
         house("^(mbedtls|psa)/", "crypto edge-agent")
@@ -46,6 +46,8 @@ judge() {
         house("^curl/", "client")
         house("^(ldap|lber)\\.h$", "gateway")
         house("^argon2\\.h$", "crypto")
+        house("^(librdkafka|rabbitmq-c|nats|hiredis|postgresql)/", "events")
+        house("^(amqp[a-z_]*|mosquitto|mqtt_protocol)\\.h$", "events")
         house("^uv\\.h$|^dqlite", "")
     }
     function house(pattern, folders) {
@@ -152,6 +154,9 @@ refuse crypto/x.c crypto '<zstd.h>'
 refuse client/x.c client '<mbedtls/gcm.h>'
 refuse edge-agent/x.c edge-agent '"client/http_client.h"'
 refuse edge-agent/x.c edge-agent '<openssl/evp.h>'
+refuse store/x.c store '<librdkafka/rdkafka.h>'
+refuse store/x.c store '<mosquitto.h>'
+refuse events/x.c events '"meta/meta.h"'
 allow gateway/x.c gateway '"meta/meta.h"'
 allow gateway/x.c gateway '"client/http_client.h"'
 allow crypto/mbed/x.c crypto '<mbedtls/gcm.h>'

@@ -8,10 +8,13 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "events/broker_url.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_event.h"
 #include "policy/json_tree.h"
+#include "store/jobs/event_password.h"
+#include "store/jobs/event_process.h"
 #include "store/jobs/event_sender.h"
 #include "store/store.h"
 
@@ -82,8 +85,11 @@ static bool check_name(struct request *r, const char *name)
 struct asked {
     struct json_tree *tree;
     const char *name, *url;
-    const char *secret; /* NULL: none is said */
+    const char *secret;   /* NULL: none is said */
+    const char *password; /* NULL if none is given */
     uint64_t room;
+    bool is_broker;
+    struct broker_url broker; /* the parsed URL of a broker; owned */
 };
 
 /* "": there is none. */
@@ -94,15 +100,55 @@ static const char *text_of(const struct json_node *root, const char *name)
     return n != NULL ? n->text : "";
 }
 
-static bool check_url(struct request *r, const char *url)
+/* Sets *@out to the string @name, or to NULL if there is no such member.
+ * Returns false if an error reply was sent. */
+static bool read_optional(struct request *r, const struct json_node *root,
+                          const char *name, const char **out)
+{
+    const struct json_node *n = json_tree_member(root, name);
+
+    if (n != NULL && n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
+        reply_error(r, S3_InvalidArgument, "%s: it must be a string", name);
+        return false;
+    }
+    *out = n != NULL ? n->text : NULL;
+    return true;
+}
+
+static int check_broker(struct asked *a, struct err *err)
+{
+    int rc = broker_url_parse(a->url, &a->broker, err);
+
+    if (rc == 0 && a->secret != NULL) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "secret: only messages to HTTP targets are signed; a "
+                     "broker takes a password");
+    }
+    return rc == 0 ? event_process_check(a->broker.kind, err) : rc;
+}
+
+static int check_endpoint(const struct asked *a, struct err *err)
+{
+    return a->password != NULL
+               ? err_set(err, ERR_BAD_INPUT,
+                         "password: only a broker takes one; messages to an "
+                         "HTTP target are signed with a secret")
+               : event_url_check(a->url, err);
+}
+
+static bool check_url(struct request *r, struct asked *a)
 {
     struct err err = {{0}};
 
-    if (url[0] == '\0' || strlen(url) > META_EVENT_URL_MAX) {
-        reply_error(r, S3_InvalidArgument, "url: https://HOST/PATH is needed");
+    if (a->url[0] == '\0' || strlen(a->url) > META_EVENT_URL_MAX) {
+        reply_error(r, S3_InvalidArgument,
+                    "url: https://HOST/PATH is needed, or a broker's URL, of "
+                    "at most %d bytes",
+                    META_EVENT_URL_MAX);
         return false;
     }
-    if (event_url_check(url, &err) != 0) {
+    a->is_broker = broker_url_is_broker(a->url);
+    if ((a->is_broker ? check_broker(a, &err) : check_endpoint(a, &err)) != 0) {
         reply_error(r, S3_InvalidArgument, "%s", err.text);
         return false;
     }
@@ -132,7 +178,8 @@ static bool check_room(struct request *r, const char *text, uint64_t *out)
     return true;
 }
 
-/* The body: {"name", "url", "secret", "room"}. False: a reply was made. */
+/* The body: {"name", "url", "secret", "password", "room"}. Returns false if an
+ * error reply was sent. */
 static bool read_asked(struct request *r, struct asked *a)
 {
     const struct json_node *root;
@@ -147,10 +194,10 @@ static bool read_asked(struct request *r, struct asked *a)
     root = json_tree_root(a->tree);
     a->name = text_of(root, "name");
     a->url = text_of(root, "url");
-    a->secret = json_tree_member(root, "secret") != NULL
-                    ? text_of(root, "secret")
-                    : NULL;
-    return check_name(r, a->name) && check_url(r, a->url) &&
+    return check_name(r, a->name) &&
+           read_optional(r, root, "secret", &a->secret) &&
+           read_optional(r, root, "password", &a->password) &&
+           check_url(r, a) &&
            (a->secret == NULL || check_secret(r, a->secret)) &&
            check_room(r, text_of(root, "room"), &a->room);
 }
@@ -164,18 +211,89 @@ static int propose(struct request *r, const struct asked *a, const char *secret,
     return request_propose_wait(r, NULL, err);
 }
 
+/* Stores an HTTP target, which replaces @old unless that is NULL. If it needs a
+ * new secret, that is written to @drawn. */
+static int put_endpoint(struct request *r, const struct asked *a,
+                        const struct meta_event_target *old, char *drawn,
+                        struct err *err)
+{
+    uint8_t random[SECRET_BYTES];
+
+    if (a->secret != NULL) {
+        return propose(r, a, a->secret, err);
+    }
+    if (old != NULL && !broker_url_is_broker(old->url)) {
+        return propose(r, a, old->secret, err);
+    }
+    rng_bytes(random, sizeof random);
+    return propose(r, a, text_hex(random, sizeof random, drawn), err);
+}
+
+/* Returns true if @old has a password, for the same scheme, user and hosts. */
+static bool keeps_password(const struct meta_event_target *old,
+                           const struct broker_url *url)
+{
+    struct broker_url was;
+    bool same;
+
+    if (old == NULL || strcmp(old->secret, EVENT_PASSWORD_NONE) == 0 ||
+        broker_url_parse(old->url, &was, NULL) != 0) {
+        return false;
+    }
+    same = strcmp(was.login, url->login) == 0;
+    broker_url_free(&was);
+    return same;
+}
+
+/* Stores a broker target, which replaces @old unless that is NULL. */
+static int put_broker(struct request *r, const struct asked *a,
+                      const struct meta_event_target *old, struct err *err)
+{
+    const char *password = a->password != NULL ? a->password : "";
+    char *secret = NULL;
+    int rc;
+
+    if (a->password == NULL && keeps_password(old, &a->broker)) {
+        return propose(r, a, old->secret, err);
+    }
+    rc = broker_url_check_login(&a->broker, password[0] != '\0', err);
+    if (rc == 0) {
+        rc = event_password_seal(r->store, &a->broker, password, &secret, err);
+    }
+    if (rc != 0) { /* so that the reply gives the reason */
+        return rc == ERR_BAD_INPUT ? rc : ERR_UNAVAILABLE;
+    }
+    rc = propose(r, a, secret, err);
+    free(secret);
+    return rc;
+}
+
+static int store_target(struct request *r, const struct asked *a, char *drawn,
+                        struct err *err)
+{
+    struct meta_event_target *list = NULL;
+    const struct meta_event_target *old = NULL;
+    size_t count = 0;
+    int rc = meta_event_targets(r->store->meta, &list, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < count; i++) {
+        old = strcmp(list[i].name, a->name) == 0 ? &list[i] : old;
+    }
+    rc = a->is_broker ? put_broker(r, a, old, err)
+                      : put_endpoint(r, a, old, drawn, err);
+    meta_event_targets_free(list, count);
+    return rc;
+}
+
 static void put_target(struct request *r, const struct asked *a)
 {
     char drawn[2 * SECRET_BYTES + 1] = "";
-    uint8_t random[SECRET_BYTES];
     struct err err = {{0}};
-    int rc = propose(r, a, a->secret, &err);
+    int rc = store_target(r, a, drawn, &err);
 
-    if (rc == ERR_BAD_INPUT && a->secret == NULL) {
-        rng_bytes(random, sizeof random);
-        text_hex(random, sizeof random, drawn);
-        rc = propose(r, a, drawn, &err);
-    }
     if (rc == ERR_LIMIT) {
         reply_error(r, S3_PreconditionFailed, "there are %d targets already",
                     META_EVENT_TARGETS_MAX);
@@ -204,6 +322,7 @@ void admin_event_target(struct request *r)
     if (read_asked(r, &a)) {
         put_target(r, &a);
     }
+    broker_url_free(&a.broker);
     json_tree_free(a.tree);
 }
 

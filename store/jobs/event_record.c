@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "events/protocol.h"
 #include "meta/command/event.h"
 #include "store/documents/version_id.h"
 
@@ -73,8 +74,10 @@ static void put_object(struct buf *out, const struct event *e, uint64_t number)
     buf_char(out, '}');
 }
 
-void event_record(struct buf *out, const struct event *e, uint64_t number,
-                  const char *region, const char *owner)
+/* @prefix goes before the name of the event. */
+static void put_record(struct buf *out, const struct event *e, uint64_t number,
+                       const char *region, const char *owner,
+                       const char *prefix)
 {
     /* What came to S3's events later has a later version of them. */
     const char *version = e->type >= EVENT_EXPIRED ? "2.3" : "2.1";
@@ -86,7 +89,7 @@ void event_record(struct buf *out, const struct event *e, uint64_t number,
     put_json_member(out, "eventSource", "aws:s3", false);
     put_json_member(out, "awsRegion", region, false);
     put_time(out, "eventTime", e->time_ms);
-    put_json_member(out, "eventName", event_name(e->type), false);
+    buf_printf(out, "\"eventName\":\"%s%s\",", prefix, event_name(e->type));
     buf_str(out, "\"userIdentity\":{");
     put_run(out, "principalId", &e->user, true);
     buf_str(out, "},\"requestParameters\":{");
@@ -106,6 +109,29 @@ void event_record(struct buf *out, const struct event *e, uint64_t number,
     put_object(out, e, number);
     buf_str(out, "}}");
     free(arn);
+}
+
+void event_record(struct buf *out, const struct event *e, uint64_t number,
+                  const char *region, const char *owner)
+{
+    put_record(out, e, number, region, owner, "");
+}
+
+void event_broker_message(struct protocol_message *out, const struct event *e,
+                          uint64_t number, const char *region,
+                          const char *owner)
+{
+    struct buf body = {0};
+    size_t len;
+
+    out->key = mem_printf("%.*s/%.*s", (int)e->bucket.len, e->bucket.p,
+                          (int)e->key.len, e->key.p);
+    buf_printf(&body, "{\"EventName\":\"s3:%s\",", event_name(e->type));
+    put_json_member(&body, "Key", out->key, false);
+    buf_str(&body, "\"Records\":[");
+    put_record(&body, e, number, region, owner, "s3:");
+    buf_str(&body, "]}");
+    out->body = (char *)buf_take(&body, &len);
 }
 
 void event_test_message(struct buf *out, const struct event *e)

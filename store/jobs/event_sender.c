@@ -17,9 +17,11 @@
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "crypto/digest.h"
+#include "events/protocol.h"
 #include "meta/meta.h"
 #include "meta/read/meta_event.h"
 #include "store/identity/access.h"
+#include "store/jobs/event_process.h"
 #include "store/jobs/event_record.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -31,6 +33,10 @@
 #define ANSWER_MS 10000
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 60000
+/* An idle sender program is ended before a broker or firewall drops it. */
+#define IDLE_MS 30000
+
+_Static_assert(BATCH_MAX <= PROTOCOL_BATCH_MAX, "a sender takes every batch");
 
 /* What is sent to one target. A sender's while it is busy, else the looker's.
  */
@@ -42,6 +48,9 @@ struct lane {
     char *url, *secret;
     char *trouble; /* as the catalogue has it */
     struct http_client *client;
+    struct event_process *process; /* for a broker; NULL if none runs */
+    uint64_t used_ms;              /* when @process last got a batch */
+    bool listed;      /* the looker's: the last round saw the target, and led */
     bool busy;        /* under the mutex */
     unsigned fails;   /* in a row */
     uint64_t next_ms; /* not before */
@@ -89,16 +98,28 @@ int event_url_check(const char *url, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, ERR_BAD_INPUT, "url");
 }
 
-static void put_record(struct store *store, struct buf *body,
-                       const struct event *e, uint64_t number)
+/* Returns the owner of the event's bucket, or "" if the bucket is gone. The
+ * caller frees it. */
+static char *owner_of(struct store *store, const struct event *e)
 {
     char *name = mem_strndup((const char *)e->bucket.p, e->bucket.len);
     struct access_bucket *b = NULL;
+    char *owner;
 
-    access_bucket(store, name, &b, NULL); /* it may be gone */
-    event_record(body, e, number, store->region, b != NULL ? b->owner : "");
+    access_bucket(store, name, &b, NULL);
+    owner = mem_strdup(b != NULL ? b->owner : "");
     access_bucket_free(b);
     free(name);
+    return owner;
+}
+
+static void put_record(struct store *store, struct buf *body,
+                       const struct event *e, uint64_t number)
+{
+    char *owner = owner_of(store, e);
+
+    event_record(body, e, number, store->region, owner);
+    free(owner);
 }
 
 /* The message of the first events, and how many it has. A test goes alone. */
@@ -201,6 +222,81 @@ static int post(struct lane *l, const struct buf *body, struct err *err)
     return rc;
 }
 
+/* Sends the first of @count events by HTTP, and sets *@taken to how many the
+ * target accepted. */
+static int send_by_http(struct lane *l, const struct meta_event *list,
+                        size_t count, size_t *taken, struct err *err)
+{
+    struct buf body = {0};
+    size_t composed = compose(l->sender->store, list, count, &body);
+    int rc = post(l, &body, err);
+
+    *taken = rc == 0 ? composed : 0;
+    buf_free(&body);
+    return rc;
+}
+
+/* ---- a batch for a broker ---- */
+
+/* Fills @batch, and sets @places[i] to the index in @list of its message i. A
+ * test event gets no message, because MinIO's consumers do not expect one; it
+ * only makes the sender connect. */
+static void compose_batch(struct store *store, const struct meta_event *list,
+                          size_t count, struct protocol_batch *batch,
+                          size_t *places)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct event e;
+        if (event_read(list[i].content, list[i].len, &e) &&
+            e.type != EVENT_TEST) {
+            char *owner = owner_of(store, &e);
+            places[batch->count] = i;
+            event_broker_message(&batch->messages[batch->count++], &e,
+                                 list[i].number, store->region, owner);
+            free(owner);
+        }
+    }
+}
+
+static bool sender_stops(void *sender)
+{
+    return asked_to_stop(sender);
+}
+
+static void end_process(struct lane *l)
+{
+    event_process_end(l->process);
+    l->process = NULL;
+}
+
+/* Like send_by_http. A broker may confirm some events and then fail. */
+static int send_to_broker(struct lane *l, const struct meta_event *list,
+                          size_t count, size_t *taken, struct err *err)
+{
+    struct event_sender *s = l->sender;
+    struct protocol_batch batch = {.count = 0};
+    size_t places[BATCH_MAX], confirmed = 0;
+    int rc = 0;
+
+    if (l->process == NULL) {
+        rc = event_process_start(s->store, l->url, l->secret, sender_stops, s,
+                                 &l->process, err);
+    }
+    if (rc == 0) {
+        compose_batch(s->store, list, count, &batch, places);
+        rc = event_process_send(l->process, &batch, &confirmed, err);
+    }
+    if (rc != 0) {
+        end_process(l);
+    }
+    l->used_ms = clock_mono_ms();
+    *taken = rc == 0 && confirmed == batch.count ? count
+             : confirmed > 0                     ? places[confirmed - 1] + 1
+                                                 : 0;
+    protocol_batch_clear(&batch);
+    return rc;
+}
+
 /* ---- a target ---- */
 
 /* Tell the catalogue: all up to @upto were taken, or what is in the way. */
@@ -236,26 +332,25 @@ static void note_trouble(struct lane *l, const struct err *err)
 /* One message; *@more: others may wait. */
 static int send_some(struct lane *l, bool *more)
 {
-    struct store *store = l->sender->store;
     struct meta_event *list = NULL;
     struct err err = {{0}};
-    struct buf body = {0};
-    size_t count = 0, taken;
+    size_t count = 0, taken = 0;
     int rc = meta_events(l->part, l->name, BATCH_MAX, &list, &count, &err);
 
-    *more = false;
-    if (rc == 0 && count > 0) {
-        taken = compose(store, list, count, &body);
-        rc = post(l, &body, &err);
-        if (rc != 0) {
-            note_trouble(l, &err);
-        } else {
-            rc = tell(l, list[taken - 1].number, "", &err);
+    *more = rc == 0 && count > 0;
+    if (*more) {
+        int sent = broker_url_is_broker(l->url)
+                       ? send_to_broker(l, list, count, &taken, &err)
+                       : send_by_http(l, list, count, &taken, &err);
+        if (taken > 0) {
+            rc = tell(l, list[taken - 1].number, "", NULL);
             metric_add(l->sender->sent, rc == 0 ? taken : 0);
-            *more = true;
+        }
+        if (sent != 0) {
+            note_trouble(l, &err);
+            rc = sent;
         }
     }
-    buf_free(&body);
     meta_events_free(list, count);
     return rc;
 }
@@ -302,6 +397,7 @@ static void clear_lane(struct lane *l)
     l->client = NULL;
     pthread_mutex_unlock(&l->sender->mutex);
     http_client_free(c);
+    end_process(l);
     if (l->secret != NULL) {
         mem_wipe(l->secret, strlen(l->secret));
     }
@@ -360,8 +456,10 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
         snprintf(l->name, sizeof l->name, "%s", t->name);
         l->url = mem_strdup(t->url);
         l->secret = mem_strdup(t->secret);
-        l->trouble = mem_strdup(t->trouble);
     }
+    free(l->trouble); /* the target may have been removed and added again */
+    l->trouble = mem_strdup(t->trouble);
+    l->listed = true;
     if (now < l->next_ms) {
         return l->next_ms - now;
     }
@@ -398,6 +496,9 @@ static void look_at(struct event_sender *s, struct lane *lanes,
         seen->waiting += list[i].waiting;
         seen->lost += list[i].lost;
         failing += list[i].trouble[0] != '\0';
+        if (l != NULL && strcmp(l->name, list[i].name) == 0) {
+            l->listed = true;
+        }
         if (l != NULL && list[i].waiting > 0 && !is_busy(s, l)) {
             uint64_t wait = start_lane(s, l, &list[i]);
             seen->again_ms = wait < seen->again_ms ? wait : seen->again_ms;
@@ -405,6 +506,20 @@ static void look_at(struct event_sender *s, struct lane *lanes,
     }
     seen->failing = failing > seen->failing ? failing : seen->failing;
     meta_event_targets_free(list, count);
+}
+
+/* Ends the sender programs that are idle, or whose target was removed or is now
+ * served by another leader. */
+static void end_unneeded(struct event_sender *s)
+{
+    for (size_t i = 0; i < s->lane_count; i++) {
+        struct lane *l = &s->lanes[i];
+        if (l->name[0] != '\0' && !is_busy(s, l) && l->process != NULL &&
+            (!l->listed || clock_mono_ms() - l->used_ms > IDLE_MS)) {
+            end_process(l);
+        }
+        l->listed = false;
+    }
 }
 
 static uint64_t sender_round(void *state)
@@ -415,6 +530,7 @@ static uint64_t sender_round(void *state)
     for (size_t i = 0; i < s->lane_count; i += META_EVENT_TARGETS_MAX) {
         look_at(s, &s->lanes[i], &seen);
     }
+    end_unneeded(s);
     metric_set(s->waiting, (int64_t)seen.waiting);
     metric_set(s->lost, (int64_t)seen.lost);
     metric_set(s->failing, (int64_t)seen.failing);

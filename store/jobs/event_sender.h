@@ -8,6 +8,10 @@
  * A message is signed: x-godwit-signature: t=SECONDS,v1=HEX, the HMAC-SHA256 by
  * the target's secret of "SECONDS.BODY".
  *
+ * A target may also be a message broker. Its events go to a sender program
+ * (event_process.h), and stay until the broker has confirmed them. There is one
+ * process for each target and partition, while it has work.
+ *
  * Threads: one looks what waits, SENDERS send.
  */
 #ifndef GODWIT_STORE_EVENT_SENDER_H

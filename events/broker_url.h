@@ -1,0 +1,84 @@
+/* broker_url.h: parses the URL of a message broker.
+ *
+ *     SCHEME[+tls]://[USER@]HOST[:PORT][,HOST[:PORT]...][/PATH][?NAME=VALUE&...]
+ *
+ * The server checks a URL with this when a target is defined, and the sender
+ * reads it with the same code. docs/EVENTS.md lists the paths and options of
+ * each broker. A URL never holds a password, because URLs are shown; no error
+ * repeats a part of the URL that could be one.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_EVENTS_BROKER_URL_H
+#define GODWIT_EVENTS_BROKER_URL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct err;
+
+#define BROKER_HOSTS_MAX 8       /* they share the timeout, one after another */
+#define BROKER_PASSWORD_MAX 1024 /* bytes; enough for a token */
+
+enum broker_kind {
+    BROKER_KAFKA,
+    BROKER_AMQP,
+    BROKER_MQTT,
+    BROKER_NATS,
+    BROKER_REDIS,
+    BROKER_POSTGRES,
+};
+
+enum broker_option {
+    BROKER_CA,   /* PEM file of the authorities that are trusted */
+    BROKER_CERT, /* PEM files of a client certificate and its key */
+    BROKER_KEY,
+    BROKER_TIMEOUT,
+    BROKER_SASL,     /* Kafka: plain, scram-sha-256 or scram-sha-512 */
+    BROKER_EXCHANGE, /* AMQP */
+    BROKER_ROUTING_KEY,
+    BROKER_VERSION, /* MQTT: 5 or 3.1.1 */
+    BROKER_STREAM,  /* Redis */
+    BROKER_MAXLEN,
+    BROKER_TABLE, /* PostgreSQL: NAME or SCHEMA.NAME */
+    BROKER_OPTIONS,
+};
+
+struct broker_host {
+    char *name; /* an IPv6 address has no brackets here */
+    int port;
+};
+
+/* All text is percent-decoded UTF-8 without control characters. */
+struct broker_url {
+    enum broker_kind kind;
+    bool tls;
+    char *login; /* the URL before its path, as it was written */
+    char *user;  /* NULL if there is none */
+    struct broker_host hosts[BROKER_HOSTS_MAX];
+    size_t host_count;
+    char *path;                    /* without the first slash; may be "" */
+    char *options[BROKER_OPTIONS]; /* NULL for those that are not given */
+    uint64_t timeout_ms;           /* for one batch, including connecting */
+};
+
+/* Returns false if @url begins with http:// or https://, and true otherwise. */
+bool broker_url_is_broker(const char *url);
+
+/* Parses @text. Returns ERR_BAD_INPUT, which names the part that is wrong. The
+ * caller frees @out with broker_url_free, which also accepts a zeroed one. */
+int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
+void broker_url_free(struct broker_url *u);
+
+/* Returns ERR_BAD_INPUT if the broker needs a password for the URL's user and
+ * there is none, or if it cannot use a password without a user. */
+int broker_url_check_login(const struct broker_url *u, bool has_password,
+                           struct err *err);
+
+/* Returns the scheme, such as "kafka", which also names the sender program. */
+const char *broker_url_scheme(enum broker_kind kind);
+/* Returns "NAME:PORT" or "[ADDRESS]:PORT". The caller frees it. */
+char *broker_url_address(const struct broker_host *host);
+
+#endif

@@ -1,0 +1,96 @@
+/* protocol.h: what the server and a sender program say to each other.
+ *
+ * A sender, such as godwit-send-kafka, publishes events to one broker. It is a
+ * separate process, so that a fault in a broker's library cannot crash the
+ * server. The server starts it without arguments, with one end of a stream
+ * socket pair as its standard input, and both directions use that socket.
+ *
+ * A frame is a u32 length and that many bytes, encoded as base/wire.h does:
+ *
+ *     hello   u32 PROTOCOL_VERSION, text URL, text password or none
+ *     batch   u32 count, then for each message: text key, text body
+ *     reply   u32 confirmed, text error
+ *
+ * The server sends one hello, which gets no reply. Then it sends a batch, waits
+ * for its reply, and repeats.
+ *
+ * - "confirmed" says how many messages, from the start of the batch, the broker
+ *   has confirmed. The server removes only those from the catalogue, and sends
+ *   the others again. Without an error it is at least 1, unless the batch is
+ *   empty. An empty batch only makes the sender connect and log in.
+ * - A sender publishes a message only after the broker has confirmed all
+ *   earlier ones with the same key, so no failure can reorder them.
+ * - "error" is empty if nothing failed. After an error the sender exits, and
+ *   the next attempt starts a new one: no sender ever reconnects.
+ * - A sender replies within the URL's timeout. The server kills one that takes
+ *   half as long again, or whose reply breaks these rules.
+ * - When the server closes the socket, the sender disconnects and exits.
+ *
+ * Threads: a socket belongs to one thread at a time.
+ */
+#ifndef GODWIT_EVENTS_PROTOCOL_H
+#define GODWIT_EVENTS_PROTOCOL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+struct err;
+
+#define PROTOCOL_VERSION 1
+#define PROTOCOL_BATCH_MAX 100 /* messages; as for HTTP targets */
+/* A message has less than 20 KiB, even if every byte of its key is escaped. */
+#define PROTOCOL_FRAME_MAX (4 << 20)
+
+struct protocol_message {
+    char *key;  /* "bucket/key" */
+    char *body; /* JSON */
+};
+
+struct protocol_batch {
+    struct protocol_message messages[PROTOCOL_BATCH_MAX];
+    size_t count;
+};
+/* Frees the messages, and leaves @b empty. */
+void protocol_batch_clear(struct protocol_batch *b);
+
+/* ---- the contents of frames ---- */
+
+/* @password is NULL if there is none. The caller wipes @out. */
+void protocol_put_hello(struct buf *out, const char *url, const char *password);
+/* The caller frees both texts. Returns ERR_VERSION or ERR_CORRUPT. */
+int protocol_get_hello(const struct buf *frame, char **url, char **password,
+                       struct err *err);
+
+void protocol_put_batch(struct buf *out, const struct protocol_batch *b);
+/* Fills the empty batch @out. Returns ERR_CORRUPT. */
+int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
+                       struct err *err);
+
+void protocol_put_reply(struct buf *out, size_t confirmed, const char *error);
+/* Reads the reply to a batch of @count messages. Returns ERR_CORRUPT if it
+ * breaks the rules. Returns ERR_UNAVAILABLE, with the sender's error as one
+ * line of ASCII, if it reports one; *@confirmed is set in that case too. */
+int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
+                       struct err *err);
+
+/* ---- the socket ---- */
+
+/* How long a read or write may wait. */
+struct protocol_wait {
+    uint64_t deadline_ms;     /* by clock_mono_ms; UINT64_MAX for none */
+    bool (*stops)(void *arg); /* polled while waiting; may be NULL */
+    void *arg;
+};
+
+/* These send or receive one frame. They return ERR_CLOSED if the other process
+ * has closed the socket, and ERR_TIMEOUT if @wait has ended. protocol_read
+ * replaces the contents of @frame, and returns ERR_CORRUPT if it is too long.
+ */
+int protocol_write(int fd, const struct buf *frame,
+                   const struct protocol_wait *wait, struct err *err);
+int protocol_read(int fd, struct buf *frame, const struct protocol_wait *wait,
+                  struct err *err);
+
+#endif
