@@ -1,10 +1,12 @@
 #!/bin/sh
 # Install, start, upgrade, remove and purge the packages in a Debian of its own, of
 # this machine's release, made by debootstrap from where its packages come from.
-# usage: package.sh GODWIT.deb GODWIT-EDGE.deb; as root; `make package-test` calls it
+# usage: package.sh GODWIT.deb GODWIT-EDGE.deb GODWIT-EVENTS.deb; as root;
+# `make package-test` calls it
 set -eu
 deb=$(readlink -f "$1")
 edge=$(readlink -f "$2")
+events=$(readlink -f "$3")
 root=$(mktemp -d /tmp/godwit-package.XXXXXX)
 chmod 755 "$root"
 server=
@@ -81,6 +83,20 @@ echo "some bytes" >"$root/tmp/file"
 ask cp /tmp/file s3://bucket/key >/dev/null
 [ "$(ask cat s3://bucket/key)" = "some bytes" ] || bad "put and get"
 good "started, put and got"
+
+# The running server finds the senders once they are installed.
+! ask event target add t --url mqtt://127.0.0.1:1/t 2>/dev/null ||
+    bad "a broker needs godwit-events"
+cp "$events" "$root/tmp/events.deb"
+inside apt-get install -y -q /tmp/events.deb >/dev/null 2>&1 ||
+    bad "install the senders"
+ask event target add t --url mqtt://127.0.0.1:1/t >/dev/null ||
+    bad "the server finds the senders"
+for name in kafka amqp mqtt nats redis postgres; do
+    inside "/usr/lib/godwit/godwit-send-$name" 2>&1 | grep -q "sends events" ||
+        bad "godwit-send-$name runs"
+done
+good "senders installed and found"
 
 # An upgrade: the same under a higher version.
 inside sh -c 'cd /tmp && dpkg-deb -R godwit.deb next &&

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Build both programs and run the unit tests on Debian 12, on Debian 13 and, for
-# arm64, on Debian 12 with qemu: packaging/debian.sh has these Debians.
+# arm64, on Debian 12 with qemu: packaging/debian.sh has these Debians. The
+# senders for brokers are built on the first two.
 # usage: portable.sh [12|13|arm64 ...]; as root; `make portable` calls it
 set -eu
 cd "$(dirname "$0")/.."
@@ -8,12 +9,13 @@ cd "$(dirname "$0")/.."
 
 build() {
     packaging/debian.sh "$1" make --no-print-directory -s "-j$(nproc)" all unit
+    [ $# = 1 ] || packaging/debian.sh "$1" make --no-print-directory -s "$2"
 }
 
 for name in "$@"; do
     echo "== $name"
     case $name in
-    12 | 13) build "$name" ;;
+    12 | 13) build "$name" events ;;
     # Under qemu all takes ten times as long, so what takes 10 seconds without it is
     # built and not run.
     arm64) (export FOR=arm64 BELOW=10 && build 12) ;;

@@ -2,7 +2,8 @@
 # Build a .deb of what `make install-PACKAGE` installs, with PROGRAM, which is for
 # machines of ARCH, in the place of this machine's; and have lintian look at it. What
 # is for other machines comes stripped.
-# usage: build.sh PACKAGE VERSION OUT-DIR ARCH PROGRAM; `make package` calls it
+# godwit-events is built only for this machine, and takes no PROGRAM.
+# usage: build.sh PACKAGE VERSION OUT-DIR ARCH [PROGRAM]; `make package` calls it
 set -eu
 package=$1
 version=$2
@@ -10,7 +11,7 @@ out=$3
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
 arch=$4
-program=$5
+program=${5:-}
 # In the tree, where another Debian sees it too.
 root=$(mktemp -d "$top/build-deb.XXXXXX")
 trap 'rm -rf "$root"' EXIT
@@ -20,24 +21,38 @@ mkdir -p "$tree/DEBIAN" "$root/debian" "$out"
 
 make --no-print-directory -C "$top" "install-$package" PREFIX=/usr \
     DESTDIR="$tree" >/dev/null
-install -m 755 "$program" "$tree/usr/bin/$package"
 doc=$tree/usr/share/doc/$package
-if [ "$package" = godwit-edge ]; then # static
-    for library in "$top"/build-static-src/*/debian; do
-        install -D -m 644 "$library/copyright" \
-            "$doc/copyright.$(basename "$(dirname "$library")")"
-    done
-elif [ "$arch" = "$(dpkg --print-architecture)" ]; then
-    strip --strip-unneeded "$tree/usr/bin/$package"
+
+# The server and the agent are each one program, with a unit and a configuration.
+add_service() {
+    install -m 755 "$program" "$tree/usr/bin/$package"
+    if [ "$package" = godwit-edge ]; then # static
+        for library in "$top"/build-static-src/*/debian; do
+            install -D -m 644 "$library/copyright" \
+                "$doc/copyright.$(basename "$(dirname "$library")")"
+        done
+    elif [ "$arch" = "$(dpkg --print-architecture)" ]; then
+        strip --strip-unneeded "$tree/usr/bin/$package"
+    fi
+    gzip -9n "$tree"/usr/share/man/man1/*.1
+    # Debian 12 wants units in /lib; from 13 on a package may have nothing there.
+    lib=usr/lib
+    [ "$(cut -d. -f1 /etc/debian_version)" != 12 ] || lib=lib
+    install -D -m 644 "$here/../systemd/$package.service" \
+        "$tree/$lib/systemd/system/$package.service"
+    install -D -m 644 "$here/../etc/$package.conf" \
+        "$tree$(cat "$here/$package/conffiles")"
+    install -m 644 "$here/$package/conffiles" "$tree/DEBIAN/"
+    install -m 755 "$here/$package"/p* "$tree/DEBIAN/"
+}
+
+if [ "$package" = godwit-events ]; then
+    programs=usr/lib/godwit
+    strip --strip-unneeded "$tree/$programs"/*
+else
+    programs=usr/bin
+    add_service
 fi
-gzip -9n "$tree"/usr/share/man/man1/*.1
-# Debian 12 wants units in /lib; from 13 on a package may have nothing there.
-lib=usr/lib
-[ "$(cut -d. -f1 /etc/debian_version)" != 12 ] || lib=lib
-install -D -m 644 "$here/../systemd/$package.service" \
-    "$tree/$lib/systemd/system/$package.service"
-install -D -m 644 "$here/../etc/$package.conf" \
-    "$tree$(cat "$here/$package/conffiles")"
 install -D -m 644 "$here/copyright" "$doc/copyright"
 printf '%s (%s) unstable; urgency=medium\n\n  * See the history of the sources.\n\n -- The Godwit developers <godwit@localhost>  %s\n' \
     "$package" "$version" "$(date -R -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}")" |
@@ -56,8 +71,8 @@ if [ "$package" = godwit ] && [ "$arch" != "$(dpkg --print-architecture)" ]; the
 fi
 # shellcheck disable=SC2016,SC2086
 shlibs=$(cd "$top" && $there sh -euc 'packaging/deps.sh static
-    cd "$1" && DEB_HOST_ARCH=$2 dpkg-shlibdeps -O "tree/usr/bin/$3"' \
-    sh "${root#"$top"/}" "$arch" "$package" 2>/dev/null |
+    cd "$1" && DEB_HOST_ARCH=$2 dpkg-shlibdeps -O "tree/$3"/*' \
+    sh "${root#"$top"/}" "$arch" "$programs" 2>/dev/null |
     sed -n 's/^shlibs:Depends=//p')
 sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@SHLIBS@/$shlibs/" \
     "$here/$package/control" >"$tree/DEBIAN/control"
@@ -71,8 +86,6 @@ if [ "$package" = godwit-edge ]; then # which libraries are in it
 fi
 echo "Installed-Size: $(du -sk --exclude=DEBIAN "$tree" | cut -f1)" \
     >>"$tree/DEBIAN/control"
-install -m 644 "$here/$package/conffiles" "$tree/DEBIAN/"
-install -m 755 "$here/$package"/p* "$tree/DEBIAN/"
 if [ -f "$here/$package/templates" ]; then
     install -m 644 "$here/$package/templates" "$tree/DEBIAN/"
     install -m 755 "$here/$package/config" "$tree/DEBIAN/"
