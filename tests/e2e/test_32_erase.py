@@ -166,7 +166,7 @@ def test_a_catalogue_that_was_set_aside_has_it_still(make_server, tmp):
     said = show(s, number)
     assert (said["state"], said["clean"], said["unclean"], said["aside"]) == (
         "done", False, [1], aside)
-    assert f"remove {aside}" in erase(s, "show", str(number)).stdout
+    assert f"remove the old catalogue {aside}" in erase(s, "show", str(number)).stdout
     eventually(lambda: aside in s.log(), timeout=30, what="a line of the log")
     shutil.rmtree(aside)
     eventually(lambda: show(s, number)["clean"], timeout=60,
