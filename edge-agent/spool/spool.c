@@ -327,7 +327,9 @@ static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
     return code;
 }
 
-static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
+/* Begins a segment that has room for a record of @need bytes. */
+static int open_segment(struct spool *s, size_t need, uint8_t class_id,
+                        struct err *err)
 {
     uint8_t header[SPOOL_HEADER_MAX];
     size_t header_len = 0;
@@ -349,7 +351,7 @@ static int open_segment(struct spool *s, uint8_t class_id, struct err *err)
         }
     }
     CHECK(header_len <= sizeof header);
-    spool_plan_move(s, slots_max, &move);
+    spool_plan_move(s, slots_max, need, &move);
     spool_read_forget(s, slot);
     head.moved = move.count > 0;
     head.sequence = ++s->sequence;
@@ -508,7 +510,7 @@ static int make_room(struct spool *s, size_t need, uint8_t class_id,
         code = spool_end_segment(s, err);
     }
     if (code == 0 && s->active == SPOOL_NONE) {
-        code = open_segment(s, class_id, err);
+        code = open_segment(s, need, class_id, err);
     }
     return code;
 }

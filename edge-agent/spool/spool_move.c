@@ -14,8 +14,10 @@
 #include "base/mem.h"
 #include "edge-agent/spool/spool_state.h"
 
-/* Leaves room for the padding of rounds, and for the largest record after. */
-#define COPIES_MAX (SPOOL_SEGMENT / 16 * 11)
+/* For the head, and the padding of five rounds and of the footer. */
+#define OVERHEAD (7 * SPOOL_BLOCK)
+/* A move that leaves less room for new records is not worth its writes. */
+#define ROOM_MIN (6 * SPOOL_BLOCK)
 /* A footer has 32 bits for the distance between its ids. */
 #define ID_DISTANCE_MAX ((uint64_t)1 << 31)
 
@@ -58,18 +60,25 @@ static int measure(struct spool *s, const struct index_entry *e,
 
 bool spool_move_fits(struct spool *s, const struct spool_move *m)
 {
+    size_t max =
+        SPOOL_SEGMENT - OVERHEAD - (m->room > ROOM_MIN ? m->room : ROOM_MIN);
     struct origin last = {0};
     size_t bytes = 0;
 
-    for (size_t i = 0; i < m->count && bytes <= COPIES_MAX; i++) {
+    for (size_t i = 0; i < m->count && bytes <= max; i++) {
         const struct index_entry *e = spool_index_get(s->index, m->ids[i]);
         if (!spool_can_move(e->stored_size) ||
             s->next_id - e->id > ID_DISTANCE_MAX ||
-            measure(s, e, &last, &bytes) != 0 || !spool_is_sound(s, e)) {
+            measure(s, e, &last, &bytes) != 0) {
             return false;
         }
     }
-    return bytes <= COPIES_MAX;
+    for (size_t i = 0; i < m->count && bytes <= max; i++) {
+        if (!spool_is_sound(s, spool_index_get(s->index, m->ids[i]))) {
+            return false;
+        }
+    }
+    return bytes <= max;
 }
 
 /* Appends a record whose key, metadata and payload are in @body. */

@@ -21,8 +21,12 @@
 /* A clock below this is not set, and tells no age: 2020-01-01. */
 #define CLOCK_SET_MS 1577836800000ull
 
-/* Moving more than half a segment would write more than it frees. */
-#define MOVE_WEIGHT_MAX (SPOOL_SEGMENT / 2)
+/* Segments are packed until they are this full. Filling one by rounds of a
+ * single small record then costs up to three writes of it instead of one. */
+#define PACK_WEIGHT_MAX (SPOOL_SEGMENT / 16 * 15)
+/* Objects are shed for a segment only if that frees a quarter of it. */
+#define SHED_WEIGHT_MAX (SPOOL_SEGMENT / 4 * 3)
+#define PACK_MORE_MAX 4 /* each further segment means reading all again */
 #define MOVE_OBJECT_MAX (SPOOL_SEGMENT / 2)
 #define MOVE_SPREAD_MAX                                                  \
     8                /* segments from a movable object's part to its end \
@@ -314,7 +318,7 @@ static bool add_survivors(struct spool *s, const struct order *o, uint32_t slot,
                           uint32_t live, struct spool_move *m)
 {
     struct spool_move all = {mem_calloc(m->count + live + 1, sizeof all.ids[0]),
-                             0};
+                             0, m->room};
     const struct index_entry *e;
     uint32_t step = 0, found = 0;
     size_t kept = 0;
@@ -352,16 +356,36 @@ static uint64_t segments_short(const struct spool *s, uint32_t slots_max)
     return wanted > slots_max ? wanted - slots_max : 0;
 }
 
-void spool_plan_move(struct spool *s, uint32_t slots_max,
+/* Adds further segments to a move of @weight while they fit. One full segment
+ * is cheaper to write than several that are packed again and again, and it
+ * keeps objects of one age together, which are shed together. */
+static void pack_more(struct spool *s, const struct order *o,
+                      struct spool_slot *slots, uint64_t weight,
+                      struct spool_move *m)
+{
+    for (int i = 0; i < PACK_MORE_MAX; i++) {
+        uint32_t slot = lightest(s, slots, NULL);
+        if (slot == SPOOL_NONE ||
+            weight + slots[slot].weight > PACK_WEIGHT_MAX ||
+            !add_survivors(s, o, slot, slots[slot].live, m)) {
+            return;
+        }
+        weight += slots[slot].weight;
+        slots[slot].sequence = 0;
+    }
+}
+
+void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
                      struct spool_move *out)
 {
     uint64_t wanted = segments_short(s, slots_max);
-    uint64_t limit = MOVE_WEIGHT_MAX;
+    uint64_t limit = PACK_WEIGHT_MAX, weight = 0;
     const struct index_entry *e = NULL;
     struct spool_slot *slots;
     struct order order;
+    bool sheds = false;
 
-    *out = (struct spool_move){0};
+    *out = (struct spool_move){.room = room};
     if (wanted == 0) {
         return;
     }
@@ -376,6 +400,7 @@ void spool_plan_move(struct spool *s, uint32_t slots_max,
             (e == NULL || next == NULL || records_in(s, next, slot) == 0);
         if (ready && add_survivors(s, &order, slot, slots[slot].live, out)) {
             slots[slot].sequence = 0; /* lightest passes over it */
+            weight += slots[slot].weight;
             wanted--;
             e = NULL;
             continue;
@@ -386,8 +411,13 @@ void spool_plan_move(struct spool *s, uint32_t slots_max,
         if (next == NULL) {
             break;
         }
+        sheds = true;
+        limit = limit < SHED_WEIGHT_MAX ? limit : SHED_WEIGHT_MAX;
         e = next;
         rehearse(s, &order, e, slots);
+    }
+    if (wanted == 0 && !sheds) {
+        pack_more(s, &order, slots, weight, out);
     }
     free(slots);
 }

@@ -33,6 +33,7 @@ struct spool_part {
 struct spool_move {
     uint64_t *ids;
     size_t count;
+    size_t room; /* bytes that the new segment must have left for a record */
 };
 
 struct spool {
@@ -117,8 +118,9 @@ uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size);
 bool spool_shed_segment(struct spool *s, uint8_t class_id);
 /* Call when a segment is about to begin; @slots_max is how many there can be.
  * If it is the last free one, *@out receives the objects to move into it so
- * that another can be freed later. The caller frees out->ids. */
-void spool_plan_move(struct spool *s, uint32_t slots_max,
+ * that others can be freed later. They leave @room bytes. The caller frees
+ * out->ids. */
+void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
                      struct spool_move *out);
 /* Shed one object for one of this class; false when none gives way. */
 bool spool_shed_one(struct spool *s, uint8_t class_id);

@@ -94,7 +94,7 @@ static void every_alarm_is_kept_and_the_spool_stays_full(void **state)
     static const struct {
         unsigned round, reserved, disk_segments, fewest;
     } rows[] = {
-        {1, 0, 0, 3500},   /* unpacked, 2,040 fit */
+        {1, 0, 0, 6000},   /* unpacked, 2,040 fit */
         {100, 0, 0, 8000}, /* a restart leaves a segment partly filled */
         {100, 30, 0, 5000},
         {100, 0, 6, 5500},
