@@ -16,6 +16,7 @@
 #define FORMAT_CONFIG 5
 #define FORMAT_USAGE 6
 #define FORMAT_BROKER 7
+#define FORMAT_MARK 7
 
 uint32_t format_own(void)
 {
@@ -61,6 +62,9 @@ uint32_t format_of_options(const struct command *c)
     }
     if (c->type == COMMAND_EVENT_TARGET && event_target_is_broker(c)) {
         format = FORMAT_BROKER;
+    }
+    if (c->mark != 0) {
+        format = FORMAT_MARK;
     }
     return format;
 }

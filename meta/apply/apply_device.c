@@ -37,10 +37,25 @@ static int run_number(struct step *s, enum meta_statement name, uint64_t number)
     return step_run(s, name, q);
 }
 
-/* Forget what is known of a number that nobody has any more. */
+/* Removes the rows of a device's deliveries below @floor. */
+static int forget_below(struct step *s, uint64_t number, uint64_t floor)
+{
+    static const enum meta_statement names[] = {STMT_DELIVERED_BELOW,
+                                                STMT_MARK_BELOW};
+    int rc = 0;
+
+    for (size_t i = 0; i < 2 && rc == 0; i++) {
+        sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
+        bind_u64(q, 1, number);
+        bind_u64(q, 2, floor);
+        rc = step_run(s, names[i], q);
+    }
+    return rc;
+}
+
+/* Removes what is known of a number that no device has any more. */
 static int forget(struct step *s, uint64_t number)
 {
-    sqlite3_stmt *q;
     int rc;
 
     if (number == 0) {
@@ -50,13 +65,7 @@ static int forget(struct step *s, uint64_t number)
     if (rc == 0) {
         rc = run_number(s, STMT_REPORT_REMOVE, number);
     }
-    if (rc != 0) {
-        return rc;
-    }
-    q = meta_db_stmt(s->db, STMT_DELIVERED_BELOW);
-    bind_u64(q, 1, number);
-    bind_u64(q, 2, INT64_MAX);
-    return step_run(s, STMT_DELIVERED_BELOW, q);
+    return rc == 0 ? forget_below(s, number, INT64_MAX) : rc;
 }
 
 /* ---- deliveries ---- */
@@ -116,10 +125,22 @@ static int raise_floor(struct step *s, uint64_t floor)
     sqlite3_stmt *q = of_delivery(s, STMT_FLOOR_SET, floor);
     int rc = step_run(s, STMT_FLOOR_SET, q);
 
+    return rc == 0 ? forget_below(s, s->c->device, floor) : rc;
+}
+
+/* The sequence was delivered before: was that the same object? */
+static int judge_repeat(struct step *s)
+{
+    sqlite3_stmt *q = of_delivery(s, STMT_MARK_GET, s->c->sequence);
+    bool found;
+    int rc = step_find(s, q, &found);
+
     if (rc == 0) {
-        q = of_delivery(s, STMT_DELIVERED_BELOW, floor);
-        rc = step_run(s, STMT_DELIVERED_BELOW, q);
+        s->status = found && s->c->mark != 0 && column_u64(q, 0) != s->c->mark
+                        ? ERR_MISMATCH
+                        : ERR_EXISTS;
     }
+    meta_db_done(s->db, STMT_MARK_GET);
     return rc;
 }
 
@@ -142,7 +163,10 @@ int device_judge(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    if (found || c->sequence < floor) {
+    if (found) {
+        return judge_repeat(s);
+    }
+    if (c->sequence < floor) {
         s->status = ERR_EXISTS;
     } else if (c->sequence - floor >= META_DELIVERED_MAX) {
         s->status = ERR_LIMIT;
@@ -158,6 +182,11 @@ int device_delivered(struct step *s)
     if (rc == 0 && s->c->floor > floor) {
         rc = raise_floor(s, s->c->floor);
     }
+    if (rc == 0 && s->c->mark != 0) {
+        sqlite3_stmt *q = of_delivery(s, STMT_MARK_INSERT, s->c->sequence);
+        bind_u64(q, 3, s->c->mark);
+        rc = step_run(s, STMT_MARK_INSERT, q);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -167,7 +196,8 @@ int device_delivered(struct step *s)
 
 /* ---- commands ---- */
 
-static int insert(struct step *s)
+/* @code may be NULL. */
+static int insert(struct step *s, const uint8_t *code)
 {
     const struct command *c = s->c;
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_INSERT);
@@ -176,10 +206,10 @@ static int insert(struct step *s)
     bind_u64(q, 2, c->time_ms);
     bind_bytes(q, 3, c->content.p, c->content.len);
     bind_bytes(q, 4, c->settings.p, c->settings.len);
-    if (c->code != NULL) {
-        bind_bytes(q, 5, c->code, META_CODE_HASH);
+    if (code != NULL) {
+        bind_bytes(q, 5, code, META_CODE_HASH);
     }
-    bind_u64(q, 6, c->code != NULL ? c->expires_ms : 0);
+    bind_u64(q, 6, code != NULL ? c->expires_ms : 0);
     return step_run(s, STMT_DEVICE_INSERT, q);
 }
 
@@ -226,7 +256,7 @@ int apply_device_put(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    return found ? change(s) : insert(s);
+    return found ? change(s) : insert(s, c->code);
 }
 
 /* Status ERR_EXISTS: another device has the command's key. */
@@ -241,6 +271,21 @@ static int judge_key(struct step *s)
         s->status = ERR_EXISTS;
     }
     return rc;
+}
+
+/* Enrols the device under a new number, which is the answer's body. */
+static int give_number(struct step *s, const uint8_t *name, size_t name_len)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_ENROLL);
+
+    s->a->access_changes++;
+    s->body = s->id;
+    bind_text(q, 1, name, name_len);
+    bind_u64(q, 2, s->id);
+    bind_u64(q, 3, META_DEVICE_ENROLLED);
+    bind_u64(q, 4, s->c->time_ms);
+    bind_bytes(q, 5, s->c->fingerprint, META_FINGERPRINT);
+    return step_run(s, STMT_DEVICE_ENROLL, q);
 }
 
 int apply_device_enroll(struct step *s)
@@ -273,16 +318,8 @@ int apply_device_enroll(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    s->a->access_changes++;
-    s->body = s->id;
     s->version = old;
-    q = meta_db_stmt(s->db, STMT_DEVICE_ENROLL);
-    bind_text(q, 1, (const uint8_t *)name, name_len);
-    bind_u64(q, 2, s->id);
-    bind_u64(q, 3, META_DEVICE_ENROLLED);
-    bind_u64(q, 4, c->time_ms);
-    bind_bytes(q, 5, c->fingerprint, META_FINGERPRINT);
-    return step_run(s, STMT_DEVICE_ENROLL, q);
+    return give_number(s, (const uint8_t *)name, name_len);
 }
 
 int apply_device_key(struct step *s)
@@ -372,4 +409,113 @@ int apply_device_end(struct step *s)
     return rc == 0 ? step_run(s, STMT_FLOOR_SET,
                               of_delivery(s, STMT_FLOOR_SET, META_FLOOR_ENDED))
                    : rc;
+}
+
+/* ---- groups ---- */
+
+static sqlite3_stmt *of_group(struct step *s, enum meta_statement name)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_text(q, 1, s->c->name.p, s->c->name.len);
+    return q;
+}
+
+static int find_group(struct step *s, bool *found)
+{
+    int rc = step_find(s, of_group(s, STMT_DEVICE_GROUP_GET), found);
+
+    meta_db_done(s->db, STMT_DEVICE_GROUP_GET);
+    return rc;
+}
+
+int apply_device_group_put(struct step *s)
+{
+    const struct command *c = s->c;
+    bool found, taken = false;
+    sqlite3_stmt *q;
+    int rc = find_group(s, &found);
+
+    if (rc == 0 && c->code != NULL) {
+        rc = find_bytes(s, STMT_DEVICE_GROUP_BY_CODE, c->code, META_CODE_HASH,
+                        &taken);
+        meta_db_done(s->db, STMT_DEVICE_GROUP_BY_CODE);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (taken || (!found && c->settings.len == 0)) {
+        s->status = taken ? ERR_EXISTS : ERR_NOT_FOUND;
+        return 0;
+    }
+    q = of_group(s, STMT_DEVICE_GROUP_PUT);
+    bind_bytes(q, 2, c->settings.p, c->settings.len);
+    bind_bytes(q, 3, c->content.p, c->content.len);
+    rc = step_run(s, STMT_DEVICE_GROUP_PUT, q);
+    if (rc != 0 || c->code == NULL) {
+        return rc;
+    }
+    q = of_group(s, STMT_DEVICE_GROUP_CODE);
+    bind_bytes(q, 2, c->code, META_CODE_HASH);
+    bind_u64(q, 3, c->expires_ms);
+    bind_u64(q, 4, c->uses);
+    return step_run(s, STMT_DEVICE_GROUP_CODE, q);
+}
+
+int apply_device_group_drop(struct step *s)
+{
+    bool found;
+    int rc = find_group(s, &found);
+
+    if (rc != 0 || !found) {
+        s->status = rc != 0 ? 0 : ERR_NOT_FOUND;
+        return rc;
+    }
+    return step_run(s, STMT_DEVICE_GROUP_REMOVE,
+                    of_group(s, STMT_DEVICE_GROUP_REMOVE));
+}
+
+/* Sets the status if the command's code cannot enrol another device. */
+static int judge_group_code(struct step *s)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_GROUP_BY_CODE);
+    bool found;
+    int rc;
+
+    bind_bytes(q, 1, s->c->code, META_CODE_HASH);
+    rc = step_find(s, q, &found);
+    if (rc == 0) {
+        s->status = !found                              ? ERR_NOT_FOUND
+                    : column_u64(q, 3) <= s->c->time_ms ? ERR_TIMEOUT
+                    : column_u64(q, 4) == 0             ? ERR_LIMIT
+                                                        : 0;
+    }
+    meta_db_done(s->db, STMT_DEVICE_GROUP_BY_CODE);
+    return rc;
+}
+
+int apply_device_join(struct step *s)
+{
+    sqlite3_stmt *q;
+    bool taken = false;
+    int rc = judge_group_code(s);
+
+    if (rc == 0 && s->status == 0) {
+        rc = judge_key(s);
+    }
+    if (rc == 0 && s->status == 0) {
+        rc = find_name(s, &taken);
+        meta_db_done(s->db, STMT_DEVICE_GET);
+        s->status = rc == 0 && taken ? ERR_PRECONDITION : 0;
+    }
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    q = meta_db_stmt(s->db, STMT_DEVICE_GROUP_USE);
+    bind_bytes(q, 1, s->c->code, META_CODE_HASH);
+    rc = step_run(s, STMT_DEVICE_GROUP_USE, q);
+    if (rc == 0) {
+        rc = insert(s, NULL);
+    }
+    return rc == 0 ? give_number(s, s->c->name.p, s->c->name.len) : rc;
 }

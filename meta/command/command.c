@@ -114,6 +114,10 @@ static void add_more(struct buf *out, size_t start,
     if (more->copied) {
         put_option(out, OPTION_COPIED, NULL, 0);
     }
+    if (more->mark != 0) {
+        store_u64(number, more->mark);
+        put_option(out, OPTION_MARK, number, sizeof number);
+    }
 }
 
 void command_add_more(struct buf *out, size_t start,

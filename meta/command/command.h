@@ -302,6 +302,9 @@ struct command_more {
      * gets ERR_EXISTS. ERR_DENIED if the device is unknown or revoked;
      * ERR_LIMIT if @sequence is META_DELIVERED_MAX or more above @floor. */
     uint64_t device, sequence, floor;
+    /* Identifies the delivered object, or is 0. If the sequence was delivered
+     * with another mark, the command gets ERR_MISMATCH. It needs format 7. */
+    uint64_t mark;
 };
 /* Adds @more, at most once, to the last command in @out, at offset @start. */
 void command_add_more(struct buf *out, size_t start,
@@ -808,7 +811,7 @@ struct command {
     uint64_t retain_ms;
     bool hold, bypass, locked, posted, copied;
     uint64_t run_hi, run_lo; /* BODY_RECODE */
-    uint64_t device, sequence, floor;
+    uint64_t device, sequence, floor, mark;
     struct command_bytes settings; /* DEVICE_PUT; its policy is content */
     /* These are for ERASE_BEGIN. GROUP_MEMBER has its user in @by. */
     struct command_bytes field, value, reason, by;

@@ -391,6 +391,9 @@ static void take_option(struct decoder *d, struct command *c, unsigned option)
         case OPTION_COPIED:
             c->copied = sized(d, &value, 0);
             break;
+        case OPTION_MARK:
+            decode_mark(d, c, &value);
+            break;
         case OPTION_RULES:
             c->rules = value;
             break;

@@ -1,4 +1,8 @@
 /* Commands of devices, as bytes. */
+#include "meta/command/command_device.h"
+
+#include <string.h>
+
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
@@ -69,6 +73,52 @@ void command_device_end(struct buf *out, uint64_t number)
     put_u64(out, number);
 }
 
+/* NULL is written as an empty blob. */
+static void put_document(struct buf *out, const char *text, size_t max)
+{
+    size_t len = text != NULL ? strlen(text) : 0;
+
+    CHECK(len <= max);
+    put_blob(out, text, len);
+}
+
+void command_device_group_put(struct buf *out,
+                              const struct command_device_group *g,
+                              uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_GROUP_PUT);
+    put_text(out, g->name);
+    put_document(out, g->defaults, META_DEVICE_SETTINGS_MAX);
+    put_document(out, g->policy, META_DEVICE_SETTINGS_MAX);
+    put_blob(out, g->code_hash, g->code_hash != NULL ? META_CODE_HASH : 0);
+    put_u64(out, g->expires_ms);
+    put_u32(out, g->uses);
+    put_u64(out, time_ms);
+}
+
+void command_device_group_remove(struct buf *out, const char *name,
+                                 uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_GROUP_REMOVE);
+    put_text(out, name);
+    put_u64(out, time_ms);
+}
+
+void command_device_join(struct buf *out, const char *name, const char *policy,
+                         const char *settings,
+                         const uint8_t code_hash[META_CODE_HASH],
+                         const uint8_t fingerprint[META_FINGERPRINT],
+                         uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_JOIN);
+    put_text(out, name);
+    put_document(out, policy, META_USER_POLICY_MAX);
+    put_document(out, settings, META_DEVICE_SETTINGS_MAX);
+    put_blob(out, code_hash, META_CODE_HASH);
+    put_blob(out, fingerprint, META_FINGERPRINT);
+    put_u64(out, time_ms);
+}
+
 /* A blob of @size bytes, or, with @none_ok, of none. */
 static const uint8_t *take_sized(struct decoder *d, const char *field,
                                  size_t size, bool none_ok)
@@ -98,6 +148,27 @@ static void take_number(struct decoder *d, struct command *c)
     }
 }
 
+/* The group's defaults go into @c->settings, and its policy into content. */
+static void take_group(struct decoder *d, struct command *c)
+{
+    c->name = decode_text(d, "group", 1, META_DEVICE_MAX, false);
+    c->settings = decode_blob(d, "defaults", META_DEVICE_SETTINGS_MAX);
+    c->content = decode_blob(d, "policy", META_DEVICE_SETTINGS_MAX);
+    c->code = take_sized(d, "code", META_CODE_HASH, true);
+    decode_note(d, "limits of the code");
+    c->expires_ms = get_u64(&d->r);
+    c->uses = get_u32(&d->r);
+}
+
+void decode_mark(struct decoder *d, struct command *c,
+                 const struct command_bytes *value)
+{
+    c->mark = value->len == sizeof c->mark ? load_u64(value->p) : 0;
+    if (c->device == 0 || c->mark == 0 || c->mark > INT64_MAX) {
+        wire_fail(&d->r);
+    }
+}
+
 void decode_device(struct decoder *d, struct command *c)
 {
     switch (c->type) {
@@ -108,6 +179,16 @@ void decode_device(struct decoder *d, struct command *c)
             c->code = take_sized(d, "code", META_CODE_HASH, true);
             decode_note(d, "end of code");
             c->expires_ms = get_u64(&d->r);
+            break;
+        case COMMAND_DEVICE_GROUP_PUT:
+            take_group(d, c);
+            break;
+        case COMMAND_DEVICE_JOIN:
+            take_device_name(d, c);
+            c->content = decode_blob(d, "policy", META_USER_POLICY_MAX);
+            c->settings = decode_blob(d, "settings", META_DEVICE_SETTINGS_MAX);
+            c->code = take_sized(d, "code", META_CODE_HASH, false);
+            c->fingerprint = take_sized(d, "key", META_FINGERPRINT, false);
             break;
         case COMMAND_DEVICE_ENROLL:
             c->code = take_sized(d, "code", META_CODE_HASH, false);

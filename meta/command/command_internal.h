@@ -27,6 +27,7 @@ enum option {
     OPTION_END,
     OPTION_POSTED = 20,
     OPTION_COPIED,
+    OPTION_MARK,        /* u64 */
     OPTION_TICKET = 40, /* u64 */
     OPTION_RULES = 41,
     OPTION_ORIGIN = 42, /* u64 partition, after, up to */
@@ -90,6 +91,9 @@ void decode_group(struct decoder *d, struct command *c);
 
 /* The fields of a command of devices. */
 void decode_device(struct decoder *d, struct command *c);
+/* Decodes OPTION_MARK, which only a delivery may have. */
+void decode_mark(struct decoder *d, struct command *c,
+                 const struct command_bytes *value);
 
 /* ---- command_erase.c ---- */
 

@@ -57,6 +57,9 @@
     X(DEVICE_REMOVE, 44, 1, device, device_remove)            \
     X(DEVICE_REPORT, 45, 1, device, device_report)            \
     X(DEVICE_END, 46, 1, device, device_end)                  \
+    X(DEVICE_GROUP_PUT, 47, 7, device, device_group_put)      \
+    X(DEVICE_GROUP_REMOVE, 48, 7, device, device_group_drop)  \
+    X(DEVICE_JOIN, 49, 7, device, device_join)                \
     X(EXPIRE, 50, 1, object, expire)                          \
     X(DUE_RULES, 51, 2, object, due_rules)                    \
     X(DUE_TIMES, 52, 2, object, due_times)                    \

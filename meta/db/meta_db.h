@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define META_FORMAT 9
+#define META_FORMAT 10
 /* The oldest format whose programs can use a database of META_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
@@ -218,6 +218,16 @@ struct err;
     X(DEVICE_REVOKE)          \
     X(DEVICE_REMOVE)          \
     X(DEVICE_STATE)           \
+    X(MARK_GET)               \
+    X(MARK_INSERT)            \
+    X(MARK_BELOW)             \
+    X(DEVICE_GROUP_GET)       \
+    X(DEVICE_GROUP_LIST)      \
+    X(DEVICE_GROUP_BY_CODE)   \
+    X(DEVICE_GROUP_PUT)       \
+    X(DEVICE_GROUP_CODE)      \
+    X(DEVICE_GROUP_USE)       \
+    X(DEVICE_GROUP_REMOVE)    \
     X(FLOOR_GET)              \
     X(FLOOR_SET)              \
     X(FLOOR_REMOVE)           \

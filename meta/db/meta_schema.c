@@ -330,6 +330,18 @@ static const char *const usage =
     " objects INTEGER NOT NULL) STRICT;";
 
 #define STEP_MAX 16
+/* Format 10. The marks of the rows in table delivered that came with one, and
+ * groups of devices. Uses: how many more devices the code may enrol. */
+static const char *const fleets =
+    "CREATE TABLE delivered_mark ("
+    " device INTEGER NOT NULL, sequence INTEGER NOT NULL,"
+    " mark INTEGER NOT NULL,"
+    " PRIMARY KEY (device, sequence)) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE device_group ("
+    " name TEXT PRIMARY KEY, defaults BLOB NOT NULL, policy BLOB NOT NULL,"
+    " code BLOB UNIQUE, expires INTEGER NOT NULL, uses INTEGER NOT NULL)"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -340,7 +352,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&accounts, &clock_latest, &names},
     {&bundles},
     {&links},
-    {&usage}};
+    {&usage},
+    {&fleets}};
 
 const char *meta_sql_step(int format, int n)
 {

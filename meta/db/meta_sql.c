@@ -5,6 +5,8 @@
     " who, created, state, versions, keys, bytes, held, retained,"     \
     " until, digest, done, entry FROM erasure"
 
+#define DEVICE_GROUP_SELECT \
+    "SELECT name, defaults, policy, expires, uses FROM device_group"
 #define DEVICE_SELECT                                                    \
     "SELECT d.name, d.number, d.state, d.created, d.enrolled, d.policy," \
     " d.settings, d.expires, d.fingerprint, f.floor, r.seen, r.report"   \
@@ -471,6 +473,25 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT d.state, f.floor FROM device d"
         " LEFT JOIN device_floor f USING (number)"
         " WHERE d.number = ?1 AND d.number <> 0",
+    [STMT_MARK_GET] =
+        "SELECT mark FROM delivered_mark WHERE device = ?1 AND sequence = ?2",
+    [STMT_MARK_INSERT] = "INSERT INTO delivered_mark VALUES (?1, ?2, ?3)",
+    [STMT_MARK_BELOW] =
+        "DELETE FROM delivered_mark WHERE device = ?1 AND sequence < ?2",
+    [STMT_DEVICE_GROUP_GET] = DEVICE_GROUP_SELECT " WHERE name = ?1",
+    [STMT_DEVICE_GROUP_LIST] = DEVICE_GROUP_SELECT " ORDER BY name",
+    [STMT_DEVICE_GROUP_BY_CODE] = DEVICE_GROUP_SELECT " WHERE code = ?1",
+    [STMT_DEVICE_GROUP_PUT] =
+        "INSERT INTO device_group VALUES (?1, ?2, ?3, NULL, 0, 0)"
+        " ON CONFLICT (name) DO UPDATE SET"
+        " defaults = iif(length(?2) > 0, ?2, defaults),"
+        " policy = iif(length(?3) > 0, ?3, policy)",
+    [STMT_DEVICE_GROUP_CODE] =
+        "UPDATE device_group SET code = ?2, expires = ?3, uses = ?4"
+        " WHERE name = ?1",
+    [STMT_DEVICE_GROUP_USE] =
+        "UPDATE device_group SET uses = uses - 1 WHERE code = ?1",
+    [STMT_DEVICE_GROUP_REMOVE] = "DELETE FROM device_group WHERE name = ?1",
     [STMT_FLOOR_GET] = "SELECT floor FROM device_floor WHERE number = ?1",
     [STMT_FLOOR_SET] =
         "INSERT INTO device_floor VALUES (?1, ?2)"

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/format.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -176,18 +177,15 @@ int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
     return rc;
 }
 
-int meta_devices(struct meta *m, const char *after, size_t max,
-                 struct meta_device **out, size_t *count, struct err *err)
+/* Releases @db. */
+static int list_devices(struct meta *m, struct meta_db *db, const char *after,
+                        size_t max, struct meta_device **out, size_t *count,
+                        struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
+    sqlite3_stmt *s = meta_db_stmt(db, STMT_DEVICE_LIST);
     void *rows;
-    int rc = meta_read_begin(m, &db, err);
+    int rc;
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_DEVICE_LIST);
     bind_text(s, 1, after, strlen(after));
     bind_u64(s, 2, max);
     rc = meta_read_rows(db, STMT_DEVICE_LIST, s, sizeof **out, device_row,
@@ -198,6 +196,121 @@ int meta_devices(struct meta *m, const char *after, size_t max,
     }
     return rc;
 }
+
+int meta_devices(struct meta *m, const char *after, size_t max,
+                 struct meta_device **out, size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_read_begin(m, &db, err);
+
+    return rc == 0 ? list_devices(m, db, after, max, out, count, err) : rc;
+}
+
+int meta_devices_local(struct meta *m, const char *after, size_t max,
+                       struct meta_device **out, size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_readers_take(meta_readers_of(m), &db, err);
+
+    return rc == 0 ? list_devices(m, db, after, max, out, count, err) : rc;
+}
+
+/* ---- groups ---- */
+
+bool meta_knows_fleets(const struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_DEVICE_JOIN);
+}
+
+static void group_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_device_group *g = row;
+    size_t name_len = (size_t)sqlite3_column_bytes(s, 0);
+
+    *g = (struct meta_device_group){.defaults = meta_column_text(s, 1),
+                                    .policy = meta_column_text(s, 2),
+                                    .code_expires_ms = column_u64(s, 3),
+                                    .code_uses = column_u64(s, 4)};
+    memcpy(g->name, sqlite3_column_text(s, 0),
+           name_len < META_DEVICE_MAX ? name_len : META_DEVICE_MAX);
+}
+
+void meta_device_group_free(struct meta_device_group *g)
+{
+    free(g->defaults);
+    free(g->policy);
+    *g = (struct meta_device_group){.policy = NULL};
+}
+
+static void group_drop(void *row)
+{
+    meta_device_group_free(row);
+}
+
+/* Finds a group by @name, or by @code_hash if @name is NULL. */
+static int find_group(struct meta *m, const char *name,
+                      const uint8_t *code_hash, struct meta_device_group *out,
+                      struct err *err)
+{
+    enum meta_statement which =
+        name != NULL ? STMT_DEVICE_GROUP_GET : STMT_DEVICE_GROUP_BY_CODE;
+    struct meta_db *db;
+    sqlite3_stmt *s;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    s = meta_db_stmt(db, which);
+    if (name != NULL) {
+        bind_text(s, 1, name, strlen(name));
+    } else {
+        bind_bytes(s, 1, code_hash, META_CODE_HASH);
+    }
+    if (meta_read_step(db, s, &rc, err) == 1) {
+        group_row(s, out);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no such group");
+    }
+    meta_db_done(db, which);
+    meta_read_end(m, db);
+    return rc;
+}
+
+int meta_device_group_get(struct meta *m, const char *name,
+                          struct meta_device_group *out, struct err *err)
+{
+    return find_group(m, name, NULL, out, err);
+}
+
+int meta_device_group_by_code(struct meta *m,
+                              const uint8_t code_hash[META_CODE_HASH],
+                              struct meta_device_group *out, struct err *err)
+{
+    return find_group(m, NULL, code_hash, out, err);
+}
+
+int meta_device_groups(struct meta *m, struct meta_device_group **out,
+                       size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    void *rows;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_rows(db, STMT_DEVICE_GROUP_LIST,
+                        meta_db_stmt(db, STMT_DEVICE_GROUP_LIST), sizeof **out,
+                        group_row, group_drop, &rows, count, err);
+    meta_read_end(m, db);
+    if (rc == 0) {
+        *out = rows;
+    }
+    return rc;
+}
+
+/* ---- deliveries ---- */
 
 /* 0: none is known, or it has ended. */
 static uint64_t floor_on(struct meta_db *db, uint64_t number, int *rc,
@@ -231,6 +344,23 @@ uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told)
     return told;
 }
 
+static int check_mark(struct meta_db *db, const struct command_more *delivery,
+                      struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(db, STMT_MARK_GET);
+    int rc = 0;
+
+    bind_u64(s, 1, delivery->device);
+    bind_u64(s, 2, delivery->sequence);
+    if (meta_read_step(db, s, &rc, err) == 1 &&
+        column_u64(s, 0) != delivery->mark) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "another object was delivered with this sequence number");
+    }
+    meta_db_done(db, STMT_MARK_GET);
+    return rc;
+}
+
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err)
@@ -252,6 +382,10 @@ int meta_delivered(struct meta *m, const char *bucket, const char *key,
         bind_u64(s, 2, delivery->sequence);
         *yes = meta_read_step(db, s, &rc, err) == 1;
         meta_db_done(db, STMT_DELIVERED_GET);
+    }
+    if (rc == 0 && *yes && delivery->mark != 0) {
+        rc = check_mark(db, delivery, err);
+        *yes = rc == 0;
     }
     meta_read_end(one, db);
     return rc;

@@ -52,6 +52,32 @@ int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
 int meta_devices(struct meta *m, const char *after, size_t max,
                  struct meta_device **out, size_t *count, struct err *err);
 
+/* The same from the local copy. */
+int meta_devices_local(struct meta *m, const char *after, size_t max,
+                       struct meta_device **out, size_t *count,
+                       struct err *err);
+
+/* A group of devices (meta/command/command_device.h). */
+struct meta_device_group {
+    char name[META_DEVICE_MAX + 1];
+    char *defaults, *policy;  /* JSON; the policy is "" until one is set */
+    uint64_t code_expires_ms; /* 0 if it never had a code */
+    uint64_t code_uses;       /* how many more devices the code may enrol */
+};
+/* These return ERR_NOT_FOUND if there is no such group. */
+int meta_device_group_get(struct meta *m, const char *name,
+                          struct meta_device_group *out, struct err *err);
+int meta_device_group_by_code(struct meta *m,
+                              const uint8_t code_hash[META_CODE_HASH],
+                              struct meta_device_group *out, struct err *err);
+/* Lists all groups in name order. Free each element, then the array. */
+int meta_device_groups(struct meta *m, struct meta_device_group **out,
+                       size_t *count, struct err *err);
+void meta_device_group_free(struct meta_device_group *g);
+
+/* Returns true if the cluster's format has groups and marks of deliveries. */
+bool meta_knows_fleets(const struct meta *m);
+
 /* Totals over all enrolled devices, from the local copy. */
 struct meta_fleet {
     uint64_t devices;
@@ -69,7 +95,8 @@ uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
 /* Sets *@yes if @delivery to this key was already applied. Use it when the
  * command cannot be proposed again, such as for an upload that no longer exists
- * because it was completed. */
+ * because it was completed. An earlier delivery with another mark gives
+ * ERR_MISMATCH. */
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);

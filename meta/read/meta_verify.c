@@ -288,6 +288,8 @@ static const char *const dumps[] = {
     "SELECT 'device_floor', * FROM device_floor ORDER BY number",
     "SELECT 'device_report', * FROM device_report ORDER BY number",
     "SELECT 'delivered', * FROM delivered ORDER BY device, sequence",
+    "SELECT 'delivered_mark', * FROM delivered_mark ORDER BY device, sequence",
+    "SELECT 'device_group', * FROM device_group ORDER BY name",
     "SELECT 'clock', * FROM clock",
     "SELECT 'clock_latest', * FROM clock_latest",
     "SELECT 'token', * FROM token ORDER BY hash",

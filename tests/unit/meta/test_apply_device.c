@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 #include "tests/lib/apply_base.h"
 
@@ -331,6 +332,89 @@ static void whatever_is_repeated_each_arrives_once(void **state)
     base_close(&b);
 }
 
+static int deliver_marked(struct base *b, uint64_t device, uint64_t sequence,
+                          uint64_t mark)
+{
+    struct command_more more = {.device = device,
+                                .sequence = sequence,
+                                .floor = sequence,
+                                .mark = mark};
+
+    command_object_delete(&b->command, "b", "key", NULL, 9);
+    command_add_more(&b->command, 0, &more);
+    return go(b);
+}
+
+static void another_object_with_a_used_sequence_is_no_repeat(void **state)
+{
+    struct base b;
+    uint64_t device = with_device(&b);
+
+    (void)state;
+    assert_int_equal(deliver_marked(&b, device, 1, 77), 0);
+    assert_int_equal(deliver_marked(&b, device, 1, 77), ERR_EXISTS);
+    assert_int_equal(deliver_marked(&b, device, 1, 78), ERR_MISMATCH);
+    assert_int_equal(deliver_marked(&b, device, 1, 0), ERR_EXISTS);
+    assert_int_equal(deliver_marked(&b, device, 2, 0), 0);
+    assert_int_equal(deliver_marked(&b, device, 2, 78), ERR_EXISTS);
+    assert_int_equal(deliver_marked(&b, device, 3, 79), 0);
+    assert_int_equal(versions_of(&b), 3);
+    assert_int_equal(number(&b, "SELECT count(*) FROM delivered_mark"), 1);
+    assert_int_equal(removed(&b, "dev"), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM delivered_mark"), 0);
+    base_close(&b);
+}
+
+static int group_put(struct base *b, struct command_device_group g)
+{
+    command_device_group_put(&b->command, &g, 1);
+    return go(b);
+}
+
+static int join(struct base *b, const char *name, const uint8_t *key,
+                uint64_t time_ms)
+{
+    command_device_join(&b->command, name, "policy", "settings", code_b, key,
+                        time_ms);
+    return go(b);
+}
+
+static void a_group_s_code_is_used_only_by_a_new_device(void **state)
+{
+    const struct command_device_group code = {
+        .name = "g", .code_hash = code_b, .expires_ms = 100, .uses = 1};
+    struct base b;
+
+    (void)state;
+    with_device(&b);
+    assert_int_equal(group_put(&b, code), ERR_NOT_FOUND);
+    assert_int_equal(
+        group_put(&b,
+                  (struct command_device_group){
+                      .name = "g", .defaults = "d", .policy = "p"}),
+        0);
+    assert_int_equal(group_put(&b, code), 0);
+    assert_int_equal(group_put(&b, code), ERR_EXISTS);
+    assert_int_equal(
+        number(&b,
+               "SELECT length(defaults) + length(policy) FROM device_group"),
+        2);
+    assert_int_equal(enroll(&b, code_b, key_b, 1), ERR_NOT_FOUND);
+    assert_int_equal(join(&b, "new", key_b, 100), ERR_TIMEOUT);
+    assert_int_equal(join(&b, "new", key_a, 99), ERR_EXISTS);
+    assert_int_equal(join(&b, "dev", key_b, 99), ERR_PRECONDITION);
+    assert_int_equal(join(&b, "new", key_b, 99), 0);
+    assert_int_equal(deliver(&b, "b", b.body, 1, 1), 0);
+    assert_int_equal(join(&b, "more", code_a, 99), ERR_LIMIT);
+    for (int i = 0; i < 2; i++) {
+        command_device_group_remove(&b.command, "g", 1);
+        assert_int_equal(go(&b), i == 0 ? 0 : ERR_NOT_FOUND);
+    }
+    assert_int_equal(join(&b, "more", code_a, 99), ERR_NOT_FOUND);
+    assert_int_equal(number(&b, "SELECT count(*) FROM device"), 2);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +431,8 @@ int main(void)
         cmocka_unit_test(a_key_is_changed_but_not_to_another_device_s),
         cmocka_unit_test(what_access_goes_by_tells_that_it_has_changed),
         cmocka_unit_test(whatever_is_repeated_each_arrives_once),
+        cmocka_unit_test(another_object_with_a_used_sequence_is_no_repeat),
+        cmocka_unit_test(a_group_s_code_is_used_only_by_a_new_device),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,10 +16,13 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/wire.h"
-#include "meta/command/command.h"
+#include "meta/command/command_device.h"
+#include "meta/format.h"
 
 #define GOLDEN "tests/golden/commands-device-v1.bin"
+#define GOLDEN_FLEET "tests/golden/commands-fleet-v1.bin"
 #define KINDS 9
+#define KINDS_FLEET 4 /* follow the others */
 
 static const uint8_t code[META_CODE_HASH] = "code";
 static const uint8_t key[META_FINGERPRINT] = "key";
@@ -27,6 +30,7 @@ static const uint8_t key[META_FINGERPRINT] = "key";
 static void encode(int i, struct buf *out)
 {
     struct command_more more = {.device = 5, .sequence = 9, .floor = 3};
+    const struct command_device_group group = {"g", "{}", "{ }", code, 77, 500};
 
     buf_clear(out);
     switch (i) {
@@ -52,6 +56,20 @@ static void encode(int i, struct buf *out)
             command_device_report(out, 5, "{\"a\":1}", 7, 16);
             break;
         case 7:
+            command_object_delete(out, "bucket", "k", NULL, 17);
+            command_add_more(out, 0, &more);
+            break;
+        case 9:
+            command_device_group_put(out, &group, 18);
+            break;
+        case 10:
+            command_device_group_remove(out, "g", 19);
+            break;
+        case 11:
+            command_device_join(out, "dev", "policy", "{}", code, key, 20);
+            break;
+        case 12:
+            more.mark = 1ull << 62;
             command_object_delete(out, "bucket", "k", NULL, 17);
             command_add_more(out, 0, &more);
             break;
@@ -104,6 +122,12 @@ static void what_was_encoded_is_decoded(void **state)
     encode(8, &b);
     must_decode(&b, &c);
     assert_int_equal(c.device, 1ull << 40);
+    for (int i = 0; i < KINDS + KINDS_FLEET; i++) {
+        encode(i, &b);
+        must_decode(&b, &c);
+        assert_int_equal(format_of_options(&c), i < KINDS ? 1 : 7);
+    }
+    assert_int_equal(c.mark, 1ull << 62);
     buf_free(&b);
 }
 
@@ -113,7 +137,7 @@ static void nothing_shorter_or_longer_is_a_command(void **state)
     struct command c;
 
     (void)state;
-    for (int i = 0; i < KINDS; i++) {
+    for (int i = 0; i < KINDS + KINDS_FLEET - 1; i++) {
         encode(i, &b);
         for (size_t len = 0; len < b.len; len++) {
             /* a delivery without its device is a command of somebody else */
@@ -162,24 +186,30 @@ static void a_delivery_has_a_device_and_a_number(void **state)
     buf_free(&b);
 }
 
-static void the_golden_file_is_written_and_read_the_same(void **state)
+static void assert_golden(const char *path, int from, int to)
 {
     struct buf all = {0}, one = {0}, have = {0};
 
-    (void)state;
-    for (int i = 0; i < KINDS; i++) {
+    for (int i = from; i < to; i++) {
         encode(i, &one);
         put_blob(&all, one.data, one.len);
     }
     if (getenv("GOLDEN_WRITE") != NULL) {
-        assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);
+        assert_int_equal(fs_write(path, all.data, all.len, 0644, NULL), 0);
     }
-    assert_int_equal(fs_read(GOLDEN, 1 << 20, &have, NULL), 0);
+    assert_int_equal(fs_read(path, 1 << 20, &have, NULL), 0);
     assert_int_equal(have.len, all.len);
     assert_memory_equal(have.data, all.data, all.len);
     buf_free(&all);
     buf_free(&one);
     buf_free(&have);
+}
+
+static void the_golden_file_is_written_and_read_the_same(void **state)
+{
+    (void)state;
+    assert_golden(GOLDEN, 0, KINDS);
+    assert_golden(GOLDEN_FLEET, KINDS, KINDS + KINDS_FLEET);
 }
 
 int main(void)

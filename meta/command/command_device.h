@@ -1,0 +1,47 @@
+/* command_device.h: the commands for groups of devices.
+ *
+ * A group holds the defaults for its new devices, their policy, and at most one
+ * enrolment code, which serves a limited number of devices. The catalogue does
+ * not interpret the defaults or the policy. A device names its group in its
+ * settings.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_META_COMMAND_DEVICE_H
+#define GODWIT_META_COMMAND_DEVICE_H
+
+#include <stdint.h>
+
+#include "meta/command/command.h"
+
+struct buf;
+
+/* A NULL field keeps the group's present value. */
+struct command_device_group {
+    const char *name;
+    const char *defaults, *policy; /* at most META_DEVICE_SETTINGS_MAX bytes */
+    const uint8_t *code_hash;      /* META_CODE_HASH bytes; it comes with: */
+    uint64_t expires_ms;
+    uint32_t uses;
+};
+
+/* Creates or changes a group. ERR_NOT_FOUND if it is new and has no defaults;
+ * ERR_EXISTS if a group already has this code. */
+void command_device_group_put(struct buf *out,
+                              const struct command_device_group *g,
+                              uint64_t time_ms);
+/* Removes a group and its code, but no device. ERR_NOT_FOUND. */
+void command_device_group_remove(struct buf *out, const char *name,
+                                 uint64_t time_ms);
+
+/* Creates a device and enrols it, which takes one use of a group's code. The
+ * answer's body is the device's number. ERR_NOT_FOUND if the code is unknown;
+ * ERR_TIMEOUT if it expired; ERR_LIMIT if it is used up; ERR_EXISTS if another
+ * device has the key; ERR_PRECONDITION if one has the name. */
+void command_device_join(struct buf *out, const char *name, const char *policy,
+                         const char *settings,
+                         const uint8_t code_hash[META_CODE_HASH],
+                         const uint8_t fingerprint[META_FINGERPRINT],
+                         uint64_t time_ms);
+
+#endif
