@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "crypto/prim.h"
 #include "crypto/seal.h"
 
 #define MAGIC 0x42455747u        /* "GWEB" */
@@ -375,6 +376,19 @@ void batch_content(const struct batch_object *o, struct buf *out)
     buf_append(out, o->data, SEAL_HEAD);
     buf_append(out, o->segment, o->segment_len);
     buf_append(out, (const uint8_t *)o->data + SEAL_HEAD, o->len - SEAL_HEAD);
+}
+
+uint64_t batch_mark(const char *key, uint64_t time_ms, uint64_t size)
+{
+    uint8_t md5[PRIM_MD5];
+    struct buf b = {0};
+
+    put_u64(&b, time_ms);
+    put_u64(&b, size);
+    buf_str(&b, key);
+    prim_md5(b.data, b.len, md5);
+    buf_free(&b);
+    return load_u64(md5) >> 1 | 1;
 }
 
 /* ---- the answer ---- */

@@ -310,6 +310,14 @@ void sync_copied(struct sync *s, uint64_t id)
     sync_remember(s, true);
 }
 
+uint64_t sync_conflict(const struct uplink_answer *a)
+{
+    const char *text = http_field(a->head, "x-godwit-conflict");
+    uint64_t id;
+
+    return text != NULL && text_u64(text, &id) ? id : 0;
+}
+
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why)
 {
     char detail[ERR_TEXT_SIZE];

@@ -153,13 +153,17 @@ static int check_answer(const struct flight *f, const struct uplink_answer *a,
     return code;
 }
 
-/* The first that was repeated though it never went out before; or 0. One that
- * was shed meanwhile is none: what went beside it may have told the cluster
- * that it will never come. */
+/* Returns an id that a copy of this device has used, or 0. Either the cluster
+ * names it, or it was called a repeat although it never went out before. An
+ * object that was shed meanwhile proves nothing, because another request may
+ * have raised the floor above it. */
 static uint64_t find_strange(const struct flight *f,
                              const struct uplink_answer *a,
                              const struct batch_answer *answer)
 {
+    if (sync_conflict(a) != 0) {
+        return sync_conflict(a);
+    }
     for (size_t i = 0; i < f->count; i++) {
         enum batch_status status;
         uint64_t sequence;

@@ -163,6 +163,8 @@ void sync_denied(struct sync *s, uint64_t id);
  * DATA is a copy of one that did. Nothing goes out any more, now and after a
  * start, until the device is enrolled anew. */
 void sync_copied(struct sync *s, uint64_t id);
+/* Returns the id under which the cluster has another object, or 0. */
+uint64_t sync_conflict(const struct uplink_answer *a);
 /* It cannot be read here any more. */
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why);
 

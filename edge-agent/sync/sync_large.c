@@ -28,6 +28,7 @@
 #include "base/text.h"
 #include "crypto/prim.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "fleet/batch.h"
 #include "policy/metadata.h"
 
 #define UPLOAD_ID_MAX 1024
@@ -47,6 +48,7 @@ struct part {
 
 struct large {
     uint64_t id;
+    uint64_t mark; /* batch_mark */
     uint8_t class_id;
     size_t part_max; /* bytes */
     char *path;      /* "/BUCKET/KEY", escaped */
@@ -287,7 +289,9 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a)
 {
     struct large *l = s->large;
 
-    if (a->status == 404 && says(a, "NoSuchUpload")) {
+    if (s->store == NULL && sync_conflict(a) != 0) {
+        sync_copied(s, l->id);
+    } else if (a->status == 404 && says(a, "NoSuchUpload")) {
         begin_anew(s);
         sync_failed(s, "the upload of a large object is gone: it begins anew");
     } else if (a->status == 400 && says(a, "<Code>InvalidPart")) {
@@ -644,7 +648,8 @@ static void on_asked(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct large *l = f->sync->large;
 
-    if (code != 0 || a->status >= 500 || is_repeat(a)) {
+    if (code != 0 || a->status >= 500 || is_repeat(a) ||
+        sync_conflict(a) != 0) {
         on_completed(arg, code, a, why);
         return;
     }
@@ -664,9 +669,11 @@ static void send_complete(struct flight *f)
                        ? mem_strdup("")
                        : mem_printf(
                              "x-godwit-sequence: %llu\r\n"
-                             "x-godwit-floor: %llu\r\n",
+                             "x-godwit-floor: %llu\r\n"
+                             "x-godwit-mark: %llu\r\n",
                              (unsigned long long)l->id,
-                             (unsigned long long)spool_floor(s->spool));
+                             (unsigned long long)spool_floor(s->spool),
+                             (unsigned long long)l->mark);
     char *fields = mem_printf("Content-Type: application/xml\r\n%s", number);
     struct uplink_request r = {
         .method = "POST", .path = path, .fields = fields};
@@ -786,6 +793,17 @@ void sync_large_step(struct flight *f)
     }
 }
 
+/* @name is "BUCKET/KEY". */
+static uint64_t mark_of(const struct buf *name, uint64_t time_ms, uint64_t size)
+{
+    char *text = mem_strndup((const char *)name->data, name->len);
+    const char *slash = strchr(text, '/');
+    uint64_t mark = batch_mark(slash != NULL ? slash + 1 : "", time_ms, size);
+
+    free(text);
+    return mark;
+}
+
 void sync_large_start(struct flight *f, uint64_t id)
 {
     struct sync *s = f->sync;
@@ -820,6 +838,7 @@ void sync_large_start(struct flight *f, uint64_t id)
         text_uri_encode(&path, (char *)name.data, name.len, true);
         buf_char(&path, '\0');
         l->path = (char *)buf_take(&path, &len);
+        l->mark = mark_of(&name, o.time_ms, l->size);
         l->part_max = s->store != NULL ? SYNC_STORE_PART : SYNC_PART;
         if (find_upload(s, &l->upload, &of) != id) {
             free(l->upload); /* of another device, or without a path */

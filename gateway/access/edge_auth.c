@@ -23,6 +23,7 @@
 
 #define SEQUENCE "x-godwit-sequence"
 #define FLOOR "x-godwit-floor"
+#define MARK "x-godwit-mark"
 
 struct edge_peer {
     int rc; /* 0, or why it is no device's */
@@ -202,7 +203,7 @@ static bool is_delivery(const struct request *r)
 
 bool edge_delivery(struct request *r, struct command_more *more)
 {
-    uint64_t sequence = 0, floor = 0;
+    uint64_t sequence = 0, floor = 0, mark = 0;
 
     if (request_header(r, SEQUENCE) == NULL &&
         request_header(r, FLOOR) == NULL) {
@@ -215,7 +216,8 @@ bool edge_delivery(struct request *r, struct command_more *more)
                         : FLOOR " requires " SEQUENCE ", and is for devices");
         return false;
     }
-    if (!number(r, SEQUENCE, 1, &sequence) || !number(r, FLOOR, 0, &floor)) {
+    if (!number(r, SEQUENCE, 1, &sequence) || !number(r, FLOOR, 0, &floor) ||
+        !number(r, MARK, 1, &mark)) {
         return false;
     }
     if (floor > sequence) {
@@ -225,6 +227,7 @@ bool edge_delivery(struct request *r, struct command_more *more)
     more->device = r->user->device;
     more->sequence = sequence;
     more->floor = meta_device_floor(r->store->meta, more->device, floor);
+    more->mark = meta_knows_fleets(r->store->meta) ? mark : 0;
     return true;
 }
 
@@ -233,13 +236,34 @@ bool edge_is_repeat(const struct request *r, int code)
     return code == ERR_EXISTS && is_delivery(r);
 }
 
+void edge_reply_floor(struct request *r)
+{
+    struct meta *m = r->store->meta;
+    struct meta_device d = {.policy = NULL};
+
+    if (meta_device_local(m, r->user->device, &d, NULL) == 0) {
+        reply_header(
+            r, FLOOR, "%llu",
+            (unsigned long long)meta_device_floor(m, d.number, d.floor));
+        meta_device_free(&d);
+    }
+}
+
 void edge_reply_repeated(struct request *r)
 {
     reply_header(r, "x-godwit-repeated", "true");
+    edge_reply_floor(r);
 }
 
 bool edge_reply_refused(struct request *r, int code)
 {
+    if (code == ERR_MISMATCH && is_delivery(r) &&
+        request_header(r, MARK) != NULL) {
+        reply_error(r, S3_PreconditionFailed,
+                    "another object was delivered with this " SEQUENCE);
+        reply_header(r, EDGE_CONFLICT, "%s", request_header(r, SEQUENCE));
+        return true;
+    }
     if (!is_delivery(r) || (code != ERR_DENIED && code != ERR_LIMIT)) {
         return false;
     }

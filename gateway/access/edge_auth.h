@@ -22,6 +22,8 @@ struct edge_peer; /* what a connection showed */
 struct request;
 
 #define EDGE_PATH "/-/edge/"
+/* Names a sequence number that another object of the device has used. */
+#define EDGE_CONFLICT "x-godwit-conflict"
 #define EDGE_DOCUMENT_MAX ((size_t)64 << 10) /* any body but a batch */
 
 /* Fill r->user when the connection showed a device's certificate. Without any
@@ -32,17 +34,19 @@ bool edge_authenticate(struct request *r);
 bool edge_judge(struct request *r);
 void edge_peer_free(struct edge_peer *p); /* NULL is nothing */
 
-/* x-godwit-sequence and x-godwit-floor of PutObject, DeleteObject and
- * CompleteMultipartUpload: into @more, which stays as it is without them.
- * False: a reply was made. */
+/* Reads x-godwit-sequence, -floor and -mark of PutObject, DeleteObject and
+ * CompleteMultipartUpload into @more, which is unchanged without them. Returns
+ * false if an error reply was already sent. */
 bool edge_delivery(struct request *r, struct command_more *more);
-/* Is the catalogue's answer @code to such a command that it was delivered
- * before? Then the reply is a success, with edge_reply_repeated's header. */
+/* Returns true if the catalogue's answer @code means that the object was
+ * delivered before. Reply with success then, and call edge_reply_repeated. */
 bool edge_is_repeat(const struct request *r, int code);
 void edge_reply_repeated(struct request *r);
-/* Reply to a delivery that the catalogue refused for a reason of its own;
- * false:
- * @code is no such reason, and nothing was replied. */
+/* Adds the device's floor to the reply. A floor above its own shows a device
+ * that a copy of it has delivered. */
+void edge_reply_floor(struct request *r);
+/* Replies if @code is one of the catalogue's reasons to refuse a delivery.
+ * Otherwise it returns false and sends nothing. */
 bool edge_reply_refused(struct request *r, int code);
 
 /* {"error":"..."} */

@@ -23,6 +23,7 @@
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/envelope.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/meta_limit.h"
 #include "meta/read/meta_device.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -39,6 +40,7 @@ struct item {
     struct buf command;
     struct store_put *put; /* its bytes; NULL: none */
     uint64_t sequence;
+    const char *bucket, *key;
     enum batch_status status;
     bool proposed;
 };
@@ -48,7 +50,6 @@ struct batch {
     struct batch_reader reader;
     char *bucket;               /* that of the device */
     uint64_t floor;             /* all below came, or never will */
-    uint64_t known_floor;       /* the highest that the device told before */
     struct edge_opener *opener; /* NULL: it does not seal to the cluster */
     struct item *items;
     size_t count;
@@ -169,7 +170,7 @@ static int read_bytes(struct batch *b, const struct batch_object *o,
     rc = edge_open_bytes(b->opener, out, err);
     *opened = rc == 0;
     if (edge_open_stays(rc)) {
-        log_line(LOG_WARN, "stays sealed as it came", "device",
+        log_line(LOG_WARN, "could not unseal; stored as received", "device",
                  b->r->user->name, "key", o->key, "reason", err->text, NULL);
         rc = 0;
     }
@@ -247,6 +248,11 @@ static void prepare(struct batch *b, const struct batch_object *o,
         return;
     }
     item->status = BATCH_RETRY;
+    item->bucket = bucket;
+    item->key = o->key;
+    if (meta_knows_fleets(b->r->store->meta)) {
+        more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
+    }
     if ((o->flags & BATCH_DELETE) != 0) {
         command_object_delete(&item->command, bucket, o->key, NULL,
                               b->r->date_ms);
@@ -256,8 +262,9 @@ static void prepare(struct batch *b, const struct batch_object *o,
     if (rc == 0) {
         command_add_more(&item->command, 0, &more);
     } else if (item->status == BATCH_RETRY && !b->replied) {
-        log_line(LOG_WARN, "delivery put off", "device", b->r->user->name,
-                 "reason", err.text, NULL);
+        log_line(LOG_WARN,
+                 "could not store an object; the device will send it again",
+                 "device", b->r->user->name, "reason", err.text, NULL);
     }
 }
 
@@ -295,6 +302,18 @@ static void propose_all(struct batch *b)
     }
 }
 
+/* A partition may lack room under a limit that others have not used up. */
+static void retry_over_limit(struct batch *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        struct item *item = &b->items[i];
+        if (item->proposed) {
+            meta_limit_retry(b->r->store->meta, item->bucket, item->key,
+                             &item->command, &item->proposal);
+        }
+    }
+}
+
 static enum batch_status status_of(const struct meta_proposal *p)
 {
     switch (p->status) {
@@ -324,7 +343,7 @@ static void end_item(struct item *item)
 
 /* ---- the request ---- */
 
-/* Finds the bucket of objects that name none, and the floor. */
+/* Finds the bucket of objects that name none. */
 static int find_device(struct batch *b, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
@@ -332,8 +351,6 @@ static int find_device(struct batch *b, struct err *err)
 
     if (rc == 0) {
         b->bucket = json_text(d.settings, "bucket");
-        b->known_floor =
-            meta_device_floor(b->r->store->meta, d.number, d.floor);
     }
     meta_device_free(&d);
     return rc;
@@ -356,14 +373,37 @@ static int read_all(struct batch *b, struct batch_object *objects,
     return rc;
 }
 
+/* Returns the first item that the catalogue answered with @code, or NULL. */
+static const struct item *first_with(const struct batch *b, int code)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        if (b->items[i].proposed && b->items[i].proposal.status == code) {
+            return &b->items[i];
+        }
+    }
+    return NULL;
+}
+
 static void answer(struct batch *b)
 {
+    const struct item *conflict = first_with(b, ERR_MISMATCH);
     struct request *r = b->r;
+    struct err err = {{0}};
 
+    /* The device trusts a repeat unless the floor shows that a copy of it has
+     * delivered, so the floor must be up to date. */
+    if (first_with(b, ERR_EXISTS) != NULL &&
+        meta_barrier(r->store->meta, &err) != 0) {
+        edge_error(r, 503, "%s", err.text);
+        return;
+    }
     reply(r, 200);
     reply_header(r, "Content-Type", "application/octet-stream");
-    reply_header(r, "x-godwit-floor", "%llu",
-                 (unsigned long long)b->known_floor);
+    edge_reply_floor(r);
+    if (conflict != NULL) {
+        reply_header(r, EDGE_CONFLICT, "%llu",
+                     (unsigned long long)conflict->sequence);
+    }
     batch_answer_begin(&r->reply_body, b->count);
     for (size_t i = 0; i < b->count; i++) {
         struct item *item = &b->items[i];
@@ -403,6 +443,7 @@ void edge_batch(struct request *r)
         }
         if (!b.replied) {
             propose_all(&b);
+            retry_over_limit(&b);
             answer(&b);
         }
         for (size_t i = 0; i < b.count; i++) {

@@ -472,7 +472,7 @@ static bool answer_delivered(struct completion *c)
     }
     rc =
         meta_delivered(r->store->meta, r->bucket, r->key, &c->more, &yes, &err);
-    if (rc != 0) {
+    if (rc != 0 && !edge_reply_refused(r, rc)) {
         reply_err(r, rc, &err);
     } else if (yes) {
         xml_read_complete(r->document.data, r->document.len, &c->wanted, NULL);

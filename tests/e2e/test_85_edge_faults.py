@@ -161,3 +161,32 @@ def test_a_device_without_its_cursor_is_no_clone(make_device):
     d.start()
     d.flush(seconds=20)
     d.proper(sent)
+
+
+@pytest.mark.parametrize("size", [300, MIB // 2])
+def test_a_restarted_clone_does_not_take_the_last_delivery_for_its_own(
+        make_device, size):
+    """Both have the same floor, and the clone does not know what it sent."""
+    d = make_device()
+    offline(d)
+    d.stop()
+    shutil.copytree(d.data, d.data + ".image")
+    sent = {"original": util.blob(size, 1), "clone": util.blob(size, 2)}
+    d.start()
+    d.give("original", sent["original"])
+    d.flush()
+    d.stop()
+    shutil.rmtree(d.data)
+    os.rename(d.data + ".image", d.data)
+    d.start()
+    d.give("clone", sent["clone"])
+    d.kill()
+    d.start()
+    out = d.command("flush")
+    assert out.returncode == 1 and "enrol it anew" in out.stderr
+    assert d.status()["objects"] == 1
+    d.stop()
+    assert enroll(d, d.code()).returncode == 0
+    d.start()
+    d.flush()
+    d.proper(sent)
