@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
+#include "cli/edge_groups.h"
 #include "cli/unseal.h"
 #include "crypto/pki.h"
 #include "crypto/seal_name.h"
@@ -17,57 +18,53 @@
 #define PAGE_TEXT "1000"
 #define PAGE 1000
 
-struct options {
-    struct cli_options common;
-    char *data;
-    char *bucket, *prefix, *seal, *names;
-    struct config_list recipient;
-    uint64_t expires_ms;
-    bool read, json, all;
-    char *set;
-};
+#define POLICY_PATIENCE_MS (30 * 60 * 1000) /* for changing many devices */
+
+#define ROW(...) CLI_ROW(struct edge_options, __VA_ARGS__)
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
-            "enroll: where the device puts its objects."),
-    CLI_ROW(struct options, "prefix", STRING, prefix, NULL, 0, 0, "TEXT",
-            "enroll: what the keys of all that it puts begin with. Default: "
-            "the device's name and '/'."),
-    CLI_ROW(struct options, "recipient", LIST, recipient, NULL, 0, 0, "age1...",
-            "enroll: seal to the owner of this key, so that no server can "
-            "open what the device sends. godwit identity create makes one. "
-            "Needed but with --seal cluster."),
-    CLI_ROW(
-        struct options, "seal", STRING, seal, "end-to-end", 0, 0,
-        "end-to-end|age|cluster",
-        "enroll: who opens what the device seals: the owners of the "
-        "--recipient keys alone; they, by any age; or the store, for whoever "
-        "may read the object."),
-    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "enroll: the device seals the names of its objects, too, so that "
-            "the store sees none; who has the identity in FILE lists them "
-            "(ls --names)."),
-    CLI_ROW(struct options, "read", BOOL, read, NULL, 0, 0, NULL,
-            "enroll: it may get what is below its prefix."),
-    CLI_ROW(struct options, "expires", DURATION, expires_ms, "1h", 1000,
-            (uint64_t)365 * 86400 * 1000, "TIME",
-            "enroll: until when the code is good."),
-    CLI_ROW(struct options, "set", STRING, set, NULL, 0, 0, "FILE",
-            "policy: give the device this policy; - is the standard input."),
-    CLI_ROW(struct options, "all", BOOL, all, NULL, 0, 0, NULL,
-            "policy: of all devices that there are."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    ROW("bucket", STRING, bucket, NULL, 0, 0, "NAME",
+        "enroll, group: the bucket that devices deliver to."),
+    ROW("prefix", STRING, prefix, NULL, 0, 0, "TEXT",
+        "enroll, group: the prefix of all keys. Default: the name and '/'. A "
+        "group adds each device's name and '/' to it."),
+    ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
+        "enroll, group: encrypt for this public key, so that no server can "
+        "read the objects. godwit identity create makes one. Required except "
+        "with --seal cluster."),
+    ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
+        "enroll, group: who can decrypt the objects. end-to-end: only the "
+        "owners of the --recipient keys. age: the same, as standard age files. "
+        "cluster: the store, for users who may read the objects."),
+    ROW("names", STRING, names, NULL, 0, 0, "FILE",
+        "enroll: encrypt the names of objects, too. The holder of the identity "
+        "in FILE can list them (ls --names)."),
+    ROW("read", BOOL, read, NULL, 0, 0, NULL,
+        "enroll, group: let a device read the objects below its prefix."),
+    ROW("expires", DURATION, expires_ms, "1h", 1000,
+        (uint64_t)365 * 86400 * 1000, "TIME",
+        "enroll: how long the code is valid."),
+    ROW("group", STRING, group, NULL, 0, 0, "NAME",
+        "enroll, move: the device's group. ls, policy, remove: act on this "
+        "group."),
+    ROW("limit", STRING, limit, NULL, 0, 0, "N",
+        "enroll --group, without a device: make one code for up to N devices. "
+        "It replaces the group's previous code; 0 only cancels that."),
+    ROW("set", STRING, set, NULL, 0, 0, "FILE",
+        "policy: set the policy in this file; - is the standard input."),
+    ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
+    CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON as it is."),
-    CLI_ROW_DATA(struct options),
-    CLI_ROWS(struct options),
+    CLI_ROW_DATA(struct edge_options),
+    CLI_ROWS(struct edge_options),
     CLI_ROWS_END,
 };
 
 /* ---- enroll ---- */
 
 /* What its keys begin with, as the store is to see it. */
-static int read_prefix(const struct options *o, const char *name, char **out,
-                       struct err *err)
+static int read_prefix(const struct edge_options *o, const char *name,
+                       char **out, struct err *err)
 {
     char *prefix =
         o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
@@ -93,39 +90,44 @@ static int read_prefix(const struct options *o, const char *name, char **out,
     return rc;
 }
 
-static void put_enrolment(struct buf *b, const struct options *o,
+static void put_enrolment(struct buf *b, const struct edge_options *o,
                           const char *name, const char *prefix)
 {
     buf_char(b, '{');
     put_json_member(b, "name", name, false);
-    put_json_member(b, "bucket", o->bucket, false);
-    put_json_member(b, "prefix", prefix, false);
-    put_json_member(b, "seal", o->seal, false);
-    put_json_bool(b, "read", o->read, false);
-    put_json_bool(b, "names", o->names != NULL, false);
-    put_json_u64(b, "expires_ms", o->expires_ms, false);
-    buf_str(b, "\"recipients\":[");
-    for (size_t i = 0; i < o->recipient.count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_json_text(b, o->recipient.items[i]);
+    if (o->group != NULL) {
+        put_json_member(b, "group", o->group, false);
     }
-    buf_str(b, "]}");
+    put_json_u64(b, "expires_ms", o->expires_ms, o->bucket == NULL);
+    if (o->bucket != NULL) {
+        edge_put_terms(o, prefix, b);
+    } else {
+        buf_char(b, '}');
+    }
+}
+
+/* Returns true if an option that a group's defaults would replace was given. */
+static bool has_terms(const struct edge_options *o)
+{
+    return o->bucket != NULL || o->prefix != NULL || o->names != NULL ||
+           o->recipient.count > 0 || o->read ||
+           strcmp(o->seal, "end-to-end") != 0;
 }
 
 /* Where devices reach the server, as far as is known here. */
-static void print_next(const struct options *o, const char *code)
+static void print_next(const struct edge_options *o, const char *code)
 {
     char *endpoint = cli_admin_endpoint(&o->common, o->data);
 
     printf(
         "On the device:\n\n    godwit-edge enroll --gateway %s --code "
-        "CODE\n\nThe code, good once and for %llu minutes:\n%s\n",
+        "CODE\n\nThe code, valid for one device and %llu minutes:\n%s\n",
         endpoint, (unsigned long long)(o->expires_ms + 59999) / 60000, code);
     free(endpoint);
 }
 
 /* The server's code, and behind it what the server does not know. */
-static int add_names(const struct options *o, char **code, struct err *err)
+static int add_names(const struct edge_options *o, char **code, struct err *err)
 {
     uint8_t key[SEAL_NAMES_KEY];
     char text[PKI_NAMES_TEXT];
@@ -144,20 +146,27 @@ static int add_names(const struct options *o, char **code, struct err *err)
     return rc;
 }
 
-static int enroll(const struct options *o, const char *name, struct err *err)
+static int enroll(const struct edge_options *o, const char *name,
+                  struct err *err)
 {
     struct buf body = {0}, json = {0};
     char *prefix;
     int rc;
 
-    if (o->bucket == NULL) {
+    if (o->bucket == NULL && (o->group == NULL || has_terms(o))) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--bucket: where is the device to put its objects?");
+                       "--bucket is required, unless the device takes all its "
+                       "settings from a --group");
+    }
+    if (o->limit != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--limit is for the code of a group: leave out the "
+                       "device's name");
     }
     if (o->names != NULL && o->json) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--names: the server's JSON has no whole code then; "
-                       "leave out --json");
+                       "--names cannot be used with --json, because the "
+                       "server's answer has only a part of the code");
     }
     rc = read_prefix(o, name, &prefix, err);
     if (rc != 0) {
@@ -212,7 +221,8 @@ static void print_row(const char *d, uint64_t now_ms)
     char seen[24], oldest[24], bytes[24];
 
     printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %-8s %8llu %8llu\n", name,
-           state, ago(now_ms, json_u64(d, "seen_ms"), seen),
+           json_true(d, "overdue") ? "overdue" : state,
+           ago(now_ms, json_u64(d, "seen_ms"), seen),
            (unsigned long long)json_u64(d, "report.backlog_objects"),
            cli_size(json_u64(d, "report.backlog_bytes"), true, bytes),
            ago(now_ms, json_u64(d, "report.oldest_ms"), oldest),
@@ -263,6 +273,8 @@ static void print_report(const char *d)
         {"unredacted", "report.unredacted"},
         {"files waiting", "report.watch_waiting"},
         {"flash bytes", "report.flash_bytes"},
+        {"data today", "report.data_day"},
+        {"data month", "report.data_month"},
     };
     size_t len;
 
@@ -279,20 +291,29 @@ static void print_report(const char *d)
     }
 }
 
-static void print_device(const char *d)
+static void print_device(const char *d, uint64_t now_ms)
 {
     char *name = json_text(d, "name"), *state = json_text(d, "state");
     char *bucket = json_text(d, "settings.bucket");
     char *prefix = json_text(d, "settings.prefix");
     char *version = json_text(d, "report.version");
+    char *group = json_text(d, "settings.group");
 
+    (void)now_ms;
     printf("device        %s\nstate         %s\nputs below    s3://%s/%s\n",
            name, state, bucket, prefix);
+    if (*group != '\0') {
+        printf("group         %s\n", group);
+    }
     print_recipients(d);
     print_time("made", json_u64(d, "created_ms"));
     print_time("enrolled", json_u64(d, "enrolled_ms"));
     print_time("code until", json_u64(d, "code_expires_ms"));
     print_time("last seen", json_u64(d, "seen_ms"));
+    if (json_u64(d, "seen_ms") != 0 && json_u64(d, "overdue_after_ms") != 0) {
+        print_time(json_true(d, "overdue") ? "overdue since" : "expected by",
+                   json_u64(d, "seen_ms") + json_u64(d, "overdue_after_ms"));
+    }
     if (version[0] != '\0') {
         printf("version       %s\n", version);
     }
@@ -307,70 +328,73 @@ static void print_device(const char *d)
     free(bucket);
     free(prefix);
     free(version);
+    free(group);
 }
 
-/* A page of devices after @after, or the one named; the last one's name takes
- * the place of *@after. */
-static int print_page(const struct options *o, const char *name, char **after,
-                      size_t *count, struct err *err)
-{
-    const char *const of_one[] = {"name", name, NULL};
-    const char *const of_page[] = {"after", *after, "max", PAGE_TEXT, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/devices",
-                     name != NULL ? of_one : of_page, &json, err);
-
-    *count = rc == 0 ? json_count((char *)json.data, "devices") : 0;
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    }
-    for (size_t i = 0; i < *count; i++) {
-        const char *d = json_item((char *)json.data, "devices", i);
-        if (!o->json && name != NULL) {
-            print_device(d);
-        } else if (!o->json) {
-            print_row(d, json_u64((char *)json.data, "now_ms"));
-        }
-        if (i + 1 == *count) {
-            free(*after);
-            *after = json_text(d, "name");
-        }
-    }
-    buf_free(&json);
-    return rc;
-}
-
-static int list(const struct options *o, struct err *err)
+/* Calls @print for the device @name, or for every device if it is NULL. With
+ * @raw it prints the server's JSON instead. *@total counts the devices. */
+static int each_device(const struct edge_options *o, const char *name, bool raw,
+                       void (*print)(const char *d, uint64_t now_ms),
+                       size_t *total, struct err *err)
 {
     char *after = mem_strdup("");
     size_t count = PAGE;
     int rc = 0;
+
+    for (*total = 0; rc == 0 && count == PAGE; *total += count) {
+        const char *const of_one[] = {"name", name, NULL};
+        const char *const of_page[] = {"after",
+                                       after,
+                                       "max",
+                                       PAGE_TEXT,
+                                       o->group != NULL ? "group" : NULL,
+                                       o->group,
+                                       NULL};
+        struct buf json = {0};
+        const char *text;
+        rc = cli_ask(&o->common, o->data, "GET", "/-/devices",
+                     name != NULL ? of_one : of_page, &json, err);
+        text = rc == 0 ? (const char *)json.data : "";
+        fputs(raw ? text : "", stdout);
+        count = 0;
+        for (const char *d = json_item(text, "devices", 0); d != NULL;
+             d = json_next(d)) {
+            if (!raw) {
+                print(d, json_u64(text, "now_ms"));
+            }
+            if (++count == PAGE) {
+                free(after);
+                after = json_text(d, "name");
+            }
+        }
+        buf_free(&json);
+    }
+    free(after);
+    return rc;
+}
+
+static int list(const struct edge_options *o, struct err *err)
+{
+    size_t total;
 
     if (!o->json) {
         printf("%-24s %-8s %6s %10s %10s %6s %8s  %-8s %8s %8s\n", "DEVICE",
                "STATE", "SEEN", "OBJECTS", "BYTES", "OLDEST", "SHED", "VERSION",
                "REJECTED", "DAMAGED");
     }
-    while (rc == 0 && count == PAGE) {
-        rc = print_page(o, NULL, &after, &count, err);
-    }
-    free(after);
-    return rc;
+    return each_device(o, NULL, o->json, print_row, &total, err);
 }
 
-static int show(const struct options *o, const char *name, struct err *err)
+static int show(const struct edge_options *o, const char *name, struct err *err)
 {
-    char *after = mem_strdup("");
-    size_t count;
-    int rc = print_page(o, name, &after, &count, err);
+    size_t total;
 
-    free(after);
-    return rc;
+    return each_device(o, name, o->json, print_device, &total, err);
 }
 
 /* ---- revoke and remove ---- */
 
-static int end(const struct options *o, bool forget, const char *name,
+static int end(const struct edge_options *o, bool forget, const char *name,
                struct err *err)
 {
     const char *const pairs[] = {"name", name, NULL};
@@ -379,26 +403,77 @@ static int end(const struct options *o, bool forget, const char *name,
                      forget ? "/-/devices" : "/-/devices/revoke", pairs, err);
 }
 
+static int move(const struct edge_options *o, const char *name, struct err *err)
+{
+    const char *const pairs[] = {"name", name, "group",
+                                 o->group != NULL ? o->group : "", NULL};
+
+    return cli_order(&o->common, o->data, "POST", "/-/devices/move", pairs,
+                     err);
+}
+
+static int remove_group(const struct edge_options *o, struct err *err)
+{
+    const char *const pairs[] = {"name", o->group, NULL};
+
+    return cli_order(&o->common, o->data, "DELETE", "/-/devices/groups", pairs,
+                     err);
+}
+
 /* ---- policies ---- */
 
-static int tell_policy(const struct options *o, const char *name,
-                       const struct buf *policy, struct err *err)
+static int no_devices(struct err *err)
 {
-    const char *const pairs[] = {"name", name, NULL};
-    struct buf json = {0};
-    int rc = cli_tell(&o->common, o->data, "/-/devices/policy", pairs,
-                      policy->data, policy->len, &json, err);
+    return err_set(err, ERR_NOT_FOUND, "there are no devices");
+}
 
-    if (rc == 0) {
-        printf("%s: version %llu\n", name,
-               (unsigned long long)json_u64((char *)json.data, "version"));
+static void print_version(const char *name, const char *json)
+{
+    printf("%s: version %llu\n", name,
+           (unsigned long long)json_u64(json, "version"));
+}
+
+/* Sets the policy of @device; if that is NULL, of --group or of all devices. */
+static int tell_policy(const struct edge_options *o, const char *device,
+                       const char *policy, size_t len, struct err *err)
+{
+    const char *const pairs[] = {device != NULL ? "name"
+                                 : o->all       ? "all"
+                                                : "group",
+                                 device != NULL ? device
+                                 : o->all       ? "true"
+                                                : o->group,
+                                 NULL};
+    struct cli_options common = o->common;
+    struct buf json = {0};
+    const char *text;
+    int rc;
+
+    if (device == NULL && common.answer_timeout_ms == 0) {
+        common.answer_timeout_ms = POLICY_PATIENCE_MS;
+    }
+    rc = cli_tell(&common, o->data, "/-/devices/policy", pairs, policy, len,
+                  &json, err);
+    text = (const char *)json.data;
+    if (rc == 0 && device != NULL) {
+        print_version(device, text);
+    } else if (rc == 0 && o->all) {
+        for (const char *d = json_item(text, "devices", 0); d != NULL;
+             d = json_next(d)) {
+            char *name = json_text(d, "name");
+            print_version(name, d);
+            free(name);
+        }
+    } else if (rc == 0) {
+        printf("%s: devices with a new policy: %zu\n", o->group,
+               json_count(text, "devices"));
     }
     buf_free(&json);
     return rc;
 }
 
 /* The part of a document that the operator wrote, and what the device says. */
-static void print_policy(const char *d)
+static void print_policy(const char *d, uint64_t now_ms)
 {
     char *name = json_text(d, "name");
     char *document = json_text(d, "settings.policy.document");
@@ -407,6 +482,7 @@ static void print_policy(const char *d)
     const char *policy = json_find(document, "policy", &len);
     const char *redact = json_find(document, "redact", &redact_len);
 
+    (void)now_ms;
     if (policy == NULL) {
         printf("%s: no policy\n", name);
     } else {
@@ -418,6 +494,9 @@ static void print_policy(const char *d)
             printf("none\n");
         } else {
             printf("%llu\n", (unsigned long long)obeyed);
+        }
+        if (json_true(d, "settings.policy.inherited")) {
+            printf("%s: this is the policy of its group\n", name);
         }
         if (refused[0] != '\0') {
             printf("%s: %s\n", name, refused);
@@ -433,144 +512,166 @@ static void print_policy(const char *d)
     free(refused);
 }
 
-/* Of @device, or of each that there is. */
-static int each_policy(const struct options *o, const char *device,
-                       const struct buf *policy, struct err *err)
+static int show_policy(const struct edge_options *o, const char *device,
+                       struct err *err)
 {
-    char *after = mem_strdup("");
-    size_t count = PAGE;
-    int rc = 0;
+    size_t total;
+    int rc;
 
-    while (rc == 0 && count == PAGE) {
-        const char *const of_one[] = {"name", device, NULL};
-        const char *const of_page[] = {"after", after, "max", PAGE_TEXT, NULL};
-        struct buf json = {0};
-        rc = cli_ask(&o->common, o->data, "GET", "/-/devices",
-                     device != NULL ? of_one : of_page, &json, err);
-        count = rc == 0 ? json_count((char *)json.data, "devices") : 0;
-        for (size_t i = 0; rc == 0 && i < count; i++) {
-            const char *d = json_item((char *)json.data, "devices", i);
-            char *name = json_text(d, "name");
-            if (policy == NULL) {
-                print_policy(d);
-            } else {
-                rc = tell_policy(o, name, policy, err);
-            }
-            free(after);
-            after = name;
-        }
-        buf_free(&json);
+    if (o->group != NULL) {
+        return edge_group_show_policy(o, err);
     }
-    if (rc == 0 && *after == '\0') {
-        rc = err_set(err, ERR_NOT_FOUND, "there are no devices");
+    rc = each_device(o, device, false, print_policy, &total, err);
+    return rc == 0 && total == 0 ? no_devices(err) : rc;
+}
+
+/* Returns ERR_NOT_FOUND if the store has no device. */
+static int check_any(const struct edge_options *o, struct err *err)
+{
+    const char *const pairs[] = {"max", "1", NULL};
+    struct buf json = {0};
+    int rc =
+        cli_ask(&o->common, o->data, "GET", "/-/devices", pairs, &json, err);
+
+    if (rc == 0 && json_count((char *)json.data, "devices") == 0) {
+        rc = no_devices(err);
     }
-    free(after);
+    buf_free(&json);
     return rc;
 }
 
-static int set_policy(const struct options *o, const char *device,
+/* Sets the policy of --set, or an empty one. */
+static int set_policy(const struct edge_options *o, const char *device,
                       struct err *err)
 {
-    const char *path = strcmp(o->set, "-") == 0 ? "/dev/stdin" : o->set;
     struct buf policy = {0};
-    int rc = text_file_value(path, EDGE_POLICY_MAX, &policy, err);
+    int rc = 0;
 
+    if (o->set != NULL) {
+        rc = text_file_value(strcmp(o->set, "-") == 0 ? "/dev/stdin" : o->set,
+                             EDGE_POLICY_MAX, &policy, err);
+    } else {
+        buf_str(&policy, "{}");
+    }
+    if (rc == 0 && o->all) {
+        rc = check_any(o, err);
+    }
     if (rc == 0) {
-        rc = each_policy(o, device, &policy, err);
+        rc = tell_policy(o, device, (char *)policy.data, policy.len, err);
     }
     buf_free(&policy);
     return rc;
 }
 
-/* @verb is NULL with --set. */
-static int policy(const struct options *o, const char *device, const char *verb,
-                  struct err *err)
-{
-    struct buf none = {0};
-    int rc;
-
-    if (verb == NULL) {
-        return set_policy(o, device, err);
-    }
-    if (strcmp(verb, "show") == 0) {
-        return each_policy(o, device, NULL, err);
-    }
-    buf_str(&none, "{}");
-    rc = each_policy(o, device, &none, err);
-    buf_free(&none);
-    return rc;
-}
-
-/* policy DEVICE|--all, and show, clear or --set FILE. */
-static int act_policy(const struct options *o, int rest, char **argv,
+static int act_policy(const struct edge_options *o, int rest, char **argv,
                       struct err *err)
 {
-    int words = (o->all ? 0 : 1) + (o->set != NULL ? 0 : 1);
-    const char *device = o->all ? NULL : argv[2];
-    const char *verb = o->set != NULL ? NULL : argv[rest];
+    bool many = o->all || o->group != NULL;
+    const char *device = many ? NULL : argv[2];
+    const char *verb = o->set != NULL ? "clear" : argv[rest];
 
-    if (rest != 1 + words || (verb != NULL && strcmp(verb, "show") != 0 &&
-                              strcmp(verb, "clear") != 0)) {
+    if (rest != 1 + !many + (o->set == NULL) || (o->all && o->group != NULL) ||
+        (strcmp(verb, "show") != 0 && strcmp(verb, "clear") != 0)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "say policy, a device or --all, and show, clear or "
-                       "--set FILE");
+                       "usage: godwit edge policy DEVICE|--group NAME|--all "
+                       "show|clear|--set FILE");
     }
-    return policy(o, device, verb, err);
+    return o->set == NULL && strcmp(verb, "show") == 0
+               ? show_policy(o, device, err)
+               : set_policy(o, device, err);
+}
+
+/* ---- the command ---- */
+
+static int usage(struct err *err)
+{
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, groups or group NAME; or enroll, show, "
+                   "policy, move, revoke or remove, and a device");
+}
+
+/* The verbs that take no name. */
+static int act_alone(const struct edge_options *o, const char *verb,
+                     struct err *err)
+{
+    if (strcmp(verb, "ls") == 0) {
+        return list(o, err);
+    }
+    if (strcmp(verb, "groups") == 0) {
+        return edge_groups_list(o, err);
+    }
+    if (o->group != NULL && strcmp(verb, "enroll") == 0) {
+        return has_terms(o)
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "the code of a group uses the group's bucket, "
+                             "prefix and keys: set them with godwit edge group")
+                   : edge_group_code(o, err);
+    }
+    if (o->group != NULL && strcmp(verb, "remove") == 0) {
+        return remove_group(o, err);
+    }
+    return usage(err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    struct options *o = options;
+    const struct edge_options *o = options;
+    const char *verb = argv[1];
 
-    if (strcmp(argv[1], "policy") == 0) {
+    if (strcmp(verb, "policy") == 0) {
         return act_policy(o, rest, argv, err);
     }
-
-    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
-        return list(o, err);
+    if (rest != 2) {
+        return rest == 1 ? act_alone(o, verb, err) : usage(err);
     }
-    if (rest == 2 && strcmp(argv[1], "enroll") == 0) {
+    if (strcmp(verb, "enroll") == 0) {
         return enroll(o, argv[2], err);
     }
-    if (rest == 2 && strcmp(argv[1], "show") == 0) {
+    if (strcmp(verb, "group") == 0) {
+        return edge_group_put(o, argv[2], err);
+    }
+    if (strcmp(verb, "move") == 0) {
+        return move(o, argv[2], err);
+    }
+    if (strcmp(verb, "show") == 0) {
         return show(o, argv[2], err);
     }
-    if (rest == 2 &&
-        (strcmp(argv[1], "revoke") == 0 || strcmp(argv[1], "remove") == 0)) {
-        return end(o, strcmp(argv[1], "remove") == 0, argv[2], err);
+    if (strcmp(verb, "revoke") == 0 || strcmp(verb, "remove") == 0) {
+        return end(o, strcmp(verb, "remove") == 0, argv[2], err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "say ls, or enroll, show, policy, revoke or remove and a "
-                   "device");
+    return usage(err);
 }
 
 static int run(int argc, char **argv)
 {
-    struct options o;
+    struct edge_options o;
 
     return cli_do(&cli_edge, &o, argc, argv, 1, 3, act);
 }
 
 const struct cli_command cli_edge = {
     "edge",
-    "ls|enroll|show|policy|revoke|remove [options] [DEVICE] [show|clear]",
-    "let devices in, and see how they are",
-    "Devices run godwit-edge, which takes objects, seals them and delivers "
-    "each once. enroll prints a code on its last line by which a device gets "
-    "its certificate; done again, the device is set up anew. The server must "
-    "serve --tls auto.\n\n"
-    "ls shows all devices: when each was last heard of, what it has yet to "
-    "deliver, how old the oldest of that is, and how many objects it had to "
-    "shed, rejected when they were offered, or lost to damage. revoke takes "
-    "effect at once; what a device has not delivered stays "
-    "on it, and enroll lets it in again. remove forgets a device; its objects "
-    "stay.\n\n"
-    "policy DEVICE --set FILE (or --all --set FILE) says what devices are to "
-    "do "
-    "from now on: when they are full, in which order, how fast, when and over "
-    "which links they deliver, what they leave out (docs/EDGE.md). It reaches "
-    "a device with its next report, signed by the cluster's CA; show says "
-    "which version the device obeys, or why it does not. clear takes all back.",
+    "ls|enroll|show|policy|revoke|remove|group|groups|move [options] [NAME] "
+    "[show|clear]",
+    "enrol and manage devices",
+    "Devices run godwit-edge, which accepts objects, encrypts them and "
+    "delivers each exactly once. The server must run with --tls auto.\n\n"
+    "enroll prints a code on its last line, with which the device gets its "
+    "certificate. Enrolling a device again replaces its identity.\n\n"
+    "ls shows when each device last reported, its backlog, and how many "
+    "objects it dropped, rejected or lost to damage. A device is overdue if it "
+    "has been silent for much longer than usual. revoke takes effect at once; "
+    "the device keeps its backlog and can be enrolled again. remove forgets a "
+    "device, but keeps its objects.\n\n"
+    "group NAME --bucket ... creates a group, or replaces the defaults for its "
+    "new devices. enroll --group NAME --limit N makes one code for N devices. "
+    "groups lists the groups. move DEVICE --group NAME changes a device's "
+    "group and keeps its prefix; without --group it leaves its group.\n\n"
+    "policy DEVICE --set FILE (or --group NAME, or --all) controls buffering, "
+    "delivery and redaction (docs/EDGE.md). A device gets the policy with its "
+    "next report, signed by the cluster's CA. show says which version the "
+    "device follows, or why it refused one. After clear, a device follows its "
+    "group's policy, or its own options.",
     table,
     run,
 };

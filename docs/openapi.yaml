@@ -889,6 +889,7 @@ paths:
       summary: Devices, by name
       parameters:
         - {name: name, in: query, description: "This one alone", schema: {type: string}}
+        - {name: group, in: query, description: "Only the devices of this group", schema: {type: string}}
         - {name: after, in: query, schema: {type: string}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
@@ -913,10 +914,11 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, bucket]
+              required: [name]
               additionalProperties: false
               properties:
                 name: {type: string}
+                group: {type: string, description: "Without a bucket, the group's defaults apply"}
                 bucket: {type: string}
                 prefix: {type: string}
                 seal: {enum: [end-to-end, age, cluster]}
@@ -960,17 +962,100 @@ paths:
     post:
       operationId: AdminDevicePolicy
       tags: [devices]
-      summary: What a device is to do from now on (docs/EDGE.md)
+      summary: Set the policy of one device, of a group or of all devices (docs/EDGE.md)
       parameters:
-        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
+        - {name: group, in: query, schema: {type: string}}
+        - {name: all, in: query, schema: {enum: ["true"]}}
       requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
       responses:
         "200":
-          description: The version that it became
+          description: The device's new version, or the name and version of each device that changed
           content:
             application/json:
-              schema: {type: object, required: [version], properties: {version: {type: integer}}}
+              schema:
+                type: object
+                properties:
+                  version: {type: integer}
+                  devices: {type: array, items: {type: object, required: [name, version]}}
+        "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/devices/move:
+    post:
+      operationId: AdminDeviceMove
+      tags: [devices]
+      summary: Move a device into a group, or out of its group
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: group, in: query, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
+  /-/devices/groups:
+    get:
+      operationId: AdminDeviceGroups
+      tags: [devices]
+      summary: List the groups, with the sums of their devices' reports
+      responses:
+        "200":
+          description: code_uses is how many more devices the group's code may enrol
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [now_ms, groups]
+                properties:
+                  groups:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, defaults, policy, code_expires_ms, code_uses, devices, overdue,
+                                 backlog_objects, backlog_bytes, delivered_objects, shed_objects,
+                                 rejected_objects, damaged_objects, data_month_bytes]
+    post:
+      operationId: AdminDeviceGroupPut
+      tags: [devices]
+      summary: Create a group, or replace the defaults for its new devices
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, bucket]
+              properties:
+                name: {type: string}
+                bucket: {type: string}
+                prefix: {type: string, description: "Each device's name and / are added"}
+                seal: {enum: [end-to-end, age, cluster]}
+                read: {type: boolean}
+                recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+    delete:
+      operationId: AdminDeviceGroupRemove
+      tags: [devices]
+      summary: Remove a group that has no devices
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/devices/groups/code:
+    post:
+      operationId: AdminDeviceGroupCode
+      tags: [devices]
+      summary: Replace the group's enrolment code by a new one for up to limit devices
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000000, default: 1}}
+        - {name: expires_ms, in: query, description: "How long it is valid", schema: {type: integer}}
+      responses:
+        "200":
+          description: The code is shown only once
+          content: {application/json: {schema: {type: object, required: [name, code, expires_ms]}}}
+        "404": {$ref: "#/components/responses/Error"}
   /-/edge/v1/enroll:
     post:
       operationId: EdgeEnroll
@@ -1419,6 +1504,8 @@ components:
       properties:
         name: {type: string}
         state: {enum: [new, enrolled, revoked]}
+        overdue: {type: boolean, description: "It has been silent for longer than overdue_after_ms"}
+        overdue_after_ms: {type: integer}
         policy: {type: string, description: "What S3 lets it do, an IAM policy"}
         settings: {$ref: "#/components/schemas/DeviceSettings"}
         report: {anyOf: [{$ref: "#/components/schemas/Report"}, {type: "null"}]}
@@ -1429,6 +1516,7 @@ components:
         bucket: {type: string}
         prefix: {type: string}
         recipients: {type: array, items: {type: string}}
+        group: {type: string}
         policy: {type: object, required: [version, document, signature]}
     Report:
       type: object

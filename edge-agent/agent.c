@@ -129,6 +129,9 @@ const struct config_row agent_table[] = {
      "x-amz-meta-snowball-auto-extract, so send many small objects in one."},
     {"code", CONFIG_STRING, AT(code), NULL, 0, 0, "gwe1...",
      "enroll: the code that the cluster's operator gave for this device."},
+    {"name", CONFIG_STRING, AT(name), NULL, 0, 0, "NAME",
+     "enroll: the device's name, if the code is for a group. By default the "
+     "cluster chooses one."},
     {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
      "enroll: what happens to held objects that are outside the new bucket and "
      "prefix. Without it, enroll stops if there are any."},

@@ -45,7 +45,7 @@ struct agent_config {
     char *region;
     char *s3_ca;
     bool snowball;
-    char *code;
+    char *code, *name;
     char *backlog;
     bool insecure;
     bool newest_first;

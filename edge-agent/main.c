@@ -133,6 +133,7 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
 {
     struct enroll_options o = {.data = c->data,
                                .code = c->code,
+                               .name = c->name,
                                .gateway = c->gateway,
                                .insecure = c->insecure};
     struct proxy proxy = {.socks = false};

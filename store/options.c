@@ -31,6 +31,8 @@ const struct config_row server_table[] = {
         "/-/live, /-/ready and devices."),
     ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
         "Name the N largest buckets in /-/metrics, which needs no signature."),
+    ROW("device-metrics", UINT, device_metrics, "0", 0, 100000, "N",
+        "Name all groups and the first N devices in /-/metrics."),
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",

@@ -27,7 +27,7 @@ struct server_options {
     char *tls_key;
     char *master_key, *master_key_passphrase, *master_key_command;
     char *log_level;
-    uint64_t bucket_metrics;
+    uint64_t bucket_metrics, device_metrics;
     uint64_t memory_bytes;
     uint64_t io_threads;
     uint64_t workers;

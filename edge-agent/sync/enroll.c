@@ -25,6 +25,7 @@ struct enrolment {
     struct uplink_url urls[UPLINK_URLS_MAX];
     size_t url_count;
     const struct proxy *proxy;
+    const char *name; /* may be NULL */
     uint8_t pin[DEVICE_ID_CA_PIN];
     char secret[DEVICE_ID_SECRET_TEXT + 1];
     struct device_id id;
@@ -150,6 +151,10 @@ static int ask(struct enrolment *e, struct err *err)
         }
         buf_str(&body, "{\"code\":");
         put_json_text(&body, e->secret);
+        if (e->name != NULL) {
+            buf_str(&body, ",\"name\":");
+            put_json_text(&body, e->name);
+        }
         buf_str(&body, ",\"request\":");
         put_json_text(&body, (char *)request.data);
         buf_str(&body, "}");
@@ -270,7 +275,8 @@ static int enroll_locked(struct enrolment *e, const char *data,
 
 int enroll(const struct enroll_options *o, struct buf *name, struct err *err)
 {
-    struct enrolment e = {.backlog = o->backlog, .proxy = o->proxy};
+    struct enrolment e = {
+        .backlog = o->backlog, .proxy = o->proxy, .name = o->name};
     const char *data = o->data;
     char *lock_path = agent_path(data, "lock");
     int lock = -1;

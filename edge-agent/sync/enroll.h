@@ -24,6 +24,7 @@ struct proxy;
 
 struct enroll_options {
     const char *data, *code;
+    const char *name;          /* for the code of a group; may be NULL */
     const char *gateway;       /* one URL, or several with commas between */
     const struct proxy *proxy; /* NULL: none */
     bool insecure;

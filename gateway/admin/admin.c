@@ -1,7 +1,7 @@
 /* The gateway's own paths: /-/live, /-/ready, /-/metrics and /-/status.
  * live and ready are for load balancers, metrics for Prometheus; none of the
- * three shows keys, or names without --bucket-metrics, so they need no
- * signature. status does.
+ * three shows keys, or names without --bucket-metrics or --device-metrics, so
+ * they need no signature. status does.
  */
 #include <sys/stat.h>
 
@@ -13,6 +13,7 @@
 #include "erasure/geometry.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/health.h"
+#include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "gateway/serve/http.h"
 #include "meta/format.h"
@@ -102,6 +103,7 @@ void admin_metrics(struct request *r)
     reply_header(r, "Content-Type", "text/plain; version=0.0.4");
     metrics_print(&r->reply_body);
     admin_usage_metrics(r->store, &r->reply_body);
+    fleet_metrics(r->store, &r->reply_body);
 }
 
 /* ---- status ---- */

@@ -6,6 +6,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/latch.h"
+#include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "crypto/pki.h"
 #include "fleet/edge_policy.h"
@@ -18,184 +21,407 @@
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 
-#define PAGE 1000
+/* Devices that are read, and then changed together. A change that somebody else
+ * makes to one of them in between is overwritten, so pages are small. */
+#define PAGE 200
+#define RENEW_ROUNDS_MAX 4
 
 _Static_assert(STORE_POLICY_REDACT_BYTES <= EDGE_POLICY_REDACT_BYTES &&
                    STORE_POLICY_REDACT_MAX <= EDGE_REDACT_MAX,
                "a device takes what a bucket may want");
 
-/* All members of @settings but the policy, and the brace before them. */
-static int put_others(struct buf *b, const char *settings, size_t len,
+/* The last value that was read for a name. Neighbours in the list of devices
+ * mostly have the same bucket and the same group. */
+struct known {
+    char *name, *value;
+};
+
+/* The state of one change to any number of devices. */
+struct round {
+    struct request *r;
+    struct device_change change;
+    struct known redaction, group_policy;
+};
+
+static void known_set(struct known *k, const char *name, const char *value)
+{
+    free(k->name);
+    free(k->value);
+    k->name = name != NULL ? mem_strdup(name) : NULL;
+    k->value = value != NULL ? mem_strdup(value) : NULL;
+}
+
+static void round_free(struct round *w)
+{
+    known_set(&w->redaction, NULL, NULL);
+    known_set(&w->group_policy, NULL, NULL);
+}
+
+/* ---- what a policy is made of ---- */
+
+/* Reads what the policy of bucket @name redacts into w->redaction. */
+static int read_redaction(struct round *w, const char *name, struct err *err)
+{
+    struct meta_bucket bucket = {.owner = NULL};
+    struct store_policy *policy;
+    int rc;
+
+    if (w->redaction.name != NULL && strcmp(w->redaction.name, name) == 0) {
+        return 0;
+    }
+    rc = meta_bucket_get(w->r->store->meta, name, &bucket, err);
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        return rc;
+    }
+    policy = rc == 0 ? policy_of_bucket(&bucket) : NULL;
+    known_set(&w->redaction, name,
+              policy != NULL && policy->redact != NULL ? policy->redact : "");
+    store_policy_free(policy);
+    meta_bucket_free(&bucket);
+    return 0;
+}
+
+/* Reads the policy of group @name into w->group_policy. */
+static int read_group(struct round *w, const char *name, struct err *err)
+{
+    struct meta_device_group g = {.policy = NULL};
+    int rc;
+
+    if (w->group_policy.name != NULL &&
+        strcmp(w->group_policy.name, name) == 0) {
+        return 0;
+    }
+    rc = *name != '\0' ? meta_device_group_get(w->r->store->meta, name, &g, err)
+                       : ERR_NOT_FOUND;
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    known_set(&w->group_policy, name,
+              rc == 0 && *g.policy != '\0' ? g.policy : "{}");
+    meta_device_group_free(&g);
+    return 0;
+}
+
+/* Returns a copy of the JSON value at @path, or of @otherwise. */
+static char *copy_value(const char *json, const char *path,
+                        const char *otherwise)
+{
+    size_t len = 0;
+    const char *value = json_find(json, path, &len);
+
+    return value != NULL ? mem_strndup(value, len) : mem_strdup(otherwise);
+}
+
+static bool is_empty(const char *object)
+{
+    return strchr(object, '"') == NULL;
+}
+
+/* ---- the new settings ---- */
+
+/* Appends the members of @settings but the policy, with @group as the group.
+ * The closing brace is left out. */
+static int put_others(struct buf *b, const char *settings, const char *group,
                       struct err *err)
 {
     const struct json_node *n;
     struct json_tree *tree;
-    int rc = json_tree_read(settings, len, &tree, err);
+    char comma = '{';
+    int rc = json_tree_read(settings, strlen(settings), &tree, err);
 
     if (rc != 0) {
         return err_wrap(err, ERR_CORRUPT, "settings");
     }
-    buf_char(b, '{');
     for (n = json_tree_root(tree)->first; n != NULL; n = n->next) {
         size_t raw_len = 0;
         const char *raw = json_find(settings, n->name, &raw_len);
-        if (strcmp(n->name, "policy") != 0 && raw != NULL) {
+        if (strcmp(n->name, "policy") != 0 && strcmp(n->name, "group") != 0 &&
+            raw != NULL) {
+            buf_char(b, comma);
             put_json_text(b, n->name);
             buf_char(b, ':');
             buf_append(b, raw, raw_len);
-            buf_char(b, ',');
+            comma = ',';
         }
+    }
+    if (*group != '\0') {
+        buf_char(b, ',');
+        put_json_member(b, "group", group, true);
     }
     json_tree_free(tree);
     return 0;
 }
 
-static int put_signed(struct gateway *g, const struct buf *document,
-                      uint64_t version, struct buf *b, struct err *err)
+/* Appends the member "policy", with a comma before it. */
+static int put_signed(struct round *w, const char *device, uint64_t version,
+                      const char *policy, bool inherited, struct buf *b,
+                      struct err *err)
 {
     char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX)];
-    struct buf signature = {0};
-    int rc = g->tls != NULL
-                 ? tls_auto_sign_policy(g->tls, document->data, document->len,
-                                        &signature, err)
-                 : err_set(err, ERR_UNAVAILABLE,
-                           "policies of devices are signed by the "
-                           "cluster's CA: start the server with "
-                           "--tls auto");
+    struct buf redact = {0}, document = {0}, signature = {0};
+    struct tls_auto *tls = w->r->gateway->tls;
+    int rc;
 
+    if (tls == NULL) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "policies of devices are signed by the cluster's CA: "
+                       "start the server with --tls auto");
+    }
+    buf_str(&redact, w->redaction.value);
+    edge_policy_document(device, version, policy, strlen(policy), &redact,
+                         &document);
+    rc =
+        tls_auto_sign_policy(tls, document.data, document.len, &signature, err);
     if (rc == 0) {
-        buf_str(b, "\"policy\":{");
+        buf_str(b, ",\"policy\":{");
         put_json_u64(b, "version", version, false);
-        put_json_member(b, "document", (const char *)document->data, false);
+        if (inherited) {
+            put_json_bool(b, "inherited", true, false);
+        }
+        put_json_member(b, "document", (const char *)document.data, false);
         put_json_member(b, "signature",
                         text_base64(signature.data, signature.len, text), true);
-        buf_str(b, "}}");
+        buf_char(b, '}');
     }
+    buf_free(&redact);
+    buf_free(&document);
     buf_free(&signature);
     return rc;
 }
 
-/* Its settings with @document as their policy. */
-static int propose(struct request *r, const struct meta_device *d,
-                   const struct buf *document, uint64_t version,
-                   struct err *err)
+/* Appends the member "policy" of the device's new settings, if it has one.
+ * *@version is 0 if that is the present one. */
+static int put_policy(struct round *w, const struct meta_device *d,
+                      const char *group, struct buf *b, uint64_t *version,
+                      struct err *err)
 {
-    struct buf settings = {0};
-    int rc = put_others(&settings, d->settings, d->settings_len, err);
+    char *document = json_text(d->settings, "policy.document");
+    char *old = copy_value(document, "policy", "{}");
+    char *old_redaction = copy_value(document, "redact", "");
+    bool was_inherited = json_true(d->settings, "policy.inherited");
+    const char *policy = w->change.own != NULL ? w->change.own
+                         : was_inherited       ? "{}"
+                                               : old;
+    bool inherited = false;
+    int rc = is_empty(policy) ? read_group(w, group, err) : 0;
 
+    if (rc == 0 && is_empty(policy) && !is_empty(w->group_policy.value)) {
+        policy = w->group_policy.value;
+        inherited = true;
+    }
+    if (rc == 0 && (w->change.own != NULL || strcmp(policy, old) != 0 ||
+                    strcmp(old_redaction, w->redaction.value) != 0)) {
+        *version = json_u64(d->settings, "policy.version") + 1;
+        rc = put_signed(w, d->name, *version, policy, inherited, b, err);
+    } else if (*document != '\0') {
+        char *present = copy_value(d->settings, "policy", "{}");
+        buf_printf(b, ",\"policy\":%s", present);
+        free(present);
+    }
+    free(document);
+    free(old);
+    free(old_redaction);
+    return rc;
+}
+
+/* Leaves the command that changes @d in the request's command buffer, which
+ * stays empty if nothing changes. */
+static int make_command(struct round *w, const struct meta_device *d,
+                        uint64_t *version, struct err *err)
+{
+    char *bucket = json_text(d->settings, "bucket");
+    char *present = json_text(d->settings, "group");
+    const char *group = w->change.group != NULL ? w->change.group : present;
+    struct buf settings = {0};
+    int rc = read_redaction(w, bucket, err);
+
+    *version = 0;
+    buf_clear(&w->r->command);
     if (rc == 0) {
-        rc = put_signed(r->gateway, document, version, &settings, err);
+        rc = put_others(&settings, d->settings, group, err);
+    }
+    if (rc == 0) {
+        rc = put_policy(w, d, group, &settings, version, err);
+        buf_char(&settings, '}');
     }
     if (rc == 0 && settings.len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
                      "policy: too long beside the device's other settings");
     }
-    if (rc == 0) {
-        buf_clear(&r->command);
-        command_device_put(&r->command, d->name, d->policy, d->policy_len,
-                           settings.data, settings.len, NULL, 0, r->time_ms);
-        rc = request_propose_wait(r, NULL, err);
-        buf_clear(&r->command);
+    if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
+        command_device_put(&w->r->command, d->name, d->policy, d->policy_len,
+                           settings.data, settings.len, NULL, 0, w->r->time_ms);
     }
     buf_free(&settings);
+    free(present);
+    free(bucket);
     return rc;
 }
 
-/* What the policy of the device's bucket wants left out; "": nothing. */
-static int read_redaction(struct store *store, const struct meta_device *d,
-                          struct buf *out, struct err *err)
+/* ---- one device ---- */
+
+int device_policy_change(struct request *r, const struct meta_device *d,
+                         const struct device_change *change, uint64_t *version,
+                         struct err *err)
 {
-    char *name = json_text(d->settings, "bucket");
-    struct meta_bucket bucket = {.owner = NULL};
-    int rc = meta_bucket_get(store->meta, name, &bucket, err);
+    struct round w = {.r = r, .change = *change};
+    int rc = make_command(&w, d, version, err);
 
-    if (rc == 0) {
-        struct store_policy *policy = policy_of_bucket(&bucket);
-        if (policy != NULL && policy->redact != NULL) {
-            buf_str(out, policy->redact);
-        }
-        store_policy_free(policy);
-        meta_bucket_free(&bucket);
+    if (rc == 0 && r->command.len > 0) {
+        rc = request_propose_wait(r, NULL, err);
     }
-    free(name);
-    return rc == ERR_NO_BUCKET ? 0 : rc;
-}
-
-int device_policy_tell(struct request *r, const struct meta_device *d,
-                       const void *own, size_t own_len, uint64_t *version,
-                       struct err *err)
-{
-    char *old = json_text(d->settings, "policy.document");
-    struct buf redact = {0}, document = {0};
-    size_t known_len = 0;
-    const char *known = json_find(old, "redact", &known_len);
-    int rc = read_redaction(r->store, d, &redact, err);
-
-    *version = 0;
-    if (rc != 0 ||
-        (own == NULL && known_len == redact.len &&
-         (known == NULL || memcmp(known, redact.data, known_len) == 0))) {
-        goto out;
-    }
-    if (own == NULL) {
-        own = json_find(old, "policy", &own_len);
-    }
-    *version = json_u64(d->settings, "policy.version") + 1;
-    edge_policy_document(d->name, *version, own != NULL ? own : "{}",
-                         own != NULL ? own_len : 2, &redact, &document);
-    rc = propose(r, d, &document, *version, err);
-out:
-    buf_free(&redact);
-    buf_free(&document);
-    free(old);
+    buf_clear(&r->command);
+    round_free(&w);
     return rc;
 }
 
+/* The group's policy may change between reading it and storing the device's
+ * copy, so this looks again after each change. */
 int device_policy_renew(struct request *r, const char *device, struct err *err)
 {
-    struct meta_device d = {.policy = NULL};
-    uint64_t version;
-    int rc = meta_device_get(r->store->meta, device, &d, err);
+    static const struct device_change none = {NULL, NULL};
+    uint64_t version = 1;
+    int rc = 0;
 
-    if (rc == 0) {
-        rc = device_policy_tell(r, &d, NULL, 0, &version, err);
-        meta_device_free(&d);
+    for (int i = 0; i < RENEW_ROUNDS_MAX && rc == 0 && version != 0; i++) {
+        struct meta_device d = {.policy = NULL};
+        rc = meta_device_get(r->store->meta, device, &d, err);
+        if (rc == 0) {
+            rc = device_policy_change(r, &d, &none, &version, err);
+            meta_device_free(&d);
+        }
     }
     return rc;
 }
 
-static int renew_if_there(struct request *r, const char *bucket,
-                          const struct meta_device *d, struct err *err)
-{
-    char *into = json_text(d->settings, "bucket");
-    uint64_t version;
-    int rc = strcmp(into, bucket) == 0
-                 ? device_policy_tell(r, d, NULL, 0, &version, err)
-                 : 0;
+/* ---- many devices ---- */
 
-    free(into);
-    return rc == 0 ? 0 : err_wrap(err, rc, "device %s", d->name);
+struct item {
+    struct meta_proposal proposal;
+    struct buf command; /* empty if the device stays as it is */
+    uint64_t version;
+};
+
+static void committed(struct meta_proposal *p)
+{
+    latch_signal(p->owner);
 }
 
-int device_policy_renew_all(struct request *r, const char *bucket,
-                            struct err *err)
+/* Proposes all commands at once, so that they share entries of the log. */
+static void propose_all(struct meta *m, struct item *items, size_t count)
+{
+    struct latch latch;
+    size_t proposed = 0;
+
+    latch_init(&latch);
+    for (size_t i = 0; i < count; i++) {
+        if (items[i].command.len > 0) {
+            items[i].proposal =
+                (struct meta_proposal){.command = items[i].command.data,
+                                       .command_len = items[i].command.len,
+                                       .done = committed,
+                                       .owner = &latch};
+            proposed++;
+            meta_propose(m, &items[i].proposal);
+        }
+    }
+    while (!latch_wait(&latch, proposed, 60000)) {
+        log_line(LOG_WARN, "device policies are waiting for the catalogue",
+                 NULL);
+    }
+    latch_close(&latch);
+}
+
+/* Which devices a change applies to: those whose settings have this value. */
+struct filter {
+    const char *field, *value; /* a NULL field selects all devices */
+};
+
+static bool is_selected(const struct filter *f, const struct meta_device *d)
+{
+    char *value = f->field != NULL ? json_text(d->settings, f->field) : NULL;
+    bool selected = value == NULL || strcmp(value, f->value) == 0;
+
+    free(value);
+    return selected;
+}
+
+static int change_page(struct round *w, const struct filter *f,
+                       const struct meta_device *list, size_t count,
+                       struct buf *changed, struct err *err)
+{
+    struct item *items = mem_calloc(count + 1, sizeof *items);
+    int rc = 0;
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (!is_selected(f, &list[i])) {
+            continue;
+        }
+        rc = make_command(w, &list[i], &items[i].version, err);
+        if (rc != 0) {
+            err_wrap(err, rc, "device %s", list[i].name);
+        } else if (w->r->command.len > 0) {
+            request_say_who(w->r);
+            buf_append(&items[i].command, w->r->command.data,
+                       w->r->command.len);
+        }
+    }
+    buf_clear(&w->r->command);
+    propose_all(w->r->store->meta, items, count);
+    for (size_t i = 0; i < count; i++) {
+        if (rc == 0 && items[i].proposal.status != 0) {
+            rc = err_set(err, items[i].proposal.status, "device %s: %s",
+                         list[i].name, items[i].proposal.err.text);
+        } else if (changed != NULL && items[i].command.len > 0) {
+            buf_printf(changed, "%s{\"name\":\"%s\",\"version\":%llu}",
+                       changed->len > 0 ? "," : "", list[i].name,
+                       (unsigned long long)items[i].version);
+        }
+        buf_free(&items[i].command);
+    }
+    free(items);
+    return rc;
+}
+
+static int change_many(struct request *r, const struct filter *f,
+                       const char *own, struct buf *changed, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
     size_t count = PAGE;
     int rc = 0;
 
     while (rc == 0 && count == PAGE) {
+        /* Each page reads groups and buckets again, so that a later change of
+         * theirs, which may overtake this one, is not undone. */
+        struct round w = {.r = r, .change.own = own};
         struct meta_device *list = NULL;
         rc = meta_devices(r->store->meta, after, PAGE, &list, &count, err);
         if (rc != 0) {
             break;
         }
+        rc = change_page(&w, f, list, count, changed, err);
         for (size_t i = 0; i < count; i++) {
-            rc = rc == 0 ? renew_if_there(r, bucket, &list[i], err) : rc;
             memcpy(after, list[i].name, sizeof after);
             meta_device_free(&list[i]);
         }
         free(list);
+        round_free(&w);
     }
     return rc;
+}
+
+int device_policy_renew_all(struct request *r, const char *bucket,
+                            struct err *err)
+{
+    const struct filter f = {"bucket", bucket};
+
+    return change_many(r, &f, NULL, NULL, err);
+}
+
+int device_policy_spread(struct request *r, const char *group, const char *own,
+                         struct buf *changed, struct err *err)
+{
+    const struct filter f = {group != NULL ? "group" : NULL, group};
+
+    return change_many(r, &f, own, changed, err);
 }

@@ -1,13 +1,17 @@
-/* device_policy.h: what a device is told to do, signed and with a number.
+/* device_policy.h: composes and signs the policies of devices.
  *
- * That is what its operator wrote, and what the policy of the bucket that it
- * delivers into (policy/store_policy.h) wants left out at the edge. Together
- * they are the document (fleet/edge_policy.h) that the cluster's CA signs; it
- * travels in the device's settings as
+ * A device follows its own policy, or its group's if its own is empty. The
+ * policy of its bucket (policy/store_policy.h) may add names to redact. These
+ * make the document (fleet/edge_policy.h) that the cluster's CA signs. It is
+ * kept in the device's settings as
  *
  *     "policy":{"version":N,"document":"...","signature":"<base64>"}
  *
- * Either side that changes makes the next version. Threads: workers.
+ * with "inherited":true if it is the group's. Every change makes the next
+ * version.
+ *
+ * The functions return ERR_LIMIT if the settings would become too long, and
+ * ERR_UNAVAILABLE if this server cannot reach the CA. Threads: workers.
  */
 #ifndef GODWIT_GATEWAY_DEVICE_POLICY_H
 #define GODWIT_GATEWAY_DEVICE_POLICY_H
@@ -15,21 +19,34 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct err;
 struct meta_device;
 struct request;
 
-/* Tell it @own, which edge_policy_read takes; NULL: as it is, and *@version is
- * 0 when its bucket wants nothing new either. ERR_LIMIT: too long beside the
- * device's other settings; ERR_UNAVAILABLE: no CA signs here. */
-int device_policy_tell(struct request *r, const struct meta_device *d,
-                       const void *own, size_t own_len, uint64_t *version,
-                       struct err *err);
-/* @device was made or its bucket is another: tell it what that wants left out,
- * if it does not know. */
+/* A NULL field keeps the present value. */
+struct device_change {
+    const char *own;   /* the device's own policy; edge_policy_read takes it */
+    const char *group; /* "" for none */
+};
+
+/* Changes one device. *@version is 0 if its policy stays the same. */
+int device_policy_change(struct request *r, const struct meta_device *d,
+                         const struct device_change *change, uint64_t *version,
+                         struct err *err);
+/* Brings the policy of @device up to date with its group and its bucket. */
 int device_policy_renew(struct request *r, const char *device, struct err *err);
-/* The policy of @bucket is another: so for each that delivers there. */
+
+/* The following change many devices, and may fail after some. Repeating the
+ * call completes the change. */
+
+/* Brings the devices that deliver into @bucket up to date. */
 int device_policy_renew_all(struct request *r, const char *bucket,
                             struct err *err);
+/* Brings the devices of @group up to date, or with a NULL @group gives all
+ * devices the policy @own. Appends {"name":NAME,"version":N} to @changed for
+ * each that got a new version, with commas between. */
+int device_policy_spread(struct request *r, const char *group, const char *own,
+                         struct buf *changed, struct err *err);
 
 #endif

@@ -6,7 +6,11 @@
  * first may have been lost, and the certificate is of use only to who has the
  * key. Renewal is safe to repeat, too, as long as the key stays; by a new key
  * the old certificate ends at once.
+ *
+ * The code of a group (admin_device_groups.c) creates a device each time, with
+ * the name that the device asks for. It never replaces an existing device.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -18,16 +22,22 @@
 #include "crypto/digest.h"
 #include "crypto/pki.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_policy.h"
+#include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
+#include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 #include "policy/json_tree.h"
 #include "store/identity/access.h"
 
+#define NAME_KEY_BYTES 6 /* of the key, in the default name of a device */
+
 struct asked {
     struct json_tree *tree;
     const char *code, *request;
+    const char *name; /* for the code of a group; may be "" */
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
 };
@@ -59,7 +69,7 @@ static bool read_code(struct request *r, struct asked *a)
     return true;
 }
 
-/* False: a reply was made. Free a->tree. */
+/* Returns false if an error reply was already sent. Free a->tree. */
 static bool read_asked(struct request *r, bool enrols, struct asked *a)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE REQUEST-----";
@@ -73,6 +83,7 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     }
     a->code = text_member(a, "code");
     a->request = text_member(a, "request");
+    a->name = text_member(a, "name");
     if (enrols && !read_code(r, a)) {
         return false;
     }
@@ -128,97 +139,201 @@ static void answer(struct request *r, const struct asked *a,
 
 /* ---- enrolment ---- */
 
-/* The code is not known. Was it used by this very key? */
-static void answer_again(struct request *r, const struct asked *a)
+/* Answers with the device @name, once its policy is up to date. */
+static void answer_enrolled(struct request *r, const struct asked *a,
+                            const char *name)
 {
     struct meta_device d = {.policy = NULL};
     struct err err = {{0}};
-    int rc = meta_device_by_key(r->store->meta, a->key, &d, &err);
+    int rc = device_policy_renew(r, name, &err);
 
-    if (rc == 0 && d.state == META_DEVICE_ENROLLED) {
+    if (rc == 0) {
+        rc = meta_device_get(r->store->meta, name, &d, &err);
+    }
+    if (rc == 0 && memcmp(d.fingerprint, a->key, sizeof a->key) != 0) {
+        rc = err_set(&err, ERR_DENIED, "%s now has another key", name);
+    }
+    if (rc == 0) {
         answer(r, a, &d);
-    } else if (rc == 0 || rc == ERR_NOT_FOUND) {
-        edge_error(r, 403,
-                   "the code is not known, or it was used: ask for a new one");
     } else {
         fail(r, rc, &err);
     }
     meta_device_free(&d);
 }
 
+/* Refuses with the reason @why, unless the key belongs to an enrolled device:
+ * then the answer to its first request was lost. */
+static void answer_again(struct request *r, const struct asked *a,
+                         const char *why)
+{
+    struct meta_device d = {.policy = NULL};
+    struct err err = {{0}};
+    int rc = meta_device_by_key(r->store->meta, a->key, &d, &err);
+
+    if (rc == 0 && d.state == META_DEVICE_ENROLLED) {
+        answer_enrolled(r, a, d.name);
+    } else if (rc == 0 || rc == ERR_NOT_FOUND) {
+        edge_error(r, 403, "%s", why);
+    } else {
+        fail(r, rc, &err);
+    }
+    meta_device_free(&d);
+}
+
+#define EXPIRED "the code has expired: ask for a new one"
+#define KEY_TAKEN "the key is that of an enrolled device: make a new one"
+
 static void refuse(struct request *r, const struct asked *a, int rc,
                    const struct err *err)
 {
     switch (rc) {
         case ERR_NOT_FOUND:
-            answer_again(r, a);
+            answer_again(
+                r, a,
+                "the code is not known, or it was used: ask for a new one");
             break;
         case ERR_TIMEOUT:
-            edge_error(r, 403, "the code has expired: ask for a new one");
+            edge_error(r, 403, EXPIRED);
             break;
         case ERR_EXISTS:
-            edge_error(r, 403,
-                       "the key is that of an enrolled device: make a new one");
+            edge_error(r, 403, KEY_TAKEN);
             break;
         default:
             fail(r, rc, err);
     }
 }
 
-/* Is there such a code, as far as can be told without a write? */
-static int judge_code(struct request *r, const struct asked *a, struct err *err)
-{
-    uint64_t expires_ms = 0;
-    int rc = meta_device_code(r->store->meta, a->code_hash, &expires_ms, err);
-
-    return rc == 0 && expires_ms <= r->time_ms ? ERR_TIMEOUT : rc;
-}
-
-static int enroll(struct request *r, const struct asked *a,
-                  struct meta_device *d, struct err *err)
+/* The code is that of one device, and expires at @expires_ms. */
+static void enroll(struct request *r, const struct asked *a,
+                   uint64_t expires_ms)
 {
     struct meta *m = r->store->meta;
-    int rc;
+    struct meta_device d = {.policy = NULL};
+    struct err err = {{0}};
+    int rc = ERR_TIMEOUT;
 
-    command_device_enroll(&r->command, a->code_hash, a->key, r->time_ms);
-    rc = request_propose_wait(r, &r->proposal, err);
-    if (rc == 0) {
-        rc = meta_barrier(m, err); /* seen by the copy here, too */
+    if (expires_ms > r->time_ms) {
+        command_device_enroll(&r->command, a->code_hash, a->key, r->time_ms);
+        rc = request_propose_wait(r, &r->proposal, &err);
     }
     if (rc == 0) {
-        rc = meta_device_local(m, r->proposal.body, d, err);
-        /* Not: there is no such code. */
+        rc = meta_barrier(m, &err); /* seen by the copy here, too */
+    }
+    if (rc == 0) {
+        rc = meta_device_local(m, r->proposal.body, &d, &err);
+        /* ERR_NOT_FOUND would mean that the code is unknown. */
         rc = rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
     }
+    if (rc == 0) {
+        log_errf(LOG_INFO, "device enrolled", "%s, number %llu", d.name,
+                 (unsigned long long)d.number);
+        answer(r, a, &d);
+    } else {
+        refuse(r, a, rc, &err);
+    }
+    meta_device_free(&d);
+}
+
+/* ---- enrolment into a group ---- */
+
+/* By default a device is named after its group and its key. */
+static int choose_name(const struct asked *a, const char *group,
+                       char out[META_DEVICE_MAX + 1], struct err *err)
+{
+    char hex[2 * NAME_KEY_BYTES + 1];
+
+    if (*a->name == '\0') {
+        snprintf(out, META_DEVICE_MAX + 1, "%.*s-%s",
+                 META_DEVICE_MAX - (int)sizeof hex, group,
+                 text_hex(a->key, NAME_KEY_BYTES, hex));
+        return 0;
+    }
+    if (*a->name == '.') { /* ".." would become a folder in its keys */
+        return err_set(err, ERR_BAD_INPUT, "name: must not begin with a dot");
+    }
+    snprintf(out, META_DEVICE_MAX + 1, "%s", a->name);
+    return device_name_check("name", a->name, err);
+}
+
+static int propose_join(struct request *r, const struct asked *a,
+                        const struct meta_device_group *g, const char *name,
+                        struct err *err)
+{
+    struct device_row row = {{0}, {0}};
+    int rc = device_row_of_group(r->store, g, name, NULL, &row, err);
+
+    if (rc == 0) {
+        command_device_join(&r->command, name, (const char *)row.iam.data,
+                            (const char *)row.settings.data, a->code_hash,
+                            a->key, r->time_ms);
+        rc = request_propose_wait(r, NULL, err);
+    }
+    device_row_free(&row);
     return rc;
+}
+
+static void join(struct request *r, const struct asked *a,
+                 const struct meta_device_group *g)
+{
+    char name[META_DEVICE_MAX + 1];
+    struct err err = {{0}};
+    int rc =
+        g->code_uses == 0 ? ERR_LIMIT : choose_name(a, g->name, name, &err);
+
+    if (g->code_expires_ms <= r->time_ms) {
+        answer_again(r, a, EXPIRED);
+        return;
+    }
+    if (rc == 0) {
+        rc = propose_join(r, a, g, name, &err);
+    }
+    if (rc == 0) {
+        log_errf(LOG_INFO, "device enrolled", "%s, in group %s", name, g->name);
+        answer_enrolled(r, a, name);
+    } else if (rc == ERR_LIMIT) {
+        answer_again(r, a,
+                     "the code has reached its limit of devices: ask for a "
+                     "new one");
+    } else if (rc == ERR_EXISTS) {
+        answer_again(r, a, KEY_TAKEN);
+    } else if (rc == ERR_PRECONDITION) {
+        edge_error(r, 409, "a device named %s exists: choose another --name",
+                   name);
+    } else if (rc == ERR_NOT_FOUND) {
+        refuse(r, a, rc, &err);
+    } else {
+        fail(r, rc, &err);
+    }
 }
 
 void edge_enroll(struct request *r)
 {
-    struct meta_device d = {.policy = NULL};
+    struct meta_device_group group = {.policy = NULL};
+    struct meta *m = r->store->meta;
     struct err err = {{0}};
+    uint64_t expires_ms = 0;
     struct asked a;
 
     if (read_asked(r, true, &a)) {
-        int rc = judge_code(r, &a, &err);
+        int rc = meta_device_code(m, a.code_hash, &expires_ms, &err);
         if (rc == 0) {
-            rc = enroll(r, &a, &d, &err);
-        }
-        if (rc == 0) {
-            log_errf(LOG_INFO, "device enrolled", "%s, number %llu", d.name,
-                     (unsigned long long)d.number);
-            answer(r, &a, &d);
+            enroll(r, &a, expires_ms);
+        } else if (rc == ERR_NOT_FOUND &&
+                   (rc = meta_device_group_by_code(m, a.code_hash, &group,
+                                                   &err)) == 0) {
+            join(r, &a, &group);
         } else {
             refuse(r, &a, rc, &err);
         }
     }
-    meta_device_free(&d);
+    meta_device_group_free(&group);
     json_tree_free(a.tree);
 }
 
 /* ---- renewal ---- */
 
-/* See to it that the request's key is the device's. False: a reply was made. */
+/* Makes the request's key the device's. Returns false if an error reply was
+ * already sent. */
 static bool take_key(struct request *r, const struct asked *a)
 {
     struct err err = {{0}};

@@ -3,6 +3,7 @@
  */
 #include "base/err.h"
 #include "base/json.h"
+#include "fleet/habit.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_device.h"
@@ -10,7 +11,7 @@
 #include "store/identity/access.h"
 #include "store/store.h"
 
-/* False: a reply was made. */
+/* Returns false if an error reply was already sent. */
 static bool judge_report(struct request *r)
 {
     struct json_tree *tree = NULL;
@@ -50,6 +51,27 @@ static void tell_state(struct request *r)
     }
 }
 
+/* Makes the command that stores the report with the device's updated habit. */
+static void make_command(struct request *r)
+{
+    struct meta_device d = {.policy = NULL};
+    const struct buf *report = &r->document;
+    struct buf stored = {0};
+    struct habit habit;
+
+    (void)meta_device_local(r->store->meta, r->user->device, &d, NULL);
+    habit_read(d.report, &habit);
+    habit_note(&habit, d.seen_ms, r->time_ms);
+    habit_put(&habit, (const char *)report->data, report->len, &stored);
+    if (stored.len <= META_DEVICE_REPORT_MAX) {
+        report = &stored;
+    }
+    command_device_report(&r->command, r->user->device, report->data,
+                          report->len, r->time_ms);
+    buf_free(&stored);
+    meta_device_free(&d);
+}
+
 void edge_report(struct request *r)
 {
     struct err err = {{0}};
@@ -58,8 +80,7 @@ void edge_report(struct request *r)
     if (!judge_report(r)) {
         return;
     }
-    command_device_report(&r->command, r->user->device, r->document.data,
-                          r->document.len, r->time_ms);
+    make_command(r);
     rc = meta_propose_wait(r->store->meta, &r->command, NULL, &err);
     buf_clear(&r->command);
     if (rc == 0) {

@@ -39,13 +39,18 @@
     X(AdminAudit, NONE, admin_audit) \
     X(AdminAuditSet, NONE, admin_audit_set)
 
-/* Devices: admin_devices.c, admin_device_policy.c. */
-#define ADMIN_DEVICE_OPS(X)                         \
-    X(AdminDevices, NONE, admin_devices)            \
-    X(AdminDevicePut, XML, admin_device_put)        \
-    X(AdminDeviceRevoke, NONE, admin_device_revoke) \
-    X(AdminDeviceRemove, NONE, admin_device_remove) \
-    X(AdminDevicePolicy, XML, admin_device_policy)
+/* Devices: admin_devices.c, admin_device_policy.c, admin_device_groups.c. */
+#define ADMIN_DEVICE_OPS(X)                                    \
+    X(AdminDevices, NONE, admin_devices)                       \
+    X(AdminDevicePut, XML, admin_device_put)                   \
+    X(AdminDeviceRevoke, NONE, admin_device_revoke)            \
+    X(AdminDeviceRemove, NONE, admin_device_remove)            \
+    X(AdminDevicePolicy, XML, admin_device_policy)             \
+    X(AdminDeviceMove, NONE, admin_device_move)                \
+    X(AdminDeviceGroups, NONE, admin_device_groups)            \
+    X(AdminDeviceGroupPut, XML, admin_device_group_put)        \
+    X(AdminDeviceGroupRemove, NONE, admin_device_group_remove) \
+    X(AdminDeviceGroupCode, NONE, admin_device_group_code)
 
 /* Erasures: admin_erase.c. */
 #define ADMIN_ERASE_OPS(X)                        \

@@ -143,6 +143,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} buckets or accounts are near their limit (godwit limit ls)"
+      - alert: GodwitDevicesOverdue
+        expr: max(godwit_devices_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} devices are silent for longer than usual (godwit edge ls)"
       - alert: GodwitMemoryShort
         expr: godwit_pool_used_bytes > 0.95 * godwit_pool_budget_bytes
         for: 10m

@@ -97,8 +97,8 @@ def test_revoked_shown_and_forgotten(store):
     (("enroll", "dev9", "--bucket", "sensors", "--seal", "zip"), "seal:"),
     (("enroll", "dev9", "--bucket", "sensors", "--seal", "cluster",
       "--recipient", AGE), "recipients:"),
-    (("frob", "dev9"), "say ls"),
-    (("ls", "dev9"), "say ls"),
+    (("frob", "dev9"), "expected ls"),
+    (("ls", "dev9"), "expected ls"),
 ])
 def test_what_is_asked_wrongly_is_refused_with_its_reason(store, arguments,
                                                           reason):

@@ -109,8 +109,8 @@ def test_a_bad_policy_is_refused_at_once(device, store, policy, reason):
 
 
 def test_what_is_asked_wrongly_is_refused(store, device):
-    for arguments, word in [((), "say policy"), (("x",), "say policy"),
-                            ((device.name, "drop"), "say policy"),
+    for arguments, word in [((), "usage: godwit edge policy"), (("x",), "usage: godwit edge policy"),
+                            ((device.name, "drop"), "usage: godwit edge policy"),
                             (("nobody", "show"), "nobody"),
                             (("nobody", "clear"), "nobody")]:
         out = edge(store, *arguments)

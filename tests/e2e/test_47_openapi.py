@@ -130,6 +130,11 @@ ASKED = [  # in this order; what is made is then shown
     ("DELETE", "policy", "bucket=sensors", None),
     ("POST", "devices", "", DEVICE),
     ("GET", "devices", "", None),
+    ("POST", "devices/groups", "", {**DEVICE, "name": "cams"}),
+    ("POST", "devices/groups/code", "name=cams&limit=5", None),
+    ("POST", "devices/move", "name=dev1", None),
+    ("GET", "devices/groups", "", None),
+    ("DELETE", "devices/groups", "name=cams", None),
     ("POST", "devices/revoke", "name=dev1", None),
     ("DELETE", "devices", "name=dev1", None),
 ]

@@ -1,0 +1,41 @@
+/* edge_groups.h: the parts of `godwit edge` that concern groups of devices.
+ *
+ * Each function asks the server and prints the result.
+ * Threads: the main one.
+ */
+#ifndef GODWIT_CLI_EDGE_GROUPS_H
+#define GODWIT_CLI_EDGE_GROUPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cli/cli.h"
+
+struct buf;
+struct err;
+
+/* The options of `godwit edge`. */
+struct edge_options {
+    struct cli_options common;
+    char *data;
+    char *bucket, *prefix, *seal, *names;
+    struct config_list recipient;
+    uint64_t expires_ms;
+    bool read, json, all;
+    char *set, *group, *limit;
+};
+
+/* Appends the JSON members for the bucket, @prefix and the sealing options, and
+ * the closing brace. */
+void edge_put_terms(const struct edge_options *o, const char *prefix,
+                    struct buf *b);
+
+/* Creates the group @name, or replaces its defaults. */
+int edge_group_put(const struct edge_options *o, const char *name,
+                   struct err *err);
+int edge_groups_list(const struct edge_options *o, struct err *err);
+/* These concern the group that --group names. */
+int edge_group_code(const struct edge_options *o, struct err *err);
+int edge_group_show_policy(const struct edge_options *o, struct err *err);
+
+#endif

@@ -1,0 +1,42 @@
+/* habit.h: how long a device is usually silent, and when it is overdue.
+ *
+ * A camera reports every minute and a ship once in a few days, so no single
+ * limit suits both. The habit of a device is the longest gap between two of its
+ * reports in the current and the previous week. The device is overdue after
+ * twice that time, but never before HABIT_LIMIT_MIN_MS. Until the habit covers
+ * a whole day, the limit is at least a day.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_FLEET_HABIT_H
+#define GODWIT_FLEET_HABIT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+
+#define HABIT_DAY_MS ((uint64_t)86400 * 1000)
+#define HABIT_LIMIT_MIN_MS ((uint64_t)10 * 60 * 1000)
+
+struct habit {
+    uint64_t since_ms;       /* of the first report; 0 if there was none */
+    uint64_t gap_ms;         /* the longest in the week of the last report */
+    uint64_t earlier_gap_ms; /* the longest in the week before */
+};
+
+/* Notes a report at @now_ms. The previous one came at @seen_ms. */
+void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms);
+/* Returns how long after its last report, at @seen_ms, a device is overdue. */
+uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms);
+
+/* The catalogue keeps the habit as the first member of the device's report.
+ * This appends the JSON object @report with that member added. */
+void habit_put(const struct habit *h, const char *report, size_t len,
+               struct buf *out);
+/* Reads the habit from a stored report, which may be NULL or have none. */
+void habit_read(const char *stored, struct habit *out);
+/* Appends a stored report without its habit. */
+void habit_strip(const char *stored, struct buf *out);
+
+#endif

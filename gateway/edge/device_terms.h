@@ -1,0 +1,62 @@
+/* device_terms.h: the terms on which a device is enrolled.
+ *
+ * The terms say where a device may write, whether it may read, and for whom it
+ * seals. An operator gives them for one device, or as the defaults of a group.
+ * They become the device's IAM policy and its settings.
+ *
+ * Threads: workers.
+ */
+#ifndef GODWIT_GATEWAY_DEVICE_TERMS_H
+#define GODWIT_GATEWAY_DEVICE_TERMS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/buf.h"
+
+struct err;
+struct json_node;
+struct meta_device_group;
+struct store;
+
+/* The fields point into the JSON tree that they were taken from. */
+struct device_terms {
+    const char *bucket, *prefix, *seal;
+    const struct json_node *recipients; /* may be NULL */
+    bool may_read, names;
+};
+
+/* Checks the name of a device or a group. Returns ERR_BAD_INPUT, with a message
+ * that begins with @field. */
+int device_name_check(const char *field, const char *name, struct err *err);
+
+void device_terms_init(struct device_terms *t);
+/* Takes one member of a JSON object. Returns ERR_BAD_INPUT if it is unknown or
+ * has the wrong type. */
+int device_terms_take(struct device_terms *t, const struct json_node *member,
+                      struct err *err);
+/* Checks the terms as a whole. ERR_BAD_INPUT, ERR_NO_BUCKET. */
+int device_terms_check(struct store *store, const struct device_terms *t,
+                       struct err *err);
+/* Appends the terms as the JSON object that device_terms_take reads. */
+void device_terms_put(const struct device_terms *t, struct buf *out);
+
+/* What the catalogue keeps of a device. Both texts end in a NUL. */
+struct device_row {
+    struct buf iam, settings;
+};
+void device_row_free(struct device_row *row);
+
+/* Fills the zeroed @out. @group is "" for none. @signed_policy, the member
+ * "policy" of the device's present settings, may be NULL. Returns ERR_BAD_INPUT
+ * if the settings would be too long. */
+int device_row_make(struct store *store, const struct device_terms *t,
+                    const char *group, const char *signed_policy,
+                    struct device_row *out, struct err *err);
+/* The same by the defaults of @g. The device's prefix is the group's, followed
+ * by @name and '/'. */
+int device_row_of_group(struct store *store, const struct meta_device_group *g,
+                        const char *name, const char *signed_policy,
+                        struct device_row *out, struct err *err);
+
+#endif

@@ -1,0 +1,93 @@
+/* test_habit.c: when a device is overdue.
+ *
+ * Goal: the limit follows each device's own rhythm, and an outage is forgotten.
+ * Method: weeks of simulated reports, stored as the gateway stores them.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/buf.h"
+#include "fleet/habit.h"
+
+#define MINUTE ((uint64_t)60000)
+#define HOUR (60 * MINUTE)
+#define DAY HABIT_DAY_MS
+
+struct device {
+    struct habit habit;
+    uint64_t seen_ms;
+};
+
+/* Reports every @gap for @span, and returns the limit after that. */
+static uint64_t run(struct device *d, uint64_t gap, uint64_t span)
+{
+    for (uint64_t end = d->seen_ms + span; d->seen_ms < end;) {
+        struct buf stored = {0};
+        habit_note(&d->habit, d->seen_ms, d->seen_ms + gap);
+        d->seen_ms += gap;
+        habit_put(&d->habit, "{}", 2, &stored);
+        habit_read((char *)stored.data, &d->habit);
+        buf_free(&stored);
+    }
+    return habit_limit_ms(&d->habit, d->seen_ms);
+}
+
+static void each_device_has_its_own_limit(void **state)
+{
+    struct device camera = {.seen_ms = 1700000000000}, ship = camera;
+
+    (void)state;
+    assert_int_equal(run(&camera, MINUTE, 23 * HOUR), DAY);
+    assert_int_equal(run(&camera, MINUTE, 2 * HOUR), HABIT_LIMIT_MIN_MS);
+    assert_int_equal(run(&camera, 6 * HOUR, DAY), 12 * HOUR);
+    assert_int_equal(run(&ship, 3 * DAY, 30 * DAY), 6 * DAY);
+}
+
+static void an_outage_counts_for_one_to_two_weeks(void **state)
+{
+    struct device d = {.seen_ms = 1700000000000};
+
+    (void)state;
+    assert_int_equal(run(&d, HOUR, 3 * DAY), 2 * HOUR);
+    assert_int_equal(run(&d, 2 * DAY, 1), 4 * DAY);
+    assert_int_equal(run(&d, HOUR, 7 * DAY), 4 * DAY);
+    assert_int_equal(run(&d, HOUR, 7 * DAY), 2 * HOUR);
+    habit_note(&d.habit, d.seen_ms, d.seen_ms - MINUTE); /* another clock */
+    assert_int_equal(habit_limit_ms(&d.habit, d.seen_ms), 2 * HOUR);
+}
+
+static void a_report_comes_back_as_it_was_sent(void **state)
+{
+    static const char *const reports[] = {
+        "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
+    const struct habit habit = {1, 2, 3};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {
+        struct buf stored = {0}, back = {0};
+        struct habit read;
+        habit_put(&habit, reports[i], strlen(reports[i]), &stored);
+        habit_read((char *)stored.data, &read);
+        assert_memory_equal(&read, &habit, sizeof habit);
+        habit_strip((char *)stored.data, &back);
+        assert_string_equal(back.data, reports[i]);
+        buf_free(&stored);
+        buf_free(&back);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_device_has_its_own_limit),
+        cmocka_unit_test(an_outage_counts_for_one_to_two_weeks),
+        cmocka_unit_test(a_report_comes_back_as_it_was_sent),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
