@@ -5,7 +5,6 @@ import { ask, badge, button, card, changed, choice, command, crumbs, empty, fact
   head, hint, pageOf, sure, table } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 
-const DAY_MS = 86400000;
 const PAGE = 500;
 
 // What needs somebody's eye, as [level, text]; the first counts.
@@ -16,8 +15,11 @@ function state(d, now) {
     return d.code_expires_ms > now ? ["warn", "not enrolled yet"]
       : ["off", "enrolment code expired"];
   }
+  if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
-  if (now - d.seen_ms > DAY_MS) return ["warn", "not seen for over a day"];
+  if (d.overdue) return ["warn", "silent for longer than usual"];
+  if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
+  if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
   return ["good", "ok"];
 }
@@ -78,9 +80,17 @@ async function one(name, signal) {
           h("small", {}, ` objects, ${size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           ["Delivered", count(r.delivered ?? 0)],
-          ["Refused", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)]])),
+          ["Files waiting in watched folders", count(r.watch_waiting ?? 0)]])),
+      card("Problems", facts([
+        ["Rejected by the device", count(r.rejected ?? 0)],
+        ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
+        ["Lost to damage", count(r.damaged ?? 0)],
+        ["Encrypted without redaction", count(r.unredacted ?? 0)]])),
       card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
+        d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],
+        d.settings.group && ["Group", d.settings.group],
+        r.data_month >= 0 && ["Traffic this month", size(r.data_month)],
         ["Clock", skew(r.skew_ms)],
         ["Flash written", size(r.flash_bytes ?? 0)],
         ["Agent version", r.version ?? "–"]])),
