@@ -16,7 +16,8 @@ wait more than half of their time. Those of ON_DISK show that a disk does, too, 
 that what the system has of one in memory is read by the loop: not so of /dev/shm.
 
 GODWIT names the server's binary for the Python tests (default: build/godwit).
-With UNDER="qemu-aarch64-static", say, that program runs the unit tests.
+With UNDER="qemu-aarch64-static" or UNDER="$PWD/tests/stall.py 50 300", that
+command runs each test program.
 With BELOW=10 programs that take 10 seconds or more by tests/costs.txt are left out.
 With COUNTS=FILE the two numbers are written there too.
 """
@@ -48,6 +49,7 @@ MEMORY_BYTES = 6 << 30  # no program takes more than 1.5 GiB, most 0.2
 ON_DISK = re.compile(r"e2e/test_(0[24]|51)_|cluster/test_05_|node/test_")
 # No program takes a third of this on a busy machine.
 HUNG_SECONDS = 1500
+UNDER = os.environ.get("UNDER", "").split()
 
 
 @dataclasses.dataclass
@@ -118,8 +120,7 @@ def run_unit(path: str, folder: str, hung_seconds: float) -> Result:
     older versions with the name of the group before N."""
     env = dict(os.environ, CMOCKA_MESSAGE_OUTPUT="stdout", TMPDIR=folder)
     status, output, seconds, processor = run_program(
-        [*os.environ.get("UNDER", "").split(), path], os.getcwd(), env,
-        hung_seconds)
+        [*UNDER, path], os.getcwd(), env, hung_seconds)
 
     def count(word: str) -> int:
         line = rf"^\[  {word}  \] (?:\w+: )?(\d+) test\(s\)"
@@ -140,7 +141,7 @@ def run_python(path: str, folder: str, arguments: list[str],
     result = Result(short_name(path))
     report = os.path.join(folder, "report.xml")
     status, result.output, result.seconds, result.processor = run_program(
-        [sys.executable, "-X", "faulthandler", "-m", "pytest", "-q",
+        [*UNDER, sys.executable, "-X", "faulthandler", "-m", "pytest", "-q",
          "-rfE", "--tb=short", "-p", "no:cacheprovider", "-p", "no:xdist",
          "--durations=5",
          f"--junitxml={report}", *arguments, name], home, env, hung_seconds)
