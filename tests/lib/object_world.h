@@ -129,7 +129,9 @@ static inline struct world *world_new(struct ec_policy policy)
         .policy = policy,
         .put_timeout_ms = 20000,
         .get_timeout_ms = 20000,
-        .hedge_ms = 100,
+        /* A hedge reads more, and a busy machine must not change what tests
+         * count. Tests of slow drives set a time of their own. */
+        .hedge_ms = 20000,
         .orphan_age_ms = 0,
     };
     w->segment_bytes = 4 * MIB;

@@ -742,6 +742,7 @@ static void too_many_hung_drives_are_an_error_in_time(void **state)
     struct err err = {{0}};
     uint64_t start;
 
+    w->options.hedge_ms = 100;
     w->options.get_timeout_ms = 2000;
     world_open(w, 0);
     assert_int_equal(world_put(w, 1, MIB, MIB, &manifest, NULL), 0);

@@ -509,6 +509,7 @@ static void a_mate_that_hangs_is_not_waited_for_long(void **state)
     struct chunk_ref chunk;
     uint64_t start;
 
+    w->options.hedge_ms = 50;
     world_open(w, 0);
     put_chunk(w, 1, 3 * MIB, &b, &m, &chunk);
     world_reopen(w, 0); /* nothing is in a cache */
