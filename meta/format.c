@@ -2,6 +2,7 @@
 
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_link.h"
 #include "meta/command/event.h"
 #include "meta/read/meta_cluster.h"
 
@@ -65,6 +66,12 @@ uint32_t format_of_options(const struct command *c)
     }
     if (c->mark != 0) {
         format = FORMAT_MARK;
+    }
+    if (c->replica.site != 0 ||
+        (c->type == COMMAND_BUCKET_CONFIG &&
+         c->config == META_CONFIG_REPLICATION &&
+         command_link_is_ordered(c->content.p, c->content.len))) {
+        format = META_FORMAT_REPLICAS;
     }
     return format;
 }

@@ -208,7 +208,8 @@ struct meta_object {
     size_t manifest_len;
     /* META_VERSION_NULL or a number; 0 in a bucket that was never versioned. */
     uint64_t version;
-    bool is_marker; /* a delete marker has only a version and a time */
+    bool is_marker;  /* a delete marker has only a version and a time */
+    bool is_replica; /* another site made it (command_link.h) */
     bool hold;
     bool hold_said; /* OBJECT_HOLD has set @hold, to on or off */
     enum meta_lock_mode lock;

@@ -7,7 +7,8 @@
  * INVARIANT (owed): of the rows of a key exactly the first has a time to be
  * sent at, and the others are BEHIND. So of a key one change is under way at a
  * time, the oldest first, and a change that is refused delays only its own key.
- * Every row is of a version that is there; table link has how many there are.
+ * Every row is of a version that is there, or of a removal (META_OWED_REMOVAL);
+ * table link has how many there are.
  */
 #include <string.h>
 
@@ -120,7 +121,7 @@ static int remove_row(struct step *s, uint64_t bucket,
 
 static int add_row(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, uint64_t version,
-                   unsigned what, uint64_t size_bytes)
+                   uint64_t what, uint64_t size_bytes)
 {
     uint64_t first, next;
     sqlite3_stmt *q;
@@ -146,7 +147,7 @@ static int add_row(struct step *s, uint64_t bucket,
 }
 
 static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
-               uint64_t version, unsigned what, uint64_t size_bytes)
+               uint64_t version, uint64_t what, uint64_t size_bytes)
 {
     struct owed_row r;
     sqlite3_stmt *q;
@@ -164,18 +165,43 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
     return step_run(s, STMT_OWED_SET, q);
 }
 
+static bool is_ordered(const struct step *s)
+{
+    return (s->bucket_flags & BUCKET_ORDERED) != 0;
+}
+
+/* As on AWS, each side expires versions by its own lifecycle rules. */
+static bool is_lifecycle(const struct step *s)
+{
+    return s->c->type == COMMAND_EXPIRE;
+}
+
 int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
               uint64_t version, unsigned what, uint64_t size_bytes)
 {
-    if ((s->bucket_flags & BUCKET_LINKED) == 0) {
+    if ((s->bucket_flags & BUCKET_LINKED) == 0 ||
+        (is_ordered(s) && is_lifecycle(s))) {
         return 0;
     }
     return owe(s, bucket, key, version & ~META_VERSION_MARKER, what,
                size_bytes);
 }
 
-int link_forget(struct step *s, uint64_t bucket,
-                const struct command_bytes *key, uint64_t version)
+static uint64_t what_of_removal(const struct step *s,
+                                const struct version_row *v)
+{
+    bool erased = s->c->type == COMMAND_ERASE_SOME ||
+                  s->c->type == COMMAND_ERASE_SHARE ||
+                  s->c->replica.how == REPLICA_ERASE;
+
+    return (v->modified_ms & REPLICA_TIME_MAX) << META_OWED_TIME_SHIFT |
+           (erased ? META_OWED_ERASED : 0) |
+           ((v->flags & VERSION_IS_REPLICA) != 0 ? META_OWED_REPLICA : 0);
+}
+
+int link_note_removed(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t version,
+                      const struct version_row *v)
 {
     struct owed_row r;
     int rc;
@@ -184,7 +210,13 @@ int link_forget(struct step *s, uint64_t bucket,
         return 0;
     }
     rc = read_row(s, bucket, key, version, &r);
-    return rc == 0 && r.there ? remove_row(s, bucket, key, version, &r) : rc;
+    if (rc == 0 && r.there) {
+        rc = remove_row(s, bucket, key, version, &r);
+    }
+    return rc == 0 && is_ordered(s) && !is_lifecycle(s)
+               ? owe(s, bucket, key, version | META_OWED_REMOVAL,
+                     what_of_removal(s, v), 0)
+               : rc;
 }
 
 /* ---- linking ---- */
@@ -222,11 +254,11 @@ int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
 
 int link_remove(struct step *s, uint64_t bucket)
 {
-    static const enum meta_statement names[] = {STMT_OWED_CLEAR,
-                                                STMT_LINK_REMOVE};
+    static const enum meta_statement names[] = {
+        STMT_OWED_CLEAR, STMT_LINK_REMOVE, STMT_REPLICA_CLEAR};
     int rc = 0;
 
-    for (int i = 0; i < 2 && rc == 0; i++) {
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && rc == 0; i++) {
         sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
         bind_u64(q, 1, bucket);
         rc = step_run(s, names[i], q);
@@ -237,7 +269,8 @@ int link_remove(struct step *s, uint64_t bucket)
 int link_config(struct step *s, uint64_t bucket)
 {
     const struct command_bytes *v = &s->c->content;
-    uint64_t flags = s->bucket_flags & ~(uint64_t)BUCKET_LINKED;
+    uint64_t flags =
+        s->bucket_flags & ~(uint64_t)(BUCKET_LINKED | BUCKET_ORDERED);
     struct command_bytes remote;
     sqlite3_stmt *q;
     bool found = false, resident = false;
@@ -245,6 +278,7 @@ int link_config(struct step *s, uint64_t bucket)
 
     if (v->len > 0) {
         flags |= BUCKET_LINKED;
+        flags |= command_link_is_ordered(v->p, v->len) ? BUCKET_ORDERED : 0;
         if (command_link_remote(v->p, v->len, &remote) == 0) {
             s->status = ERR_BAD_INPUT;
             return 0;

@@ -160,6 +160,20 @@ static int delete_one(struct step *s, uint64_t bucket,
     return version_remove(s, bucket, key, &v);
 }
 
+/* Another site has removed a version. */
+static int remove_replica(struct step *s, uint64_t bucket)
+{
+    struct version_row v;
+    int rc = replica_find(s, bucket, &v);
+
+    if (rc != 0 || !v.there) {
+        return rc == 0 && s->body == 0 ? replica_note_unknown(s, bucket) : rc;
+    }
+    version_judge_retained(s, &v, false);
+    s->erases = s->c->replica.how == REPLICA_ERASE;
+    return s->status == 0 ? version_remove(s, bucket, &s->c->key, &v) : 0;
+}
+
 int apply_object_delete(struct step *s)
 {
     const struct command *c = s->c;
@@ -168,6 +182,9 @@ int apply_object_delete(struct step *s)
 
     if (rc != 0 || s->status != 0) {
         return rc;
+    }
+    if (c->replica.site != 0 && c->replica.how != REPLICA_MARKER) {
+        return remove_replica(s, bucket);
     }
     return delete_one(s, bucket, &c->key, c->version, &c->if_match,
                       &c->if_none_match, 0);

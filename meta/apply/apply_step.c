@@ -165,6 +165,9 @@ int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
     }
     rc = step_version(s, *bucket, &s->c->key, old);
     if (rc == 0) {
+        rc = replica_place(s, *bucket, &s->c->key, old, 0);
+    }
+    if (rc == 0 && s->status == 0) {
         s->status = step_judge(&s->c->if_match, &s->c->if_none_match, old);
     }
     if (rc == 0 && s->status == 0) {
@@ -173,11 +176,13 @@ int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
     return rc;
 }
 
-int step_version_put(struct step *s, uint64_t bucket,
-                     const struct version_row *old, uint64_t size_bytes,
-                     uint64_t body, const struct command_bytes *attrs)
+/* Inserts the command's version at s->place. */
+static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
+                          uint64_t body, const struct command_bytes *attrs)
 {
     const struct command *c = s->c;
+    enum meta_statement name =
+        s->place.late ? STMT_HISTORY_INSERT : STMT_VERSION_PUT;
     bool keeps = (s->bucket_flags & BUCKET_VERSIONED) != 0;
     bool hold = s->made.given ? s->made.hold : c->hold;
     const void *tags = s->made.tags != NULL ? s->made.tags : c->tags.p;
@@ -185,42 +190,54 @@ int step_version_put(struct step *s, uint64_t bucket,
     sqlite3_stmt *q;
     uint8_t lock;
     uint64_t retain_ms, governed_ms;
-    bool kept;
     int rc = version_retention(s, bucket, &lock, &retain_ms, &governed_ms);
 
-    if (rc == 0) {
-        rc = version_make_room(s, bucket, &c->key, old, &kept);
-    }
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_VERSION_PUT);
+    q = meta_db_stmt(s->db, name);
     bind_u64(q, 1, bucket);
     bind_bytes(q, 2, c->key.p, c->key.len);
-    bind_u64(q, 3, version_number(s, 0));
+    bind_u64(q, 3, s->place.number);
     bind_u64(q, 4, size_bytes);
     bind_text(q, 5, c->etag.p, c->etag.len);
-    bind_u64(q, 6, c->time_ms);
+    bind_u64(q, 6, s->place.modified_ms);
     bind_u64(q, 7, body);
     bind_bytes(q, 8, attrs->p, attrs->len);
     bind_u64(q, 9,
              (keeps ? 0 : VERSION_IS_NULL) |
                  (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
+                 (c->replica.site != 0 ? VERSION_IS_REPLICA : 0) |
                  governed_ms << VERSION_GOVERNED_SHIFT);
     bind_u64(q, 10, lock);
     bind_u64(q, 11, retain_ms);
     bind_bytes(q, 12, tags, tags_len);
-    rc = step_run(s, STMT_VERSION_PUT, q);
+    rc = step_run(s, name, q);
+    return rc == 0 ? replica_note_made(s, bucket) : rc;
+}
+
+int step_version_put(struct step *s, uint64_t bucket,
+                     const struct version_row *old, uint64_t size_bytes,
+                     uint64_t body, const struct command_bytes *attrs)
+{
+    const struct command *c = s->c;
+    bool late = s->place.late, kept = true;
+    int rc = late ? 0 : version_make_room(s, bucket, &c->key, old, &kept);
+
+    if (rc == 0) {
+        rc = insert_version(s, bucket, size_bytes, body, attrs);
+    }
     if (rc != 0) {
         return rc;
     }
     s->body = body;
-    if (keeps) {
-        s->version = version_number(s, 0);
+    if ((s->bucket_flags & BUCKET_VERSIONED) != 0) {
+        s->version = s->place.number;
     } else if ((s->bucket_flags & BUCKET_SUSPENDED) != 0) {
         s->version = META_VERSION_NULL;
     }
-    rc = usage_note(s, bucket, &c->key, USAGE_CURRENT, 1, size_bytes);
+    rc = usage_note(s, bucket, &c->key, late ? USAGE_OLDER : USAGE_CURRENT, 1,
+                    size_bytes);
     if (rc == 0) {
         rc = due_note(s, bucket, &c->key, true);
     }
@@ -239,6 +256,6 @@ int step_version_put(struct step *s, uint64_t bucket,
         rc = usage_note(s, bucket, &c->key, USAGE_CURRENT, -1, old->size_bytes);
         return rc == 0 ? apply_body_release(s, old->body) : rc;
     }
-    s->a->state.objects++;
+    s->a->state.objects += !late;
     return 0;
 }

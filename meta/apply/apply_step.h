@@ -52,6 +52,11 @@ struct step {
         uint8_t *tags; /* not NULL: instead of the command's; owned */
         size_t tags_len;
     } made;
+    /* Where that version goes, as replica_place has decided. */
+    struct {
+        uint64_t number, modified_ms;
+        bool late; /* the key has a newer version */
+    } place;
     struct err *err;
 };
 
@@ -160,6 +165,9 @@ int version_remove(struct step *s, uint64_t bucket,
 int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
                       uint64_t *retain_ms, uint64_t *governed_ms);
 uint64_t version_number(const struct step *s, uint32_t i);
+/* Returns a number above @low and below @high that version_number never
+ * returns, or 0 if there is none. */
+uint64_t version_number_between(uint64_t low, uint64_t high);
 /* Is @number of a later command than @other? */
 bool version_is_later(uint64_t number, uint64_t other);
 /* The lowest that the entry @index of the log can give. */
@@ -284,15 +292,42 @@ int due_sweep(struct step *s);
  * as in answers. */
 int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
               uint64_t version, unsigned what, uint64_t size_bytes);
-/* The version is gone: nothing of it is owed. */
-int link_forget(struct step *s, uint64_t bucket,
-                const struct command_bytes *key, uint64_t version);
+/* The version @v, called @version in answers, was removed. Its changes are no
+ * longer owed, but its removal may be. */
+int link_note_removed(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t version,
+                      const struct version_row *v);
 /* What BUCKET_CONFIG of REPLICATION means for the bucket. */
 int link_config(struct step *s, uint64_t bucket);
 /* The bucket, which has s->bucket_flags, gets @flags. */
 int link_flags(struct step *s, uint64_t bucket, uint64_t flags);
 /* The bucket is being removed. */
 int link_remove(struct step *s, uint64_t bucket);
+
+/* ---- apply_replica.c: versions that several sites share ---- */
+
+/* Decides the number and time of the @i-th version that the command makes, in
+ * s->place. @old is the key's current version. The status can become
+ * ERR_EXISTS, ERR_BUCKET_STATE or ERR_LIMIT, but only for a replica. */
+int replica_place(struct step *s, uint64_t bucket,
+                  const struct command_bytes *key,
+                  const struct version_row *old, uint32_t i);
+/* The command has inserted its version: remembers its name if it is a replica.
+ */
+int replica_note_made(struct step *s, uint64_t bucket);
+/* Finds the version that the command's replica names. Sets s->body to 1 if it
+ * is there, or is known to have been removed. */
+int replica_find(struct step *s, uint64_t bucket, struct version_row *v);
+/* The command removes a version that has not arrived, so it never may. */
+int replica_note_unknown(struct step *s, uint64_t bucket);
+/* The version @v was removed. */
+int replica_note_removed(struct step *s, uint64_t bucket,
+                         const struct command_bytes *key,
+                         const struct version_row *v);
+/* Stamps a change of the tags or the hold of @v, and may add to @v->flags. Sets
+ * *@wins to false if a replica's change must be ignored. */
+int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
+                  bool *wins);
 
 /* ---- apply_partition.c ---- */
 

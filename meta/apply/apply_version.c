@@ -16,6 +16,7 @@
 /* A command makes at most META_DELETE_MAX versions; those of a later command
  * have higher numbers. */
 #define NUMBERS_PER_COMMAND 1024
+#define SPARE_NUMBERS (NUMBERS_PER_COMMAND - META_DELETE_MAX)
 #define DAY_MS ((uint64_t)86400000)
 
 _Static_assert(META_DELETE_MAX <= NUMBERS_PER_COMMAND, "a number for each");
@@ -23,6 +24,21 @@ _Static_assert(META_DELETE_MAX <= NUMBERS_PER_COMMAND, "a number for each");
 uint64_t version_number(const struct step *s, uint32_t i)
 {
     return partition_unmark(s->id) * NUMBERS_PER_COMMAND + i;
+}
+
+uint64_t version_number_between(uint64_t low, uint64_t high)
+{
+    uint64_t base = low - low % NUMBERS_PER_COMMAND;
+    uint64_t next = low + 1;
+
+    /* If there is room, it leaves some on both sides. */
+    if (base + 3 * NUMBERS_PER_COMMAND <= high) {
+        return base + 2 * NUMBERS_PER_COMMAND - SPARE_NUMBERS / 2;
+    }
+    if (next % NUMBERS_PER_COMMAND < META_DELETE_MAX) {
+        next += META_DELETE_MAX - next % NUMBERS_PER_COMMAND;
+    }
+    return next < high ? next : 0;
 }
 
 bool version_is_later(uint64_t number, uint64_t other)
@@ -353,19 +369,23 @@ int version_make_room(struct step *s, uint64_t bucket,
 }
 
 static int put_marker(struct step *s, uint64_t bucket,
-                      const struct command_bytes *key, uint32_t i)
+                      const struct command_bytes *key)
 {
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_PUT);
     bool keeps = bucket_is(s, BUCKET_VERSIONED);
+    int rc;
 
     bind_u64(q, 1, bucket);
     bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, version_number(s, i));
-    bind_u64(q, 4, s->c->time_ms);
-    bind_u64(q, 5, VERSION_IS_MARKER | (keeps ? 0 : VERSION_IS_NULL));
-    s->version = (keeps ? version_number(s, i) : META_VERSION_NULL) |
-                 META_VERSION_MARKER;
-    return step_run(s, STMT_HISTORY_PUT, q);
+    bind_u64(q, 3, s->place.number);
+    bind_u64(q, 4, s->place.modified_ms);
+    bind_u64(q, 5,
+             VERSION_IS_MARKER | (keeps ? 0 : VERSION_IS_NULL) |
+                 (s->c->replica.site != 0 ? VERSION_IS_REPLICA : 0));
+    s->version =
+        (keeps ? s->place.number : META_VERSION_NULL) | META_VERSION_MARKER;
+    rc = step_run(s, STMT_HISTORY_PUT, q);
+    return rc == 0 ? replica_note_made(s, bucket) : rc;
 }
 
 /* A marker of what never was there is a new name, too. */
@@ -382,9 +402,12 @@ int version_delete_newest(struct step *s, uint64_t bucket,
                           const struct command_bytes *key,
                           const struct version_row *v, uint32_t i)
 {
-    bool kept;
-    int rc;
+    bool kept = true;
+    int rc = replica_place(s, bucket, key, v, i);
 
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
     if (!has_history(s)) {
         return v->there ? version_remove(s, bucket, key, v) : 0;
     }
@@ -394,12 +417,12 @@ int version_delete_newest(struct step *s, uint64_t bucket,
             return rc;
         }
     }
-    rc = version_make_room(s, bucket, key, v, &kept);
+    rc = s->place.late ? 0 : version_make_room(s, bucket, key, v, &kept);
     if (rc == 0 && v->there && !kept) {
         rc = drop(s, bucket, key, v);
     }
     if (rc == 0) {
-        rc = put_marker(s, bucket, key, i);
+        rc = put_marker(s, bucket, key);
     }
     if (rc == 0) {
         rc = usage_note(s, bucket, key, USAGE_MARKER, 1, 0);
@@ -439,7 +462,10 @@ int version_remove(struct step *s, uint64_t bucket,
         rc = due_note(s, bucket, key, left);
     }
     if (rc == 0) {
-        rc = link_forget(s, bucket, key, name_of(s, v));
+        rc = link_note_removed(s, bucket, key, name_of(s, v), v);
+    }
+    if (rc == 0) {
+        rc = replica_note_removed(s, bucket, key, v);
     }
     return rc == 0 ? event_note_removed(s, bucket, key, name_of(s, v), false)
                    : rc;
@@ -577,10 +603,11 @@ static int config_versioning(struct step *s, uint64_t bucket)
         s->status = ERR_BAD_INPUT;
         return 0;
     }
-    return set_flags(s, bucket,
-                     (s->bucket_flags & (BUCKET_LOCKED | BUCKET_TELLS |
-                                         BUCKET_RULED | BUCKET_LINKED)) |
-                         (enable ? BUCKET_VERSIONED : BUCKET_SUSPENDED));
+    return set_flags(
+        s, bucket,
+        (s->bucket_flags & (BUCKET_LOCKED | BUCKET_TELLS | BUCKET_RULED |
+                            BUCKET_LINKED | BUCKET_ORDERED)) |
+            (enable ? BUCKET_VERSIONED : BUCKET_SUSPENDED));
 }
 
 static int config_lock(struct step *s, uint64_t bucket)
@@ -648,15 +675,28 @@ static void judge_retention(struct step *s, const struct version_row *v)
     }
 }
 
+/* Another site may extend a retention, but never shorten or weaken it. */
+static bool is_stricter(const struct step *s, const struct version_row *v)
+{
+    const struct command *c = s->c;
+
+    return c->retain_ms >= v->retain_ms &&
+           (c->lock >= v->lock || !is_retained(s, v)) &&
+           (c->retain_ms > v->retain_ms || c->lock > v->lock);
+}
+
+/* Leaves @v->there false, without a status, if a replica changes nothing. */
 static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
 {
     const struct command *c = s->c;
+    bool replica = c->replica.site != 0;
     int rc = step_bucket(s, &c->bucket, bucket);
 
     if (rc == 0 && s->status == 0) {
-        rc = version_find(s, *bucket, &c->key, c->version, v);
+        rc = replica ? replica_find(s, *bucket, v)
+                     : version_find(s, *bucket, &c->key, c->version, v);
     }
-    if (rc != 0 || s->status != 0) {
+    if (rc != 0 || s->status != 0 || (replica && !v->there)) {
         return rc;
     }
     if ((c->type == COMMAND_OBJECT_RETAIN || c->type == COMMAND_OBJECT_HOLD) &&
@@ -667,6 +707,8 @@ static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
             c->version == META_VERSION_CURRENT ? ERR_NO_KEY : ERR_NO_VERSION;
     } else if ((v->flags & VERSION_IS_MARKER) != 0) {
         s->status = ERR_IS_MARKER;
+    } else if (c->type == COMMAND_OBJECT_RETAIN && replica) {
+        v->there = is_stricter(s, v);
     } else if (c->type == COMMAND_OBJECT_RETAIN) {
         judge_retention(s, v);
     }
@@ -680,9 +722,16 @@ int apply_object_set(struct step *s)
     struct version_row v;
     uint64_t bucket;
     sqlite3_stmt *q;
+    bool wins = true;
     int rc = judge_set(s, &bucket, &v);
 
-    if (rc != 0 || s->status != 0) {
+    if (rc != 0 || s->status != 0 || !v.there) {
+        return rc;
+    }
+    if (c->type != COMMAND_OBJECT_RETAIN) {
+        rc = replica_stamp(s, bucket, &v, &wins);
+    }
+    if (rc != 0 || !wins) {
         return rc;
     }
     if (c->type == COMMAND_OBJECT_HOLD) {

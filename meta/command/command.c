@@ -118,6 +118,9 @@ static void add_more(struct buf *out, size_t start,
         store_u64(number, more->mark);
         put_option(out, OPTION_MARK, number, sizeof number);
     }
+    if (more->replica.site != 0) {
+        command_put_replica(out, &more->replica);
+    }
 }
 
 void command_add_more(struct buf *out, size_t start,

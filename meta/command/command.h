@@ -279,6 +279,18 @@ struct command_erased {
     enum meta_erased_how how;
 };
 
+/* Says that a change was made in another Godwit bucket, a *site*, and names the
+ * version as all sites do: by the site that made it, its number there, and its
+ * time. command_link.h describes what the commands do with it. */
+struct command_replica {
+    uint64_t site; /* 0: the change is not a replica */
+    uint64_t origin;
+    uint64_t modified_ms;
+    uint64_t here;  /* the site that the command's own bucket is */
+    uint64_t stamp; /* OBJECT_TAGS, OBJECT_HOLD: the higher stamp wins */
+    uint8_t how;    /* OBJECT_DELETE: enum command_replica_how */
+};
+
 /* Optional fields of a command. A zeroed struct sets none of them. */
 struct command_more {
     /* For OBJECT_DELETE, _TAGS, _RETAIN, _HOLD, _ATTRS, or a copy's source. */
@@ -305,6 +317,7 @@ struct command_more {
     /* Identifies the delivered object, or is 0. If the sequence was delivered
      * with another mark, the command gets ERR_MISMATCH. It needs format 7. */
     uint64_t mark;
+    struct command_replica replica;
 };
 /* Adds @more, at most once, to the last command in @out, at offset @start. */
 void command_add_more(struct buf *out, size_t start,
@@ -812,6 +825,7 @@ struct command {
     bool hold, bypass, locked, posted, copied;
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor, mark;
+    struct command_replica replica;
     struct command_bytes settings; /* DEVICE_PUT; its policy is content */
     /* These are for ERASE_BEGIN. GROUP_MEMBER has its user in @by. */
     struct command_bytes field, value, reason, by;

@@ -394,6 +394,9 @@ static void take_option(struct decoder *d, struct command *c, unsigned option)
         case OPTION_MARK:
             decode_mark(d, c, &value);
             break;
+        case OPTION_REPLICA:
+            decode_replica(d, c, &value);
+            break;
         case OPTION_RULES:
             c->rules = value;
             break;

@@ -28,6 +28,7 @@ enum option {
     OPTION_POSTED = 20,
     OPTION_COPIED,
     OPTION_MARK,        /* u64 */
+    OPTION_REPLICA,     /* struct command_replica */
     OPTION_TICKET = 40, /* u64 */
     OPTION_RULES = 41,
     OPTION_ORIGIN = 42, /* u64 partition, after, up to */
@@ -114,6 +115,10 @@ void decode_event(struct decoder *d, struct command *c);
 /* ---- command_link.c ---- */
 
 void decode_link(struct decoder *d, struct command *c);
+/* These write and read OPTION_REPLICA. */
+void command_put_replica(struct buf *out, const struct command_replica *r);
+void decode_replica(struct decoder *d, struct command *c,
+                    const struct command_bytes *value);
 /* An item of OWED_WALK. */
 void decode_walked(struct decoder *d, struct command_item *out);
 

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "crypto/digest.h"
 #include "meta/command/command_internal.h"
 
 void command_remote_put(struct buf *out, const struct command_remote *r,
@@ -125,18 +126,85 @@ void decode_walked(struct decoder *d, struct command_item *out)
     }
 }
 
+/* ---- replicas ---- */
+
+#define REPLICA_BYTES (5 * sizeof(uint64_t) + 1)
+
+void command_put_replica(struct buf *out, const struct command_replica *r)
+{
+    put_u8(out, OPTION_REPLICA);
+    put_u32(out, REPLICA_BYTES);
+    put_u64(out, r->site);
+    put_u64(out, r->origin);
+    put_u64(out, r->modified_ms);
+    put_u64(out, r->here);
+    put_u64(out, r->stamp);
+    put_u8(out, r->how);
+}
+
+static bool replica_fits(const struct command *c)
+{
+    switch (c->type) {
+        case COMMAND_OBJECT_DELETE:
+            return c->replica.how >= REPLICA_MARKER &&
+                   c->replica.how <= REPLICA_ERASE;
+        case COMMAND_OBJECT_PUT:
+        case COMMAND_UPLOAD_COMPLETE:
+        case COMMAND_OBJECT_TAGS:
+        case COMMAND_OBJECT_RETAIN:
+        case COMMAND_OBJECT_HOLD:
+            return c->replica.how == 0;
+        default:
+            return false;
+    }
+}
+
+void decode_replica(struct decoder *d, struct command *c,
+                    const struct command_bytes *value)
+{
+    struct command_replica *r = &c->replica;
+
+    if (value->p == NULL || value->len != REPLICA_BYTES) {
+        wire_fail(&d->r);
+        return;
+    }
+    r->site = load_u64(value->p);
+    r->origin = load_u64(value->p + 8);
+    r->modified_ms = load_u64(value->p + 16);
+    r->here = load_u64(value->p + 24);
+    r->stamp = load_u64(value->p + 32);
+    r->how = value->p[40];
+    if (!replica_fits(c) || r->site == 0 || r->site > INT64_MAX ||
+        r->here == 0 || r->here > INT64_MAX || r->origin == 0 ||
+        r->origin >= META_OWED_REMOVAL || r->modified_ms > REPLICA_TIME_MAX ||
+        r->stamp > REPLICA_STAMP_MAX) {
+        wire_fail(&d->r);
+    }
+}
+
+uint64_t command_replica_key(const void *key, size_t len)
+{
+    return crc64nvme(0, key, len) & INT64_MAX;
+}
+
 /* ---- a bucket's value ---- */
 
-#define NAME_AT 9 /* behind the time and its own length */
+#define NAME_AT 9                   /* behind the time and its own length */
+#define ORDERED ((uint64_t)1 << 63) /* in the time */
 
 void command_link_begin(struct buf *out, const char *remote)
 {
     size_t len = strlen(remote);
 
     CHECK(len > 0 && len <= META_REMOTE_NAME_MAX);
-    put_u64(out, 0);
+    put_u64(out, ORDERED);
     put_u8(out, (uint8_t)len);
     put_bytes(out, remote, len);
+}
+
+bool command_link_is_ordered(const void *value, size_t len)
+{
+    return len > NAME_AT && (load_u64(value) & ORDERED) != 0;
 }
 
 size_t command_link_remote(const void *value, size_t len,
@@ -154,10 +222,10 @@ size_t command_link_remote(const void *value, size_t len,
 
 uint64_t command_link_since(const void *value)
 {
-    return load_u64(value);
+    return load_u64(value) & ~ORDERED;
 }
 
 void command_link_set_since(void *value, uint64_t since_ms)
 {
-    store_u64(value, since_ms);
+    store_u64(value, since_ms | (load_u64(value) & ORDERED));
 }

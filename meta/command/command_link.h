@@ -6,6 +6,21 @@
  * which stays until the remote has confirmed the change (docs/DISK.md). A
  * *walk* scans the bucket for versions that are older than the link.
  *
+ * If the remote is a Godwit, its commands carry a struct command_replica:
+ *
+ * - OBJECT_PUT and UPLOAD_COMPLETE insert the version where its time belongs
+ *   among those of its key, so it need not become the current one. They get
+ *   ERR_EXISTS if it is there or was removed, and ERR_BUCKET_STATE unless
+ *   versioning is enabled.
+ * - OBJECT_DELETE inserts a delete marker in the same way, or removes the
+ *   version. The answer's body of a removal is 1 if the version was known.
+ * - OBJECT_TAGS and OBJECT_HOLD change nothing unless their stamp is higher
+ *   than that of the last change, and OBJECT_RETAIN nothing unless it is
+ *   stricter. They succeed even if the version is not there.
+ *
+ * So sites that exchange the same changes, in any order and any number of
+ * times, end with the same versions in the same order.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_LINK_H
@@ -19,6 +34,7 @@
 
 struct buf;
 
+#define META_FORMAT_REPLICAS 7 /* the first format that accepts them */
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
 #define META_REMOTE_URL_MAX 1024
@@ -29,11 +45,32 @@ struct buf;
 
 /* Flags that say which parts of a version must still be replicated. */
 enum meta_owed_what {
-    META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
-    META_OWED_TAGS = 2, /* its current tags */
-    META_OWED_LOCK = 4, /* its retention and its legal hold */
-    META_OWED_WALK = 8, /* older than the link; the remote may have it */
+    META_OWED_NEW = 1,      /* a new version: its bytes and all metadata */
+    META_OWED_TAGS = 2,     /* its current tags */
+    META_OWED_LOCK = 4,     /* its retention and its legal hold */
+    META_OWED_WALK = 8,     /* older than the link; the remote may have it */
+    META_OWED_ERASED = 16,  /* a removal that is an erasure */
+    META_OWED_REPLICA = 32, /* a removal of a version from another site */
 };
+/* A removal has a row of its own, whose version has this bit. So it comes after
+ * the versions of its key, and delays none of them if the remote refuses it. */
+#define META_OWED_REMOVAL ((uint64_t)1 << 62)
+/* In the row of a removal, the bits above the flags hold the version's time. */
+#define META_OWED_TIME_SHIFT 8
+
+enum command_replica_how {
+    REPLICA_MARKER = 1, /* insert a delete marker */
+    REPLICA_REMOVE,     /* remove the version */
+    REPLICA_ERASE,      /* the same, for an erasure */
+};
+/* A stamp is a time, and below it a digest of the value that breaks ties. */
+#define REPLICA_STAMP_SHIFT 16
+#define REPLICA_TIME_MAX (INT64_MAX >> 17)
+#define REPLICA_STAMP_MAX (INT64_MAX >> 1)
+
+/* Returns the digest that stands for a key in the table replica, which must not
+ * keep the names of erased objects. */
+uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
     const char *name, *url, *region, *access_key;
@@ -80,6 +117,8 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
  * when the bucket was linked, the u8 length and name of the remote, and then
  * the document. */
 void command_link_begin(struct buf *out, const char *remote);
+/* Returns true if @value asks for BUCKET_ORDERED, as all new values do. */
+bool command_link_is_ordered(const void *value, size_t len);
 /* Returns the offset of the document in @value, or 0 if it is malformed. */
 size_t command_link_remote(const void *value, size_t len,
                            struct command_bytes *remote);

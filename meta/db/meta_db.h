@@ -76,6 +76,7 @@ struct err;
     X(HISTORY_GET_NULL)       \
     X(HISTORY_NEWEST)         \
     X(HISTORY_PUT)            \
+    X(HISTORY_INSERT)         \
     X(HISTORY_TAKE)           \
     X(HISTORY_GIVE)           \
     X(HISTORY_REMOVE)         \
@@ -304,6 +305,14 @@ struct err;
     X(OWED_NEXT)              \
     X(OWED_OLDEST)            \
     X(OWED_FAILED)            \
+    X(OWED_ERASED)            \
+    X(REPLICA_GET)            \
+    X(REPLICA_OF)             \
+    X(REPLICA_BELOW)          \
+    X(REPLICA_PUT)            \
+    X(REPLICA_REMOVE)         \
+    X(REPLICA_SWEEP)          \
+    X(REPLICA_CLEAR)          \
     X(LINK_MAKE)              \
     X(LINK_COUNT)             \
     X(LINK_WALK)              \
@@ -344,7 +353,9 @@ enum {
     VERSION_IS_NULL = 1, /* also hard-coded in the SQL of a partial index */
     VERSION_IS_MARKER = 2,
     VERSION_HELD = 4,
-    VERSION_HOLD_SAID = 8, /* the legal hold was set explicitly, on or off */
+    VERSION_HOLD_SAID = 8,   /* the legal hold was set explicitly, on or off */
+    VERSION_IS_REPLICA = 16, /* another site made it: apply_replica.c */
+    VERSION_IS_STAMPED = 32, /* made here, with a row in the table replica */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */
@@ -362,6 +373,9 @@ enum {
     BUCKET_TELLS = 16,  /* it has event rules: meta/command/event.h */
     BUCKET_RULED = 32,  /* it has a STORE_POLICY */
     BUCKET_LINKED = 64, /* its changes are replicated: apply_link.c */
+    /* With BUCKET_LINKED: the times of a key's versions increase, changes get
+     * stamps, and removals are owed. Links of formats 5 and 6 lack it. */
+    BUCKET_ORDERED = 128,
 };
 
 /* The columns that VERSION_GET and HISTORY_GET* return. */

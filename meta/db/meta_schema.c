@@ -329,6 +329,17 @@ static const char *const usage =
     " turn INTEGER NOT NULL, bytes INTEGER NOT NULL,"
     " objects INTEGER NOT NULL) STRICT;";
 
+/* Format 10. What other sites call a version, and the stamps of its tags and
+ * its hold (apply_replica.c). */
+static const char *const replicas =
+    "CREATE TABLE replica ("
+    " bucket INTEGER NOT NULL, key INTEGER NOT NULL, modified INTEGER NOT NULL,"
+    " site INTEGER NOT NULL, origin INTEGER NOT NULL, version INTEGER NOT NULL,"
+    " tags INTEGER NOT NULL, hold INTEGER NOT NULL, removed INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, key, modified, site, origin)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX replica_removed ON replica (bucket, removed)"
+    " WHERE removed > 0;";
+
 #define STEP_MAX 16
 /* Format 10. The marks of the rows in table delivered that came with one, and
  * groups of devices. Uses: how many more devices the code may enrol. */
@@ -353,7 +364,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&bundles},
     {&links},
     {&usage},
-    {&fleets}};
+    {&fleets, &replicas}};
 
 const char *meta_sql_step(int format, int n)
 {

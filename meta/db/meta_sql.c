@@ -32,6 +32,12 @@
     " s.roles, s.state, s.joined, s.fingerprint, s.format"        \
     " FROM server s JOIN zone z ON z.id = s.zone"
 
+#define REPLICA_KEY "bucket, key, modified, site, origin"
+#define REPLICA_AT \
+    " FROM replica WHERE bucket = ?1 AND key = ?2 AND modified = ?3"
+#define REPLICA_GET \
+    "SELECT site, origin, version, tags, hold, removed" REPLICA_AT
+
 #define USAGE_COLUMNS "bytes, objects, versions, markers, uploads, upload_bytes"
 #define PARTS_BYTES "SELECT CAST(total(size) AS INTEGER) FROM part"
 #define AFTER_KEY " WHERE (bucket, key) > (?1, ?2)"
@@ -127,6 +133,9 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_HISTORY_PUT] = "INSERT INTO history (" VERSION_COLUMNS
                          ") VALUES (?1, ?2, ?3, 0, '', ?4, 0, x'', ?5, 0, 0,"
                          " x'')",
+    [STMT_HISTORY_INSERT] =
+        "INSERT INTO history (" VERSION_COLUMNS
+        ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)",
     /* From version to history, and back. */
     [STMT_HISTORY_TAKE] =
         "INSERT INTO history (" VERSION_COLUMNS ") SELECT " VERSION_COLUMNS
@@ -655,6 +664,25 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_OWED_FAILED] =
         "SELECT count(*), min(since), max(trouble), min(next) FROM owed"
         " WHERE bucket = ?1 AND trouble <> ''",
+    [STMT_OWED_ERASED] =
+        "SELECT 1 FROM owed WHERE bucket = ?1 AND what & 16 LIMIT 1",
+    [STMT_REPLICA_GET] = REPLICA_GET " AND site = ?4 AND origin = ?5",
+    [STMT_REPLICA_OF] = REPLICA_GET " AND version = ?4",
+    [STMT_REPLICA_BELOW] =
+        "SELECT max(version) FROM replica"
+        " WHERE bucket = ?1 AND key = ?2 AND version < ?3 AND site <> 0",
+    [STMT_REPLICA_PUT] =
+        "INSERT OR REPLACE INTO replica"
+        " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+    [STMT_REPLICA_REMOVE] = "DELETE" REPLICA_AT " AND site = 0 AND origin = ?4",
+    [STMT_REPLICA_SWEEP] =
+        "DELETE FROM replica WHERE (" REPLICA_KEY ") IN (SELECT " REPLICA_KEY
+        " FROM replica INDEXED BY replica_removed"
+        " WHERE bucket = ?1 AND removed > 0 AND removed < ?2"
+        " AND NOT EXISTS (SELECT 1 FROM owed WHERE bucket = ?1"
+        " AND trouble <> '') ORDER BY removed, key, modified, site, origin"
+        " LIMIT 2)",
+    [STMT_REPLICA_CLEAR] = "DELETE FROM replica WHERE bucket = ?1",
     [STMT_LINK_MAKE] =
         "INSERT INTO link VALUES (?1, 0, 0, 0, x'', 0)"
         " ON CONFLICT DO NOTHING",

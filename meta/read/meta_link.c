@@ -184,7 +184,8 @@ static void owed_row(sqlite3_stmt *s, void *row)
     o->key = meta_column_text(s, 0);
     o->version = column_u64(s, 1);
     o->number = column_u64(s, 2);
-    o->what = (unsigned)column_u64(s, 3);
+    o->what = (uint8_t)column_u64(s, 3);
+    o->modified_ms = column_u64(s, 3) >> META_OWED_TIME_SHIFT;
     o->size_bytes = column_u64(s, 4);
     o->since_ms = column_u64(s, 5);
     o->fails = (uint32_t)column_u64(s, 6);
@@ -268,6 +269,95 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
         meta_read_end(m, db);
     }
     return state;
+}
+
+static int partition_owes_erasure(struct meta *one, const char *bucket,
+                                  bool *owes, struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        sqlite3_stmt *s = meta_db_stmt(db, STMT_OWED_ERASED);
+        bind_u64(s, 1, id);
+        *owes = meta_read_step(db, s, &rc, err) == 1;
+        meta_db_done(db, STMT_OWED_ERASED);
+    }
+    meta_read_end(one, db);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
+                      struct err *err)
+{
+    int rc = 0;
+
+    *owes = false;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && !*owes; i++) {
+        rc = partition_owes_erasure(meta_partition(m, i), bucket, owes, err);
+    }
+    return rc;
+}
+
+/* ---- replicas ---- */
+
+/* Runs REPLICA_GET or REPLICA_OF; @by has the parameters from the third on. */
+static int read_replica(struct meta *m, const char *bucket, const char *key,
+                        enum meta_statement name, const uint64_t *by, int count,
+                        struct meta_replica *out, struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc;
+
+    m = meta_at_key(m, bucket, key);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        sqlite3_stmt *s = meta_db_stmt(db, name);
+        bind_u64(s, 1, id);
+        bind_u64(s, 2, command_replica_key(key, strlen(key)));
+        for (int i = 0; i < count; i++) {
+            bind_u64(s, 3 + i, by[i]);
+        }
+        if (meta_read_step(db, s, &rc, err) == 1) {
+            *out = (struct meta_replica){column_u64(s, 0), column_u64(s, 1),
+                                         column_u64(s, 3), column_u64(s, 4)};
+        }
+        meta_db_done(db, name);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
+
+int meta_replica_of(struct meta *m, const char *bucket, const char *key,
+                    uint64_t version, uint64_t modified_ms,
+                    struct meta_replica *out, struct err *err)
+{
+    const uint64_t by[] = {modified_ms, version};
+
+    *out = (struct meta_replica){.origin = version};
+    return read_replica(m, bucket, key, STMT_REPLICA_OF, by, 2, out, err);
+}
+
+int meta_replica_known(struct meta *m, const char *bucket, const char *key,
+                       const struct command_replica *r, bool *known,
+                       struct err *err)
+{
+    const uint64_t by[] = {r->modified_ms, r->site, r->origin};
+    struct meta_replica row = {.site = 0};
+    int rc = read_replica(m, bucket, key, STMT_REPLICA_GET, by, 3, &row, err);
+
+    *known = row.site != 0 || r->site == r->here;
+    return rc;
 }
 
 void meta_on_owed(struct meta *m, void (*fn)(void *arg), void *arg)

@@ -54,9 +54,11 @@ void meta_links_free(struct meta_link *list, size_t count);
 
 struct meta_owed {
     char *key;
-    uint64_t version; /* a number or META_VERSION_NULL */
-    uint64_t number;  /* for OWED_TOLD */
-    unsigned what;    /* enum meta_owed_what */
+    /* A number or META_VERSION_NULL, with META_OWED_REMOVAL if it is gone. */
+    uint64_t version;
+    uint64_t number;      /* for OWED_TOLD */
+    unsigned what;        /* enum meta_owed_what */
+    uint64_t modified_ms; /* of a version that is gone */
     uint64_t size_bytes;
     uint64_t since_ms;
     uint32_t fails;
@@ -74,6 +76,28 @@ enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
                                   const char *key, uint64_t version,
                                   uint64_t *walked);
+
+/* Sets *@owes to whether the remote has yet to confirm an erasure in @bucket.
+ */
+int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
+                      struct err *err);
+
+/* What all sites call a version (struct command_replica), and its stamps. */
+struct meta_replica {
+    uint64_t site; /* 0: it was made here */
+    uint64_t origin;
+    uint64_t tags_stamp, hold_stamp; /* 0: never changed */
+};
+/* Reads that for a version, which may have been removed. A version of which
+ * nothing is recorded counts as made here. */
+int meta_replica_of(struct meta *m, const char *bucket, const char *key,
+                    uint64_t version, uint64_t modified_ms,
+                    struct meta_replica *out, struct err *err);
+/* Sets *@known to whether the version that @r names has arrived, or its removal
+ * has. */
+int meta_replica_known(struct meta *m, const char *bucket, const char *key,
+                       const struct command_replica *r, bool *known,
+                       struct err *err);
 
 /* Like meta_on_events, but calls @fn when a change is ready to be sent or a
  * bucket has been linked. */

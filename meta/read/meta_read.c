@@ -312,6 +312,7 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     o->attrs = meta_column_bytes(s, VERSION_COLUMN_ATTRS, &o->attrs_len);
     o->is_marker = (flags & VERSION_IS_MARKER) != 0;
     o->hold = (flags & VERSION_HELD) != 0;
+    o->is_replica = (flags & VERSION_IS_REPLICA) != 0;
     o->hold_said = (flags & VERSION_HOLD_SAID) != 0;
     read_lock(s, o);
     o->tags = meta_column_bytes(s, VERSION_COLUMN_TAGS, &o->tags_len);

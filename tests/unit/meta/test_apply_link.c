@@ -249,7 +249,7 @@ static void what_failed_holds_up_its_key_alone(void **state)
     base_close(&b);
 }
 
-static void a_version_that_is_removed_is_not_owed(void **state)
+static void of_a_removed_version_only_the_removal_is_owed(void **state)
 {
     struct base b;
     uint64_t first, second;
@@ -262,7 +262,9 @@ static void a_version_that_is_removed_is_not_owed(void **state)
     assert_int_equal(drop(&b, "k", first), 0);
     assert_int_equal(next_of(&b, key).version, second);
     assert_int_equal(drop(&b, "k", second), 0);
-    assert_int_equal(number(&b, OWED), 0);
+    assert_int_equal(number(&b, OWED), 2);
+    assert_int_equal(number(&b, "SELECT bytes FROM link"), 0);
+    assert_int_equal(next_of(&b, key).version, first | META_OWED_REMOVAL);
     command_bucket_delete(&b.command, "b");
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM link"), 0);
@@ -423,7 +425,7 @@ int main(void)
         cmocka_unit_test(what_changes_while_it_is_sent_stays_owed),
         cmocka_unit_test(what_is_sent_may_get_behind_an_older_version),
         cmocka_unit_test(what_failed_holds_up_its_key_alone),
-        cmocka_unit_test(a_version_that_is_removed_is_not_owed),
+        cmocka_unit_test(of_a_removed_version_only_the_removal_is_owed),
         cmocka_unit_test(a_walk_takes_what_keys_still_name),
         cmocka_unit_test(what_cannot_be_linked_is_refused),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),

@@ -1,0 +1,369 @@
+/* Versions that several sites share (meta/command/command_link.h).
+ *
+ * All sites order the versions of a key by time, then site, then number at that
+ * site. In a linked bucket a new version is dated after the newest of its key,
+ * so a write that has seen another one follows it, even by a slow clock.
+ *
+ * The table replica has a row for each version from another site. The row stays
+ * for a week after the version is removed, so that a delayed or repeated
+ * request cannot bring the version back. A version that was made here has a
+ * row, with site 0, only once its tags or its hold have changed.
+ */
+#include "base/err.h"
+#include "crypto/digest.h"
+#include "meta/apply/apply_step.h"
+
+#define REMEMBER_MS ((uint64_t)7 * 86400000)
+
+struct replica_row {
+    bool there;
+    uint64_t key, modified_ms, site, origin;
+    uint64_t version; /* a number or META_VERSION_NULL */
+    uint64_t tags_stamp, hold_stamp;
+    uint64_t removed_ms;
+};
+
+/* ---- rows ---- */
+
+static sqlite3_stmt *bind_row(struct step *s, enum meta_statement name,
+                              uint64_t bucket, const struct replica_row *r)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_u64(q, 1, bucket);
+    bind_u64(q, 2, r->key);
+    bind_u64(q, 3, r->modified_ms);
+    return q;
+}
+
+static int take_row(struct step *s, enum meta_statement name, sqlite3_stmt *q,
+                    struct replica_row *r)
+{
+    int rc = step_find(s, q, &r->there);
+
+    if (rc == 0 && r->there) {
+        r->site = column_u64(q, 0);
+        r->origin = column_u64(q, 1);
+        r->version = column_u64(q, 2);
+        r->tags_stamp = column_u64(q, 3);
+        r->hold_stamp = column_u64(q, 4);
+        r->removed_ms = column_u64(q, 5);
+    }
+    meta_db_done(s->db, name);
+    return rc;
+}
+
+/* Returns a new row for the version that the command names. */
+static struct replica_row row_of_command(const struct command *c)
+{
+    return (struct replica_row){
+        .key = command_replica_key(c->key.p, c->key.len),
+        .modified_ms = c->replica.modified_ms,
+        .site = c->replica.site,
+        .origin = c->replica.origin};
+}
+
+static int read_named(struct step *s, uint64_t bucket, struct replica_row *r)
+{
+    sqlite3_stmt *q;
+
+    *r = row_of_command(s->c);
+    q = bind_row(s, STMT_REPLICA_GET, bucket, r);
+    bind_u64(q, 4, r->site);
+    bind_u64(q, 5, r->origin);
+    return take_row(s, STMT_REPLICA_GET, q, r);
+}
+
+/* Reads the row of @v, or prepares a new one if it has none. */
+static int read_of(struct step *s, uint64_t bucket,
+                   const struct command_bytes *key, const struct version_row *v,
+                   struct replica_row *r)
+{
+    uint64_t name =
+        (v->flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL : v->seq;
+    sqlite3_stmt *q;
+
+    *r = (struct replica_row){.key = command_replica_key(key->p, key->len),
+                              .modified_ms = v->modified_ms,
+                              .origin = name,
+                              .version = name};
+    q = bind_row(s, STMT_REPLICA_OF, bucket, r);
+    bind_u64(q, 4, name);
+    return take_row(s, STMT_REPLICA_OF, q, r);
+}
+
+static int write_row(struct step *s, uint64_t bucket,
+                     const struct replica_row *r)
+{
+    sqlite3_stmt *q = bind_row(s, STMT_REPLICA_PUT, bucket, r);
+
+    bind_u64(q, 4, r->site);
+    bind_u64(q, 5, r->origin);
+    bind_u64(q, 6, r->version);
+    bind_u64(q, 7, r->tags_stamp);
+    bind_u64(q, 8, r->hold_stamp);
+    bind_u64(q, 9, r->removed_ms);
+    return step_run(s, STMT_REPLICA_PUT, q);
+}
+
+/* ---- the place of a new version ---- */
+
+/* Reads the number, time and flags of the newest row of the key's history whose
+ * number is below @number. */
+static int read_older(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t number,
+                      struct version_row *v)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_OF);
+    int rc;
+
+    bind_u64(q, 1, bucket);
+    bind_bytes(q, 2, key->p, key->len);
+    bind_u64(q, 3, number);
+    rc = step_find(s, q, &v->there);
+    if (rc == 0 && v->there) {
+        v->modified_ms = column_u64(q, 2);
+        v->seq = column_u64(q, 5);
+        v->flags = column_u64(q, 6);
+    }
+    meta_db_done(s->db, STMT_HISTORY_OF);
+    return rc;
+}
+
+/* Sets *@newer to whether @v comes after the command's replica. */
+static int is_newer(struct step *s, uint64_t bucket,
+                    const struct version_row *v, bool *newer)
+{
+    const struct command_replica *c = &s->c->replica;
+    struct replica_row r;
+    uint64_t site;
+    int rc;
+
+    *newer = v->there && v->modified_ms > c->modified_ms;
+    if (!v->there || v->modified_ms != c->modified_ms) {
+        return 0;
+    }
+    rc = read_of(s, bucket, &s->c->key, v, &r);
+    site = r.site != 0 ? r.site : c->here;
+    *newer = site != c->site ? site > c->site : r.origin > c->origin;
+    return rc;
+}
+
+/* Raises *@low to the highest number below @high that a replica of the key has
+ * had, so that the id of a removed one is not given again. */
+static int pass_replicas(struct step *s, uint64_t bucket, uint64_t high,
+                         uint64_t *low)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_REPLICA_BELOW);
+    bool found;
+    int rc;
+
+    bind_u64(q, 1, bucket);
+    bind_u64(q, 2, command_replica_key(s->c->key.p, s->c->key.len));
+    bind_u64(q, 3, high);
+    rc = step_find(s, q, &found);
+    if (rc == 0 && found && column_u64(q, 0) > *low) {
+        *low = column_u64(q, 0);
+    }
+    meta_db_done(s->db, STMT_REPLICA_BELOW);
+    return rc;
+}
+
+/* Finds a number between the version @v and the number @high. If none is free,
+ * it goes on below @v: the order of two older versions then differs between
+ * sites, which is better than refusing a version. */
+static int place_late(struct step *s, uint64_t bucket, struct version_row *v,
+                      uint64_t high)
+{
+    for (;;) {
+        uint64_t low = v->there ? v->seq : META_VERSION_NULL;
+        int rc = pass_replicas(s, bucket, high, &low);
+        s->place.number = version_number_between(low, high);
+        if (rc != 0 || s->place.number != 0) {
+            return rc;
+        }
+        if (!v->there) {
+            s->status = ERR_LIMIT;
+            return 0;
+        }
+        high = v->seq;
+        rc = read_older(s, bucket, &s->c->key, high, v);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+}
+
+/* @v is the newest version of the key. */
+static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
+{
+    const struct command_replica *c = &s->c->replica;
+    struct replica_row r;
+    uint64_t high = 0;
+    bool newer;
+    int rc = read_named(s, bucket, &r);
+
+    if ((s->bucket_flags & BUCKET_VERSIONED) == 0) {
+        s->status = ERR_BUCKET_STATE;
+    } else if (r.there || c->site == c->here) {
+        s->status = ERR_EXISTS;
+    }
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    s->place.modified_ms = c->modified_ms;
+    while (rc == 0 && (rc = is_newer(s, bucket, v, &newer)) == 0 && newer) {
+        s->place.late = true;
+        high = v->seq;
+        rc = read_older(s, bucket, &s->c->key, high, v);
+    }
+    return rc == 0 && s->place.late ? place_late(s, bucket, v, high) : rc;
+}
+
+int replica_place(struct step *s, uint64_t bucket,
+                  const struct command_bytes *key,
+                  const struct version_row *old, uint32_t i)
+{
+    struct version_row newest;
+    int rc = 0;
+
+    s->place.number = version_number(s, i);
+    s->place.modified_ms = s->c->time_ms;
+    s->place.late = false;
+    if (s->c->replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
+        !(old->there && (old->flags & VERSION_IS_REPLICA) != 0)) {
+        return 0;
+    }
+    newest = *old;
+    if (!newest.there) {
+        rc = read_older(s, bucket, key, INT64_MAX, &newest);
+    }
+    if (rc == 0 && s->c->replica.site != 0) {
+        return place_replica(s, bucket, &newest);
+    }
+    if (rc == 0 && newest.there && newest.modified_ms >= s->place.modified_ms) {
+        s->place.modified_ms = newest.modified_ms + 1;
+    }
+    return rc;
+}
+
+int replica_note_made(struct step *s, uint64_t bucket)
+{
+    struct replica_row r;
+
+    if (s->c->replica.site == 0) {
+        return 0;
+    }
+    r = row_of_command(s->c);
+    r.version = s->place.number;
+    return write_row(s, bucket, &r);
+}
+
+/* ---- changes of a version ---- */
+
+int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
+{
+    const struct command_replica *c = &s->c->replica;
+    struct replica_row r = {.there = true, .version = c->origin};
+    int rc = c->site != c->here ? read_named(s, bucket, &r) : 0;
+
+    v->there = false;
+    s->body = r.there;
+    if (rc == 0 && r.there && r.removed_ms == 0) {
+        rc = version_find(s, bucket, &s->c->key, r.version, v);
+    }
+    /* An earlier bucket of this name may have given the same number. */
+    v->there = v->there && v->modified_ms == c->modified_ms;
+    return rc;
+}
+
+/* Each removal also forgets two old ones. None is forgotten while the bucket's
+ * own link has trouble, because the other site may then be cut off with a
+ * request that it will repeat. */
+static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
+{
+    uint64_t now_ms = s->a->state.clock_ms;
+    sqlite3_stmt *q;
+    int rc;
+
+    r->removed_ms = now_ms > s->c->time_ms ? now_ms : s->c->time_ms + 1;
+    rc = write_row(s, bucket, r);
+    if (rc != 0 || now_ms < REMEMBER_MS) {
+        return rc;
+    }
+    q = meta_db_stmt(s->db, STMT_REPLICA_SWEEP);
+    bind_u64(q, 1, bucket);
+    bind_u64(q, 2, now_ms - REMEMBER_MS);
+    return step_run(s, STMT_REPLICA_SWEEP, q);
+}
+
+int replica_note_unknown(struct step *s, uint64_t bucket)
+{
+    struct replica_row r = row_of_command(s->c);
+    struct version_row v = {.modified_ms = r.modified_ms,
+                            .flags = VERSION_IS_REPLICA};
+    int rc;
+
+    /* In a ring of sites the next one may have the version, so the removal goes
+     * on, under a number that no version has. */
+    r.version = version_number(s, 0);
+    rc = write_removed(s, bucket, &r);
+    return rc == 0 ? link_note_removed(s, bucket, &s->c->key, r.version, &v)
+                   : rc;
+}
+
+int replica_note_removed(struct step *s, uint64_t bucket,
+                         const struct command_bytes *key,
+                         const struct version_row *v)
+{
+    struct replica_row r;
+    sqlite3_stmt *q;
+    int rc;
+
+    if ((v->flags & (VERSION_IS_REPLICA | VERSION_IS_STAMPED)) == 0) {
+        return 0;
+    }
+    rc = read_of(s, bucket, key, v, &r);
+    if (rc != 0 || r.site != 0) {
+        return rc == 0 ? write_removed(s, bucket, &r) : rc;
+    }
+    q = bind_row(s, STMT_REPLICA_REMOVE, bucket, &r);
+    bind_u64(q, 4, r.origin);
+    return step_run(s, STMT_REPLICA_REMOVE, q);
+}
+
+/* Returns the stamp of a change made here, which follows the stamp @last. */
+static uint64_t next_stamp(const struct command *c, uint64_t last)
+{
+    uint64_t after_ms = (last >> REPLICA_STAMP_SHIFT) + 1;
+    uint64_t ms = c->time_ms > after_ms ? c->time_ms : after_ms;
+    uint16_t digest = c->tags.len > 0
+                          ? (uint16_t)crc64nvme(0, c->tags.p, c->tags.len)
+                          : c->hold;
+
+    return (ms & REPLICA_TIME_MAX) << REPLICA_STAMP_SHIFT | digest;
+}
+
+int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
+                  bool *wins)
+{
+    const struct command *c = s->c;
+    struct replica_row r;
+    uint64_t *stamp =
+        c->type == COMMAND_OBJECT_TAGS ? &r.tags_stamp : &r.hold_stamp;
+    int rc;
+
+    *wins = true;
+    if (c->replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
+        (v->flags & (VERSION_IS_REPLICA | VERSION_IS_STAMPED)) == 0) {
+        return 0;
+    }
+    rc = read_of(s, bucket, &c->key, v, &r);
+    *wins = c->replica.site == 0 || c->replica.stamp > *stamp;
+    if (rc != 0 || !*wins) {
+        return rc;
+    }
+    *stamp = c->replica.site != 0 ? c->replica.stamp : next_stamp(c, *stamp);
+    v->flags |= r.site == 0 ? VERSION_IS_STAMPED : 0;
+    return write_row(s, bucket, &r);
+}

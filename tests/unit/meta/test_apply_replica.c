@@ -1,0 +1,529 @@
+/* test_apply_replica.c: versions that several sites share.
+ *
+ * Goal: sites that are linked to each other end with the same versions in the
+ * same order, with the same tags, whatever their clocks say and however often
+ * and late a request arrives. What was removed never returns.
+ * Method: a database in memory for each site. A small sender turns owed rows
+ * into the commands that the gateway would propose.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "meta/command/command_link.h"
+#include "meta/format.h"
+#include "tests/lib/apply_base.h"
+
+#define SITES_MAX 3
+#define DAY_MS ((uint64_t)86400000)
+#define COLUMNS "key, seq, modified, etag, flags, tags"
+#define ALL                                                      \
+    "(SELECT " COLUMNS " FROM version UNION ALL SELECT " COLUMNS \
+    " FROM history)"
+#define VERSIONS "SELECT count(*) FROM " ALL
+
+static uint64_t site_id(unsigned i)
+{
+    return 10 + i;
+}
+
+static void begin(struct base *b)
+{
+    const struct command_remote r = {"dr", "https://x", "r", "key", "s", 1, ""};
+    struct command_more locked = {.locked = true};
+    struct buf value = {0};
+
+    base_init(b);
+    command_bucket_create(&b->command, "b", "me", 1);
+    command_add_more(&b->command, 0, &locked);
+    assert_int_equal(go(b), 0);
+    command_remote_put(&b->command, &r, 1);
+    assert_int_equal(go(b), 0);
+    command_link_begin(&value, "dr");
+    buf_str(&value, "<x/>");
+    command_bucket_config(&b->command, "b", META_CONFIG_REPLICATION, value.data,
+                          value.len);
+    assert_int_equal(go(b), 0);
+    buf_free(&value);
+}
+
+static void encode_put(struct buf *out, const char *key, const char *etag,
+                       uint64_t time_ms, const struct command_more *more)
+{
+    struct meta_content c = {.size_bytes = 3, .inline_bytes = "abc"};
+
+    command_object_put(out, "b", key, NULL, &c, etag, "at", 2, time_ms);
+    if (more != NULL) {
+        command_add_more(out, 0, more);
+    }
+}
+
+static void encode_delete(struct buf *out, const char *key, uint64_t time_ms,
+                          const struct command_more *more)
+{
+    command_object_delete(out, "b", key, NULL, time_ms);
+    if (more != NULL) {
+        command_add_more(out, 0, more);
+    }
+}
+
+/* The version @origin of site 1, as site 0 gets it. */
+static struct command_more of_other(uint64_t origin, uint64_t ms, uint8_t how)
+{
+    return (struct command_more){
+        .replica = {site_id(1), origin, ms, site_id(0), 0, how}};
+}
+
+static int arrive(struct base *b, const char *etag, uint64_t origin,
+                  uint64_t ms)
+{
+    struct command_more more = of_other(origin, ms, 0);
+
+    encode_put(&b->command, "k", etag, 1, &more);
+    return go(b);
+}
+
+static int remove_there(struct base *b, uint64_t origin, uint64_t ms)
+{
+    struct command_more more = of_other(origin, ms, REPLICA_REMOVE);
+
+    encode_delete(&b->command, "k", 1, &more);
+    return go(b);
+}
+
+static void put_here(struct base *b, const char *etag, uint64_t ms)
+{
+    encode_put(&b->command, "k", etag, ms, NULL);
+    assert_int_equal(go(b), 0);
+}
+
+/* Returns the first column of the first row, or "". Free it. */
+static char *text(struct base *b, const char *sql)
+{
+    sqlite3_stmt *s;
+    char *out;
+
+    assert_int_equal(sqlite3_prepare_v2(b->db.sqlite, sql, -1, &s, NULL),
+                     SQLITE_OK);
+    out = mem_strdup(sqlite3_step(s) == SQLITE_ROW &&
+                             sqlite3_column_text(s, 0) != NULL
+                         ? (const char *)sqlite3_column_text(s, 0)
+                         : "");
+    sqlite3_finalize(s);
+    return out;
+}
+
+static void assert_order(struct base *b, const char *etags)
+{
+    char *found =
+        text(b, "SELECT group_concat(etag, '') FROM (SELECT etag FROM " ALL
+                " ORDER BY seq)");
+
+    assert_string_equal(found, etags);
+    free(found);
+}
+
+/* ---- one site ---- */
+
+static void a_replica_goes_where_its_time_belongs(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "b", 200);
+    put_here(&b, "d", 400);
+    assert_int_equal(arrive(&b, "c", 7, 300), 0);
+    assert_int_equal(arrive(&b, "a", 6, 100), 0);
+    assert_order(&b, "abcd");
+    assert_int_equal(number(&b, "SELECT modified FROM version"), 400);
+    assert_int_equal(arrive(&b, "e", 8, 400), 0); /* its site is the higher */
+    put_here(&b, "f", 50);                        /* by a slow clock */
+    assert_order(&b, "abcdef");
+    assert_int_equal(number(&b, "SELECT modified FROM version"), 401);
+    base_close(&b);
+}
+
+static void no_replica_is_refused_for_lack_of_a_number(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "a", 1000);
+    put_here(&b, "z", 9000);
+    for (uint64_t i = 0; i < 100; i++) { /* each goes before the last */
+        assert_int_equal(arrive(&b, "m", 500 - i, 5000 - i), 0);
+    }
+    assert_int_equal(number(&b, VERSIONS), 102);
+    assert_int_equal(number(&b, "SELECT modified FROM version"), 9000);
+    base_close(&b);
+}
+
+static void what_was_removed_never_arrives_again(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    assert_int_equal(arrive(&b, "a", 6, 100), 0);
+    assert_int_equal(arrive(&b, "a", 6, 100), ERR_EXISTS);
+    assert_int_equal(remove_there(&b, 6, 100), 0);
+    assert_int_equal(b.body, 1);
+    assert_int_equal(arrive(&b, "a", 6, 100), ERR_EXISTS);
+    assert_int_equal(remove_there(&b, 7, 200), 0); /* overtook its version */
+    assert_int_equal(b.body, 0);
+    assert_int_equal(arrive(&b, "b", 7, 200), ERR_EXISTS);
+    assert_int_equal(number(&b, VERSIONS), 0);
+    base_close(&b);
+}
+
+static void removals_are_forgotten_after_a_week(void **state)
+{
+    struct command_clock vote = {1, 9 * DAY_MS};
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    assert_int_equal(remove_there(&b, 6, 100), 0);
+    assert_int_equal(arrive(&b, "a", 7, 200), 0);
+    command_clock_vote(&b.command, &vote, 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(remove_there(&b, 8, 300), 0);
+    assert_int_equal(number(&b, "SELECT sum(origin) FROM replica"), 7 + 8);
+    base_close(&b);
+}
+
+static int retain(struct base *b, enum meta_lock_mode lock, uint64_t until_ms)
+{
+    struct command_more more = of_other(6, 100, 0);
+
+    more.lock = lock;
+    more.retain_ms = until_ms;
+    command_object_set(&b->command, COMMAND_OBJECT_RETAIN, "b", "k", &more, 1);
+    return go(b);
+}
+
+static void another_site_cannot_weaken_a_retention(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    assert_int_equal(arrive(&b, "a", 6, 100), 0);
+    assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 5000), 0);
+    assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 4000), 0);
+    assert_int_equal(number(&b, "SELECT retain FROM version"), 5000);
+    assert_int_equal(retain(&b, META_LOCK_COMPLIANCE, 5000), 0);
+    assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 6000), 0);
+    assert_int_equal(number(&b, "SELECT retain + lock FROM version"),
+                     5000 + META_LOCK_COMPLIANCE);
+    assert_int_equal(remove_there(&b, 6, 100), ERR_RETAINED);
+    base_close(&b);
+}
+
+static void a_bucket_without_versions_takes_no_replica(void **state)
+{
+    struct command_more marker = of_other(7, 200, REPLICA_MARKER);
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    command_bucket_create(&b.command, "b", "me", 1);
+    assert_int_equal(go(&b), 0);
+    put_here(&b, "a", 50);
+    assert_int_equal(arrive(&b, "b", 6, 100), ERR_BUCKET_STATE);
+    encode_delete(&b.command, "k", 1, &marker);
+    assert_int_equal(go(&b), ERR_BUCKET_STATE);
+    assert_order(&b, "a");
+    base_close(&b);
+}
+
+static void it_waits_for_all_servers_to_know_it(void **state)
+{
+    struct command_more more = of_other(6, 100, 0);
+    struct buf bytes = {0};
+    struct command c;
+
+    (void)state;
+    encode_put(&bytes, "k", "a", 1, &more);
+    assert_int_equal(command_decode(bytes.data, bytes.len, &c, NULL), 0);
+    assert_int_equal(format_of_options(&c), 7);
+    buf_free(&bytes);
+}
+
+/* ---- a ring of sites, by seeds ---- */
+
+#define SEEDS 24
+#define STEPS 160
+#define KEPT 8 /* requests that may arrive again, late */
+
+struct ring {
+    struct base sites[SITES_MAX];
+    unsigned count;
+    uint64_t seed, now_ms, serial;
+    struct {
+        unsigned to;
+        struct buf command;
+    } kept[KEPT];
+    struct buf removed; /* ,ETAG, of each version that a client removed */
+};
+
+static uint64_t draw(struct ring *r, uint64_t below)
+{
+    r->seed = r->seed * 6364136223846793005u + 1442695040888963407u;
+    return (r->seed >> 33) % below;
+}
+
+static void deliver(struct ring *r, unsigned to)
+{
+    struct base *b = &r->sites[to];
+    uint64_t slot = draw(r, KEPT);
+    int rc;
+
+    r->kept[slot].to = to;
+    buf_clear(&r->kept[slot].command);
+    buf_append(&r->kept[slot].command, b->command.data, b->command.len);
+    rc = go(b);
+    assert_true(rc == 0 || rc == ERR_EXISTS);
+}
+
+static uint64_t of_replica(struct base *b, const char *what, const char *key,
+                           uint64_t version)
+{
+    char *sql = mem_printf(
+        "SELECT ifnull(max(%s), 0) FROM replica WHERE key = %llu AND version = "
+        "%llu",
+        what, (unsigned long long)command_replica_key(key, strlen(key)),
+        (unsigned long long)version);
+    uint64_t value = number(b, sql);
+
+    free(sql);
+    return value;
+}
+
+static char *of_version(struct base *b, const char *what, const char *key,
+                        uint64_t version)
+{
+    char *sql = mem_printf("SELECT %s FROM " ALL
+                           " WHERE key = CAST('%s' AS BLOB) AND seq = %llu",
+                           what, key, (unsigned long long)version);
+    char *value = text(b, sql);
+
+    free(sql);
+    return value;
+}
+
+static void send_version(struct ring *r, unsigned from, const char *key,
+                         uint64_t version, bool is_new, struct command_more *m)
+{
+    unsigned to = (from + 1) % r->count;
+    struct base *b = &r->sites[from];
+    struct buf *out = &r->sites[to].command;
+    char *ms = of_version(b, "modified", key, version);
+    char *etag = of_version(b, "etag", key, version);
+    char *tags = of_version(b, "tags", key, version);
+
+    m->replica.modified_ms = strtoull(ms, NULL, 10);
+    m->tags = tags;
+    m->tags_len = strlen(tags);
+    if (is_new && etag[0] == '\0') {
+        m->replica.how = REPLICA_MARKER;
+        encode_delete(out, key, r->now_ms, m);
+        deliver(r, to);
+    } else if (is_new) {
+        encode_put(out, key, etag, r->now_ms, m);
+        deliver(r, to);
+    }
+    m->replica.stamp = of_replica(b, "tags", key, version);
+    if (m->replica.stamp != 0) {
+        command_object_set(out, COMMAND_OBJECT_TAGS, "b", key, m, r->now_ms);
+        deliver(r, to);
+    }
+    free(ms);
+    free(etag);
+    free(tags);
+}
+
+/* Sends the first owed change of a site. Returns false if it has none. */
+static bool send_one(struct ring *r, unsigned from, bool answered)
+{
+    unsigned to = (from + 1) % r->count;
+    struct base *b = &r->sites[from];
+    sqlite3_stmt *q = meta_db_stmt(&b->db, STMT_OWED_NEXT);
+    struct command_more m = {.replica.here = site_id(to)};
+    char key[2] = "";
+    struct command_owed o = {.key = key, .trouble = ""};
+    uint64_t what = 0, version, site;
+
+    bind_u64(q, 1, number(b, "SELECT id FROM bucket"));
+    bind_u64(q, 2, INT64_MAX - 1);
+    bind_u64(q, 3, 1);
+    if (sqlite3_step(q) == SQLITE_ROW) {
+        key[0] = *(const char *)sqlite3_column_blob(q, 0);
+        o.version = column_u64(q, 1);
+        o.number = column_u64(q, 2);
+        what = column_u64(q, 3);
+    }
+    meta_db_done(&b->db, STMT_OWED_NEXT);
+    if (key[0] == '\0') {
+        return false;
+    }
+    version = o.version & ~META_OWED_REMOVAL;
+    site = of_replica(b, "site", key, version);
+    m.replica.site = site != 0 ? site : site_id(from);
+    m.replica.origin =
+        site != 0 ? of_replica(b, "origin", key, version) : version;
+    if (o.version != version) {
+        m.replica.modified_ms = what >> META_OWED_TIME_SHIFT;
+        m.replica.how = REPLICA_REMOVE;
+        encode_delete(&r->sites[to].command, key, r->now_ms, &m);
+        deliver(r, to);
+    } else {
+        send_version(r, from, key, version, (what & META_OWED_NEW) != 0, &m);
+    }
+    if (answered) {
+        command_owed_told(&b->command, "b", &o);
+        assert_int_equal(go(b), 0);
+    }
+    return true;
+}
+
+/* Returns the number of one of the key's versions, or 0. */
+static uint64_t some_version(struct ring *r, struct base *b, const char *key)
+{
+    char *sql = mem_printf("SELECT ifnull((SELECT seq FROM " ALL
+                           " WHERE key = CAST('%s' AS BLOB)"
+                           " ORDER BY seq DESC LIMIT 1 OFFSET %u), 0)",
+                           key, (unsigned)draw(r, 4));
+    uint64_t version = number(b, sql);
+
+    free(sql);
+    return version;
+}
+
+static void client_step(struct ring *r, unsigned at)
+{
+    struct base *b = &r->sites[at];
+    char key[2] = {(char)('a' + draw(r, 2))}, word[32];
+    struct command_more m = {.version = some_version(r, b, key)};
+    uint64_t ms = r->now_ms + at * (r->serial % 2 ? 7 : 0), kind = draw(r, 6);
+
+    snprintf(word, sizeof word, "v=%llu", (unsigned long long)++r->serial);
+    if (kind < 3 || m.version == 0) {
+        encode_put(&b->command, key, word, ms, NULL);
+    } else if (kind == 3) {
+        encode_delete(&b->command, key, ms, NULL);
+    } else if (kind == 4) {
+        char *etag = of_version(b, "etag", key, m.version);
+        buf_printf(&r->removed, ",%s,", etag);
+        free(etag);
+        encode_delete(&b->command, key, ms, &m);
+    } else {
+        m.tags = word;
+        m.tags_len = strlen(word);
+        command_object_set(&b->command, COMMAND_OBJECT_TAGS, "b", key, &m, ms);
+    }
+    kind = (uint64_t)go(b);
+    assert_true(kind == 0 || kind == ERR_IS_MARKER);
+}
+
+static void ring_step(struct ring *r)
+{
+    unsigned at = (unsigned)draw(r, r->count);
+    uint64_t kind = draw(r, 10), slot = draw(r, KEPT);
+
+    r->now_ms += draw(r, 3); /* so that times are often equal */
+    if (kind < 4) {
+        client_step(r, at);
+    } else if (kind < 9) {
+        send_one(r, at, kind != 4);
+    } else if (r->kept[slot].command.len > 0) {
+        struct base *b = &r->sites[r->kept[slot].to];
+        buf_append(&b->command, r->kept[slot].command.data,
+                   r->kept[slot].command.len);
+        go(b);
+    }
+}
+
+static void drain(struct ring *r)
+{
+    bool any = true;
+
+    for (int rounds = 0; any; rounds++) {
+        assert_true(rounds < 10 * STEPS); /* nothing goes in circles */
+        any = false;
+        for (unsigned i = 0; i < r->count; i++) {
+            any = send_one(r, i, true) || any;
+        }
+    }
+}
+
+static void assert_equal_sites(struct ring *r)
+{
+    static const char listing[] =
+        "SELECT group_concat(line, ' ') FROM (SELECT CAST(key AS TEXT) || '@' "
+        "|| modified || ',' || etag || ',' || CAST(tags AS TEXT) AS line "
+        "FROM " ALL " ORDER BY key, seq)";
+    char *first = text(&r->sites[0], listing);
+    char *sql;
+
+    assert_true(number(&r->sites[0], VERSIONS) > 5);
+    for (unsigned i = 1; i < r->count; i++) {
+        char *other = text(&r->sites[i], listing);
+        assert_string_equal(first, other);
+        free(other);
+    }
+    sql = mem_printf(VERSIONS
+                     " WHERE etag <> '' AND instr('%.*s', ',' || etag || ',')",
+                     (int)r->removed.len, (const char *)r->removed.data);
+    assert_int_equal(number(&r->sites[0], sql), 0);
+    free(sql);
+    free(first);
+}
+
+static void sites_end_equal(void **state)
+{
+    (void)state;
+    for (uint64_t n = 1; n <= SEEDS; n++) {
+        struct ring *r = mem_alloc(sizeof *r);
+        *r = (struct ring){.count = 2 + n % 2, .seed = n, .now_ms = 1000};
+        buf_char(&r->removed, ' ');
+        for (unsigned i = 0; i < r->count; i++) {
+            begin(&r->sites[i]);
+        }
+        for (int i = 0; i < STEPS; i++) {
+            ring_step(r);
+        }
+        drain(r);
+        assert_equal_sites(r);
+        for (unsigned i = 0; i < r->count; i++) {
+            base_close(&r->sites[i]);
+        }
+        for (int i = 0; i < KEPT; i++) {
+            buf_free(&r->kept[i].command);
+        }
+        buf_free(&r->removed);
+        free(r);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_replica_goes_where_its_time_belongs),
+        cmocka_unit_test(no_replica_is_refused_for_lack_of_a_number),
+        cmocka_unit_test(what_was_removed_never_arrives_again),
+        cmocka_unit_test(removals_are_forgotten_after_a_week),
+        cmocka_unit_test(another_site_cannot_weaken_a_retention),
+        cmocka_unit_test(a_bucket_without_versions_takes_no_replica),
+        cmocka_unit_test(it_waits_for_all_servers_to_know_it),
+        cmocka_unit_test(sites_end_equal),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
