@@ -1,4 +1,4 @@
-/* godwit link: what linked buckets still owe to other stores. */
+/* godwit link: links buckets to other stores, and shows their backlog. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,30 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/cli.h"
+#include "client/s3_client.h"
+#include "store/documents/s3_xml.h"
+
+struct options {
+    struct cli_options common;
+    char *data;
+    bool json;
+    char *prefix;
+    bool removals;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "prefix", STRING, prefix, "", 0, 0, "PREFIX",
+            "add: replicate only the keys that begin with this."),
+    CLI_ROW(struct options, "removals", BOOL, removals, NULL, 0, 0, NULL,
+            "add: also replicate the permanent deletion of versions."),
+    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+            "ls: print all details as JSON."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
 
 static void show(const char *item)
 {
@@ -37,18 +60,12 @@ static void show(const char *item)
     free(to);
 }
 
-static int act(void *options, int rest, char **argv, struct err *err)
+static int list(const struct options *o, struct err *err)
 {
-    const struct cli_admin_options *o = options;
     struct buf json = {0};
     const char *item;
-    int rc;
+    int rc = cli_ask(&o->common, o->data, "GET", "/-/links", NULL, &json, err);
 
-    (void)rest;
-    if (strcmp(argv[1], "ls") != 0) {
-        return err_set(err, ERR_BAD_INPUT, "say ls");
-    }
-    rc = cli_ask(&o->common, o->data, "GET", "/-/links", NULL, &json, err);
     if (rc == 0 && o->json) {
         fputs((const char *)json.data, stdout);
     } else if (rc == 0) {
@@ -63,24 +80,98 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
+static void put_enabled(struct buf *b, const char *name)
+{
+    xml_open(b, name);
+    xml_text(b, "Status", "Enabled");
+    xml_close(b, name);
+}
+
+/* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
+static void write_rules(const struct options *o, const char *bucket,
+                        const char *to, struct buf *b)
+{
+    size_t len = strcspn(to, "/");
+    char *arn = mem_printf("arn:aws:s3:%.*s::%s", (int)len, to,
+                           to[len] == '/' ? to + len + 1 : bucket);
+
+    buf_str(b,
+            "<ReplicationConfiguration><Role></Role><Rule><ID>link</ID>"
+            "<Priority>1</Priority><Status>Enabled</Status><Filter>");
+    xml_text(b, "Prefix", o->prefix);
+    buf_str(b, "</Filter>");
+    put_enabled(b, "DeleteMarkerReplication");
+    put_enabled(b, "ExistingObjectReplication");
+    if (o->removals) {
+        put_enabled(b, "DeleteReplication");
+    }
+    buf_str(b, "<Destination>");
+    xml_text(b, "Bucket", arn);
+    buf_str(b, "</Destination></Rule></ReplicationConfiguration>");
+    buf_char(b, '\0');
+    free(arn);
+}
+
+/* Links @bucket to @to, or unlinks it if that is NULL. */
+static int set_link(const struct options *o, const char *bucket, const char *to,
+                    struct err *err)
+{
+    struct s3_client *client;
+    struct buf rules = {0};
+    int rc = cli_open_admin(&o->common, o->data, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
+    if (to != NULL) {
+        write_rules(o, bucket, to, &rules);
+        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
+                                    (const char *)rules.data, err);
+    } else {
+        rc = s3_client_delete_document(client, bucket, "replication", err);
+    }
+    buf_free(&rules);
+    s3_client_free(client);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+        return list(options, err);
+    }
+    if (rest == 3 && strcmp(argv[1], "add") == 0) {
+        return set_link(options, argv[2], argv[3], err);
+    }
+    if (rest == 2 && strcmp(argv[1], "rm") == 0) {
+        return set_link(options, argv[2], NULL, err);
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, add BUCKET REMOTE[/BUCKET], or rm BUCKET");
+}
+
 static int run(int argc, char **argv)
 {
-    struct cli_admin_options o;
+    struct options o;
 
-    return cli_do(&cli_link, &o, argc, argv, 1, 1, act);
+    return cli_do(&cli_link, &o, argc, argv, 1, 3, act);
 }
 
 const struct cli_command cli_link = {
     "link",
-    "ls",
-    "show the replication backlog of linked buckets",
-    "PutBucketReplication links a bucket to a bucket of another store (see "
-    "godwit remote). Every acknowledged change is then owed to that store "
-    "until it has confirmed it.\n\n"
+    "ls | add BUCKET REMOTE[/BUCKET] | rm BUCKET",
+    "replicate buckets to other stores",
+    "add replicates a bucket's present objects and all later changes to a "
+    "bucket of another store (see godwit remote). Both must be versioned. It "
+    "replaces the bucket's replication rules. To replicate in both directions, "
+    "run it on two Godwit stores.\n\n"
+    "rm ends the replication and discards its backlog. It deletes no "
+    "object.\n\n"
     "ls shows for each linked bucket how many changes it owes, the age of the "
     "oldest, how many have failed, and one reason for a failure. EXISTING is "
     "walking while objects from before the link are being scanned, and done "
     "afterwards.",
-    cli_admin_table,
+    table,
     run,
 };

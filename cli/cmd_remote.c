@@ -130,7 +130,7 @@ static int add(const struct options *o, const char *name, struct err *err)
                       body.len, &json, err);
     }
     if (rc == 0) {
-        printf("buckets name it: arn:aws:s3:%s::BUCKET\n", name);
+        printf("Replication rules name it as arn:aws:s3:%s::BUCKET\n", name);
     }
     buf_wipe(&secret);
     buf_wipe(&body);
@@ -171,9 +171,9 @@ const struct cli_command cli_remote = {
     "manage other stores that buckets replicate to",
     "A remote is another S3 store and an access key for it. add prompts for "
     "the secret, tests the key, and lists what the other store does not "
-    "preserve. Repeat add to change a remote. To link a bucket, call "
-    "PutBucketReplication with the destination arn:aws:s3:NAME::BUCKET (see "
-    "godwit link).\n\n"
+    "preserve. Repeat add to change a remote. To link a bucket, use godwit "
+    "link, or call "
+    "PutBucketReplication with the destination arn:aws:s3:NAME::BUCKET.\n\n"
     "rm removes a remote that no bucket is linked to.",
     table,
     run,

@@ -240,6 +240,8 @@ int s3_client_put_document(struct s3_client *c, const char *bucket,
 /* Fetches the bucket's subresource @sub into *@out, which the caller frees. */
 int s3_client_get_document(struct s3_client *c, const char *bucket,
                            const char *sub, char **out, struct err *err);
+int s3_client_delete_document(struct s3_client *c, const char *bucket,
+                              const char *sub, struct err *err);
 
 /* ---- multipart uploads ---- */
 
@@ -260,6 +262,7 @@ struct s3_client_upload {
     const char *id;
     bool no_clobber;       /* completed only where no object is */
     const char *crc64nvme; /* that the whole must have, in base64; or NULL */
+    const struct http_header *header; /* for the completion; or NULL */
 };
 
 /* Starts a multipart upload, ignoring the conditions and body of @p. The caller
@@ -289,6 +292,15 @@ int s3_client_tell(struct s3_client *c, const char *path,
                    struct buf *out, struct err *err); /* POST with @body */
 int s3_client_ask(struct s3_client *c, const char *method, const char *path,
                   const char *const *pairs, struct buf *out, struct err *err);
+
+/* The same for a POST to an object, with the headers and body of @p. */
+int s3_client_post(struct s3_client *c, const struct s3_put *p,
+                   const char *const *pairs, struct buf *out, struct err *err);
+/* Fetches the bucket's subresource @sub, and sets *@out to a copy of the
+ * response header @name, or of "". The caller frees it. */
+int s3_client_get_header(struct s3_client *c, const char *bucket,
+                         const char *sub, const char *name, char **out,
+                         struct err *err);
 
 /* Sends a signed GET without retries, and streams the response to @sink. */
 int s3_client_fetch(struct s3_client *c, const char *path,

@@ -517,6 +517,15 @@ int s3_client_get_document(struct s3_client *c, const char *bucket,
     return rc;
 }
 
+int s3_client_delete_document(struct s3_client *c, const char *bucket,
+                              const char *sub, struct err *err)
+{
+    struct s3_call k = {.method = "DELETE", .bucket = bucket};
+
+    s3_query(&k, sub, NULL);
+    return s3_call_plain(c, &k, err);
+}
+
 static int ask_path(struct s3_client *c, struct s3_call *k,
                     const char *const *pairs, struct buf *out, struct err *err)
 {
@@ -553,6 +562,36 @@ int s3_client_tell(struct s3_client *c, const char *path,
         .method = "POST", .path = path, .body = &b, .conditional = true};
 
     return ask_path(c, &k, pairs, out, err);
+}
+
+int s3_client_post(struct s3_client *c, const struct s3_put *p,
+                   const char *const *pairs, struct buf *out, struct err *err)
+{
+    struct s3_call k = {.method = "POST",
+                        .bucket = p->bucket,
+                        .key = p->key,
+                        .body = &p->body,
+                        .conditional = true};
+
+    s3_call_about(&k, p);
+    return ask_path(c, &k, pairs, out, err);
+}
+
+int s3_client_get_header(struct s3_client *c, const char *bucket,
+                         const char *sub, const char *name, char **out,
+                         struct err *err)
+{
+    struct s3_call k = {.method = "GET", .bucket = bucket};
+    struct http_response r = {0};
+    int rc;
+
+    s3_query(&k, sub, NULL);
+    rc = s3_call(c, &k, &r, err);
+    if (rc == 0) {
+        *out = s3_header_copy(&r, name);
+        http_response_free(&r);
+    }
+    return rc;
 }
 
 struct fetch {

@@ -76,6 +76,7 @@
     X(GetObjectAttributes, "s3:GetObjectAttributes",                           \
       "s3:GetObjectVersionAttributes")                                         \
     X(RestoreObject, "s3:RestoreObject", NULL)                                 \
+    X(Replica, "s3:ReplicateObject", NULL)                                     \
     X(DeleteObject, "s3:DeleteObject", "s3:DeleteObjectVersion")               \
     X(GetObjectTagging, "s3:GetObjectTagging", "s3:GetObjectVersionTagging")   \
     X(PutObjectTagging, "s3:PutObjectTagging", "s3:PutObjectVersionTagging")   \

@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_link.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/store.h"
@@ -195,6 +197,16 @@ void s3_put_bucket_versioning(struct request *r)
     }
 }
 
+/* Tells another Godwit that it may send replicas (gateway/s3/s3_replica.h). */
+static void reply_site(struct request *r)
+{
+    if (meta_format(r->store->meta) >= META_FORMAT_REPLICAS) {
+        reply_header(
+            r, REPLICA_SITE_HEADER, "%llu",
+            (unsigned long long)replica_site(r->store->cluster_id, r->bucket));
+    }
+}
+
 void s3_get_bucket_versioning(struct request *r)
 {
     static const char root[] = "VersioningConfiguration";
@@ -214,6 +226,7 @@ void s3_get_bucket_versioning(struct request *r)
                                                             : "Suspended");
         }
         xml_close(b, root);
+        reply_site(r);
     }
     meta_bucket_free(&bucket);
     request_done(r);

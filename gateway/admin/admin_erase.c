@@ -18,6 +18,7 @@
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
 #include "meta/read/meta_erase.h"
+#include "meta/read/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
@@ -473,8 +474,28 @@ static void put_time(struct buf *b, const char *name, uint64_t ms, bool last)
     put_json_member(b, name, text_iso8601(ms, text), last);
 }
 
+/* Sets *@out to "none" if no link has carried the erasure, or else to "pending"
+ * or "confirmed". A bucket's erasures are confirmed together. */
+static int read_replicas(struct store *store, const struct meta_erase *e,
+                         const char **out, struct err *err)
+{
+    struct meta_bucket bucket = {0};
+    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    bool owes = false;
+    int rc = meta_bucket_get(store->meta, e->bucket, &bucket, err);
+
+    *out = "none";
+    if (rc == 0 && command_link_is_ordered(c->value, c->len) &&
+        command_link_since(c->value) <= e->created_ms) {
+        rc = meta_owes_erasure(store->meta, e->bucket, &owes, err);
+        *out = owes ? "pending" : "confirmed";
+    }
+    meta_bucket_free(&bucket);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
 static void receipt_json(struct buf *b, const struct meta_erase *e,
-                         const struct cleanness *c,
+                         const struct cleanness *c, const char *replicas,
                          const struct meta_erased *list, size_t count)
 {
     buf_str(b, "{\"godwit\":\"erasure receipt\",\"format\":1,");
@@ -484,6 +505,7 @@ static void receipt_json(struct buf *b, const struct meta_erase *e,
     asked_json(b, e);
     buf_char(b, ',');
     put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
+    put_json_member(b, "replicas", replicas, false);
     buf_str(b, "\"servers\":[");
     for (size_t i = 0; i < c->server_count; i++) {
         buf_printf(b, "%s%u", i > 0 ? "," : "", c->servers[i]);
@@ -527,6 +549,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     struct buf payload = {0};
     struct err err = {{0}};
     uint8_t seed[JWS_KEY];
+    const char *replicas;
     size_t count = 0;
     int rc;
 
@@ -536,13 +559,16 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
                     (unsigned long long)e->id);
         return;
     }
-    rc = meta_erased_list(r->store->meta, e->id, &list, &count, &err);
+    rc = read_replicas(r->store, e, &replicas, &err);
+    if (rc == 0) {
+        rc = meta_erased_list(r->store->meta, e->id, &list, &count, &err);
+    }
     if (rc != 0) {
         reply_err(r, rc, &err);
         return;
     }
     if (receipt_seed(r, seed)) {
-        receipt_json(&payload, e, c, list, count);
+        receipt_json(&payload, e, c, replicas, list, count);
         reply(r, 200);
         reply_header(r, "Content-Type", "application/jose");
         jws_sign(seed, payload.data, payload.len, &r->reply_body);

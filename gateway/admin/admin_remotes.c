@@ -100,8 +100,9 @@ static void put_remote(struct request *r, struct meta_remote *remote,
         reply_error(r, S3_InvalidArgument, "%s: %s", remote->name, err.text);
     } else if (strcmp(accept, LOSES) != 0) {
         reply_error(r, S3_PreconditionFailed,
-                    "%s takes the key. It gives versions ids and times of its "
-                    "own; ours are kept there as metadata. Accept that: " LOSES,
+                    "%s accepts the key. It gives replicas its own version ids "
+                    "and, unless it is a Godwit, its own times. To agree, add "
+                    "--accept " LOSES,
                     remote->name);
     } else {
         const struct command_remote c = {

@@ -46,6 +46,7 @@ static const char *const known[] = {
     "inventory",
     "metrics",
     "abac",
+    "godwit-replica",
 };
 
 /* What S3 has beside, with the sentence that refuses it. */
@@ -159,6 +160,7 @@ static const struct route {
     {"PUT", KEY, NULL, S3_OP_PutObject},
     {"PUT", KEY, "uploadId", S3_OP_UploadPart},
     {"POST", KEY, "restore", S3_OP_RestoreObject},
+    {"POST", KEY, "godwit-replica", S3_OP_Replica},
     {"POST", KEY, "uploads", S3_OP_CreateMultipartUpload},
     {"POST", KEY, "uploadId", S3_OP_CompleteMultipartUpload},
     {"DELETE", KEY, NULL, S3_OP_DeleteObject},

@@ -35,7 +35,7 @@ static bool may_use(const struct store *store, const struct meta_remote *remote,
     return false;
 }
 
-/* False: a reply was made. */
+/* Returns false if an error reply was sent. */
 static bool judge_remote(struct request *r, const struct s3_replication *rules)
 {
     struct meta_remote remote = {.name = NULL};
@@ -120,9 +120,9 @@ static const char *status_of(struct request *r, const struct meta_object *o,
 
 void s3_link_reply(struct request *r, const struct meta_object *o)
 {
-    const char *status = NULL;
+    const char *status = o->is_replica ? "REPLICA" : NULL;
 
-    if (r->target != NULL && r->target->links != NULL) {
+    if (status == NULL && r->target != NULL && r->target->links != NULL) {
         status = status_of(r, o, r->target->links);
     }
     if (status != NULL) {

@@ -128,7 +128,7 @@ void s3_more_add(struct request *r, const struct s3_more *m)
 
     if (c->version != META_VERSION_CURRENT || c->tags != NULL ||
         c->lock != META_LOCK_NONE || c->hold || c->device != 0 || c->posted ||
-        c->copied) {
+        c->copied || c->replica.site != 0) {
         command_add_more(&r->command, 0, c);
     }
 }

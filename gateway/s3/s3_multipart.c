@@ -33,6 +33,7 @@
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
+#include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_sse.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_device.h"
@@ -488,7 +489,8 @@ static void reply_failed(struct completion *c, int rc, const struct err *err)
         reply_delivered(c);
     } else if (rc == ERR_NO_UPLOAD) {
         reply_again(c, err);
-    } else if (!edge_reply_refused(c->request, rc)) {
+    } else if (!edge_reply_refused(c->request, rc) &&
+               !s3_replica_reply_known(c->request, rc)) {
         reply_err(c->request, rc, err);
     }
 }
@@ -625,7 +627,7 @@ static void propose_object(struct completion *c,
     command_upload_complete(&r->command, r->bucket, r->key, c->id,
                             c->wanted.parts, c->wanted.count, part_min(r),
                             condition, etag, attrs.data, attrs.len, r->date_ms);
-    if (c->more.device != 0) {
+    if (c->more.device != 0 || c->more.replica.site != 0) {
         command_add_more(&r->command, 0, &c->more);
     }
     rc = request_change_wait(r, &r->proposal, &err);
@@ -693,7 +695,7 @@ void s3_complete_upload(struct request *r)
     struct meta_condition condition = {NULL, NULL};
 
     if (!request_upload_id(r, c.id) || !edge_delivery(r, &c.more) ||
-        !s3_put_conditions(r, &held)) {
+        !s3_replica_take(r, &c.more) || !s3_put_conditions(r, &held)) {
         return;
     }
     condition.if_match = held.if_match;

@@ -15,6 +15,7 @@
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_post.h"
+#include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
@@ -42,7 +43,8 @@ static void reply_stored(struct request *r)
         /* Unknown: the catalogue may yet name the shards, so they stay; if it
          * does not, they are orphans. */
         s3_upload_close(r->upload, r->proposal.status == ERR_UNKNOWN);
-        if (!edge_reply_refused(r, r->proposal.status)) {
+        if (!edge_reply_refused(r, r->proposal.status) &&
+            !s3_replica_reply_known(r, r->proposal.status)) {
             reply_err(r, r->proposal.status, &r->proposal.err);
         }
         request_done(r);
@@ -89,7 +91,7 @@ void s3_put_object(struct request *r)
         }
         return;
     }
-    if (s3_grants_block(r) && request_on_loop(r)) {
+    if ((s3_grants_block(r) || s3_replica_asked(r)) && request_on_loop(r)) {
         request_in_worker(r, s3_put_object);
         return;
     }
@@ -100,7 +102,7 @@ void s3_put_object(struct request *r)
     condition.if_match = held.if_match;
     condition.if_none_match = held.if_none_match;
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
-        !edge_delivery(r, &more.more)) {
+        !edge_delivery(r, &more.more) || !s3_replica_take(r, &more.more)) {
         request_done(r);
         goto out;
     }

@@ -178,26 +178,21 @@ static enum s3_error take_destination(const struct s3_node *n,
 
 /* ---- rules ---- */
 
-/* What is said of that is not done here; false: @err says what. */
-static enum s3_error judge_more(const struct s3_node *rule, struct err *err)
+/* Encrypted objects and changes of replicas are always replicated. */
+static enum s3_error judge_criteria(const struct s3_node *rule, struct err *err)
 {
     static const char *const names[] = {"SseKmsEncryptedObjects",
                                         "ReplicaModifications", NULL};
     const struct s3_node *of = s3_node_child(rule, "SourceSelectionCriteria");
-    bool on = false;
-    enum s3_error e = take_status(rule, "DeleteReplication", false, &on, err);
+    bool on;
 
-    if (e == S3_OK && on) {
-        return not_there(err, "DeleteReplication");
-    }
-    if (e != S3_OK || of == NULL) {
-        return e;
+    if (of == NULL) {
+        return S3_OK;
     }
     if (s3_node_check(of, names, err) != 0) {
         return s3_config_malformed(err);
     }
-    e = take_status(of, "ReplicaModifications", false, &on, err);
-    return e == S3_OK && on ? not_there(err, "ReplicaModifications") : e;
+    return take_status(of, "ReplicaModifications", false, &on, err);
 }
 
 static enum s3_error take_rule(const struct s3_node *n,
@@ -242,7 +237,10 @@ static enum s3_error take_rule(const struct s3_node *n,
                         err);
     }
     if (e == S3_OK) {
-        e = judge_more(n, err);
+        e = take_status(n, "DeleteReplication", false, &r->removals, err);
+    }
+    if (e == S3_OK) {
+        e = judge_criteria(n, err);
     }
     return e == S3_OK
                ? take_destination(s3_node_child(n, "Destination"), out, err)
@@ -329,6 +327,7 @@ bool s3_replication_read(const void *value, size_t len,
         s3_replication_free(out);
         return false;
     }
+    out->ordered = command_link_is_ordered(value, len);
     out->since_ms = command_link_since(value);
     if (wants_existing(out)) { /* other rules are another walk */
         out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;
@@ -358,4 +357,17 @@ const struct s3_replication_rule *s3_replication_rule_of(
     s3_tags_free(&has);
     free(query);
     return best;
+}
+
+bool s3_replication_removes(const struct s3_replication *r, const char *key,
+                            bool erased)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        const struct s3_replication_rule *rule = &r->rules[i];
+        if (text_starts(key, rule->prefix) &&
+            (erased || (rule->enabled && rule->removals))) {
+            return true;
+        }
+    }
+    return false;
 }

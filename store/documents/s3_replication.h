@@ -28,6 +28,7 @@
 struct s3_replication_rule {
     bool enabled;
     bool markers;  /* delete markers go, too */
+    bool removals; /* and deletions of versions by their id */
     bool existing; /* and what was there before the rules */
     uint64_t priority;
     char *prefix; /* "" for none */
@@ -37,6 +38,7 @@ struct s3_replication_rule {
 struct s3_replication {
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_BUCKET_MAX + 1];
+    bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* that the bucket is linked there */
     uint64_t walk;     /* for what was there before; 0: the rules want none */
     struct s3_replication_rule *rules;
@@ -58,4 +60,10 @@ void s3_replication_free(struct s3_replication *r);
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);
+/* Returns true if the removal of a version of @key is replicated. Its tags are
+ * gone, so only prefixes count. An erasure is replicated under any rule, even a
+ * disabled one, because the version may have been sent earlier. */
+bool s3_replication_removes(const struct s3_replication *r, const char *key,
+                            bool erased);
+
 #endif

@@ -65,12 +65,13 @@ struct lane {
     struct s3_replication rules;
     uint64_t revision;    /* of the catalogue when they were read */
     uint64_t term, begun; /* others may have sent what is older */
+    atomic_ullong site;   /* see struct link_transfer */
 
     /* Under the mutex. */
     struct meta_owed *rows;
     size_t count, taken;
     unsigned running;
-    uint64_t flying[TRANSFERS]; /* numbers of rows; 0: none */
+    uint64_t flying[TRANSFERS]; /* flight_of their rows; 0: none */
     unsigned fails;             /* of the store, in a row */
     uint64_t next_ms;           /* not before */
 };
@@ -147,6 +148,7 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
                               .client = l->client,
                               .rules = &l->rules,
                               .bucket = l->bucket,
+                              .site = &l->site,
                               .owed = row,
                               .tried = tried};
 
@@ -154,6 +156,13 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
 }
 
 /* ---- a lane ---- */
+
+/* Identifies a row's key. A key can get another first row while one is being
+ * sent, and the two must not overtake each other. */
+static uint64_t flight_of(const struct meta_owed *row)
+{
+    return command_replica_key(row->key, strlen(row->key)) | 1;
+}
 
 /* The next row, for a worker in @slot. False: there is none for now, or @go is;
  * the worker then is done with the lane. */
@@ -172,7 +181,7 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
         *tried = row->fails > 0 || row->number < l->begun;
         for (*slot = 0; l->flying[*slot] != 0; (*slot)++) {
         }
-        l->flying[*slot] = row->number;
+        l->flying[*slot] = flight_of(row);
     } else {
         l->running--;
     }
@@ -255,6 +264,7 @@ static void close_target(struct lane *l)
     l->client = NULL;
     pthread_mutex_unlock(&l->sender->mutex);
     s3_client_free(c);
+    atomic_store(&l->site, LINK_SITE_UNKNOWN);
     s3_replication_free(&l->rules);
 }
 
@@ -416,7 +426,7 @@ static void read_rows(struct lane *l)
     pthread_mutex_lock(&s->mutex);
     drop_rows(l);
     for (size_t i = 0; i < count; i++) {
-        if (is_among(flying, list[i].number)) {
+        if (is_among(flying, flight_of(&list[i]))) {
             free(list[i].key);
         } else {
             list[kept++] = list[i];

@@ -1,509 +1,79 @@
 #include "store/jobs/link_transfer.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
-#include "crypto/digest.h"
+#include "meta/meta.h"
 #include "meta/read/meta_link.h"
-#include "store/documents/s3_attrs.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
-#include "store/documents/s3_xml.h"
-#include "store/documents/version_id.h"
-#include "store/objects/sse.h"
-#include "store/objects/store_get.h"
+#include "store/jobs/link_internal.h"
 #include "store/store.h"
 
-#define SOURCE "x-amz-meta-godwit-source"
-#define SOURCE_MAX 64
-#define CLUSTER_TEXT 17 /* of its id, as much as tells clusters apart */
-#define HEADERS_MAX 90  /* of HTTP_HEADERS_MAX; the client adds some */
-#define LOCK "x-amz-object-lock-"
-
-static const char *const lock_modes[] = {
-    [META_LOCK_NONE] = "",
-    [META_LOCK_GOVERNANCE] = "GOVERNANCE",
-    [META_LOCK_COMPLIANCE] = "COMPLIANCE",
-};
-
-static void cluster_text(const struct store *store, char out[CLUSTER_TEXT])
+static int find_site(const struct link_transfer *t, uint64_t *site,
+                     struct err *err)
 {
-    text_hex(store->cluster_id, (CLUSTER_TEXT - 1) / 2, out);
-}
-
-static void source_text(const struct link_transfer *t,
-                        const struct meta_object *o, char out[SOURCE_MAX])
-{
-    char cluster[CLUSTER_TEXT], version[VERSION_ID_TEXT];
-
-    cluster_text(t->store, cluster);
-    snprintf(out, SOURCE_MAX, "%s/%s/%llu", cluster,
-             version_id_text(o->version, version),
-             (unsigned long long)o->modified_ms);
-}
-
-/* Was it made here, and came back from where it was sent? */
-static bool came_back(const struct link_transfer *t,
-                      const struct meta_object *o)
-{
-    char *source = s3_attrs_get(o->attrs, o->attrs_len, SOURCE);
-    char cluster[CLUSTER_TEXT];
-    bool is;
-
-    cluster_text(t->store, cluster);
-    is = source != NULL && text_starts(source, cluster);
-    free(source);
-    return is;
-}
-
-/* ---- finding it there ---- */
-
-/* Is the version @version (NULL: the current one) there ours? Gives its id. */
-static int is_ours(const struct link_transfer *t, const char *version,
-                   const char *source, char **id, struct err *err)
-{
-    struct s3_info info;
-    const char *value;
-    int rc = s3_client_head_version(t->client, t->rules->bucket, t->owed->key,
-                                    version, &info, err);
-
-    if (rc != 0) {
-        return rc == ERR_NO_KEY ? 0 : rc;
-    }
-    value = http_response_header(&info.response, SOURCE);
-    if (value != NULL && strcmp(value, source) == 0) {
-        value = http_response_header(&info.response, "x-amz-version-id");
-        *id = mem_strdup(value != NULL ? value : "null");
-    }
-    s3_info_free(&info);
-    return 0;
-}
-
-/* *@id: what the version is called there (free()); NULL: it is not there. */
-static int find_there(const struct link_transfer *t, const char *source,
-                      char **id, struct err *err)
-{
-    struct s3_list_versions l = {.bucket = t->rules->bucket,
-                                 .prefix = t->owed->key};
-    struct s3_versions page;
+    char *text = NULL;
     int rc;
 
-    *id = NULL;
-    rc = is_ours(t, NULL, source, id, err);
-    if (rc != 0 || *id != NULL) {
-        return rc;
-    }
-    rc = s3_client_list_versions(t->client, &l, &page, err);
-    if (rc != 0) {
-        return rc;
-    }
-    for (size_t i = 0; i < page.count && rc == 0 && *id == NULL; i++) {
-        const struct s3_version *v = &page.items[i];
-        if (!v->is_marker && !v->is_latest &&
-            strcmp(v->key, t->owed->key) == 0) {
-            rc = is_ours(t, v->version, source, id, err);
-        }
-    }
-    s3_versions_free(&page);
-    return rc;
-}
-
-/* ---- bytes ---- */
-
-/* Some bytes of the object, which may be read more than once. */
-struct source {
-    struct store_get reader;
-    uint64_t begin, size;
-    bool hashing; /* its ETag is no MD5 */
-    struct digest md5;
-    char etag[2 * DIGEST_MAX + 1];
-};
-
-static void open_at(struct source *s, uint64_t at)
-{
-    struct store_get *r = &s->reader;
-
-    store_get_close(r);
-    *r = (struct store_get){.store = r->store,
-                            .object = r->object,
-                            .key = r->key,
-                            .offset = s->begin + at,
-                            .left = s->size - at};
-    if (s->hashing && at == 0) {
-        digest_free(&s->md5);
-        digest_init(&s->md5, DIGEST_MD5);
-    }
-}
-
-static void hash(struct source *s, const void *p, size_t len)
-{
-    uint8_t sum[DIGEST_MAX];
-
-    digest_update(&s->md5, p, len);
-    if (s->reader.left == 0) {
-        text_hex(sum, digest_final(&s->md5, sum), s->etag);
-    }
-}
-
-static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
-                       struct err *err)
-{
-    struct source *s = arg;
-    struct object_bytes b;
-    int rc;
-
-    if (s->reader.offset != s->begin + at || at == 0) {
-        open_at(s, at);
-    }
-    rc = store_get_take(&s->reader, max, &b, err);
-    if (rc != 0) {
-        return rc;
-    }
-    memcpy(p, b.p, b.len);
-    *len = b.len;
-    if (s->hashing) {
-        hash(s, p, b.len);
-    }
-    object_bytes_free(s->reader.store->objects, &b);
-    return 0;
-}
-
-static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
-{
-    s->begin = begin;
-    s->size = size;
-    s->reader.offset = UINT64_MAX; /* to be opened */
-    return (struct s3_body){
-        .fd = -1, .size = size, .read = read_source, .read_arg = s};
-}
-
-/* ---- what is said of it ---- */
-
-struct said {
-    struct http_header list[HEADERS_MAX];
-    size_t count;
-    char source[SOURCE_MAX], until[TEXT_TIME_MAX];
-    char *texts[HEADERS_MAX]; /* that the list has; free() */
-    size_t text_count;
-};
-
-static void say(struct said *s, const char *name, const char *value)
-{
-    if (s->count < HEADERS_MAX) {
-        s->list[s->count++] = (struct http_header){name, value};
-    }
-}
-
-static bool say_attr(void *arg, const char *name, const char *value)
-{
-    struct said *s = arg;
-
-    if (!text_starts(name, S3_ATTRS_HIDDEN) && strcmp(name, SOURCE) != 0 &&
-        !text_starts(name, "x-amz-checksum-") &&
-        !text_starts(name, "x-amz-server-side-encryption") &&
-        s->text_count + 2 <= HEADERS_MAX) {
-        char **two = &s->texts[s->text_count];
-        two[0] = mem_strdup(name);
-        two[1] = mem_strdup(value);
-        s->text_count += 2;
-        say(s, two[0], two[1]);
-    }
-    return true;
-}
-
-static void say_all(const struct link_transfer *t, const struct meta_object *o,
-                    struct said *s)
-{
-    s3_attrs_each(o->attrs, o->attrs_len, say_attr, s);
-    source_text(t, o, s->source);
-    say(s, SOURCE, s->source);
-    if (o->tags_len > 0) {
-        s->texts[s->text_count] = mem_strndup((char *)o->tags, o->tags_len);
-        say(s, "x-amz-tagging", s->texts[s->text_count++]);
-    }
-    if (o->lock != META_LOCK_NONE) {
-        say(s, LOCK "mode", lock_modes[o->lock]);
-        say(s, LOCK "retain-until-date", text_iso8601(o->retain_ms, s->until));
-    }
-    if (o->hold) {
-        say(s, LOCK "legal-hold", "ON");
-    }
-}
-
-static void said_free(struct said *s)
-{
-    for (size_t i = 0; i < s->text_count; i++) {
-        free(s->texts[i]);
-    }
-}
-
-/* ---- sending an object ---- */
-
-/* "\"abc\"" and "abc" are one. */
-static bool is_etag(const char *there, const char *here)
-{
-    size_t len = strlen(here);
-
-    there += there[0] == '"';
-    return strncmp(there, here, len) == 0 &&
-           (there[len] == '\0' || there[len] == '"');
-}
-
-/* The store answered @there for what has @here. One that seals by a key of KMS
- * has ETags that tell nothing; it was sent a checksum, too. */
-static int judge_etag(const struct link_transfer *t, const char *there,
-                      const char *here, struct err *err)
-{
-    struct s3_info info;
-    const char *sealed;
-    bool tells_nothing;
-    int rc;
-
-    if (is_etag(there, here)) {
+    *site = t->rules->ordered ? atomic_load(t->site) : LINK_SITE_PLAIN;
+    if (*site != LINK_SITE_UNKNOWN) {
         return 0;
     }
-    rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key, &info,
-                               err);
-    if (rc != 0) {
-        return rc;
-    }
-    sealed =
-        http_response_header(&info.response, "x-amz-server-side-encryption");
-    tells_nothing = sealed != NULL && text_starts(sealed, "aws:kms");
-    s3_info_free(&info);
-    return tells_nothing
-               ? 0
-               : err_set(err, ERR_MISMATCH,
-                         "the store has other bytes: ETag %.80s, not %s", there,
-                         here);
-}
-
-static int put_whole(const struct link_transfer *t, const struct meta_object *o,
-                     struct s3_put *p, struct source *s, struct err *err)
-{
-    char *etag = NULL;
-    int rc;
-
-    p->body = body_of(s, 0, o->size_bytes);
-    rc = s3_client_put_object(t->client, p, &etag, err);
+    rc = s3_client_get_header(t->client, t->rules->bucket, "versioning",
+                              REPLICA_SITE_HEADER, &text, err);
     if (rc == 0) {
-        rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
-    }
-    free(etag);
-    return rc;
-}
-
-static int put_part(const struct link_transfer *t, const struct meta_object *o,
-                    const struct s3_client_upload *u, uint32_t number,
-                    struct source *s, struct s3_part *out, struct err *err)
-{
-    struct meta_part part = {0};
-    struct s3_body body;
-    int rc = meta_part_get(t->store->meta, o->body, number, &part, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    body = body_of(s, part.offset, part.size_bytes);
-    out->number = number;
-    out->size = part.size_bytes;
-    rc = s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
-    meta_part_free(&part);
-    return rc;
-}
-
-static int put_parts(const struct link_transfer *t, const struct meta_object *o,
-                     struct s3_put *p, struct source *s, struct err *err)
-{
-    struct s3_client_upload u = {.bucket = p->bucket, .key = p->key};
-    struct s3_parts parts = {
-        .items = mem_calloc(o->parts, sizeof(struct s3_part)),
-        .count = o->parts};
-    struct s3_info info;
-    char *id = NULL;
-    int rc = s3_client_create_upload(t->client, p, &id, err);
-
-    u.id = id;
-    for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
-        rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
-    }
-    if (rc == 0) {
-        rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
-                                       err);
-    } else if (id != NULL) {
-        s3_client_abort_upload(t->client, &u, NULL);
-    }
-    s3_parts_free(&parts);
-    free(id);
-    if (rc != 0 || s->hashing) {
-        return rc;
-    }
-    rc = s3_client_head_object(t->client, p->bucket, p->key, &info, err);
-    if (rc == 0) {
-        rc = judge_etag(t, info.etag, o->etag, err);
-        s3_info_free(&info);
-    }
-    return rc;
-}
-
-static int send_object(const struct link_transfer *t,
-                       const struct meta_object *o, struct err *err)
-{
-    struct said said = {.count = 0};
-    struct s3_put p = {
-        .bucket = t->rules->bucket, .key = t->owed->key, .headers = said.list};
-    struct source s = {.reader = {.store = t->store, .object = o}};
-    uint8_t key[AEAD_KEY];
-    struct sse_how how;
-    int rc = 0;
-
-    sse_how_of(o->attrs, o->attrs_len, &how);
-    if (how.kind == SSE_C) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "only its client has the key (SSE-C)");
-    }
-    if (how.kind != SSE_NONE) {
-        rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
-        s.reader.key = key;
-        s.hashing = how.kind == SSE_KMS;
-    }
-    if (rc == 0) {
-        say_all(t, o, &said);
-        if (how.kind != SSE_NONE) { /* what is sealed here is there */
-            say(&said, "x-amz-server-side-encryption", "AES256");
+        if (!text_u64(text, site) || *site == LINK_SITE_UNKNOWN) {
+            *site = LINK_SITE_PLAIN;
         }
-        p.header_count = said.count;
-        rc = o->parts > 0 ? put_parts(t, o, &p, &s, err)
-                          : put_whole(t, o, &p, &s, err);
-        said_free(&said);
+        atomic_store(t->site, *site);
     }
-    store_get_close(&s.reader);
-    digest_free(&s.md5);
-    mem_wipe(key, sizeof key);
+    free(text);
     return rc;
 }
 
-/* ---- sending what was said of one that is there ---- */
-
-static int send_tags(const struct link_transfer *t, const struct meta_object *o,
-                     const char *id, struct err *err)
+static int send_removal(const struct link_transfer *t, struct err *err)
 {
-    char *query =
-        mem_strndup(o->tags_len > 0 ? (char *)o->tags : "", o->tags_len);
-    struct s3_tags tags = {0};
-    struct buf document = {0};
+    uint64_t site;
     int rc;
 
-    s3_tags_query(query, S3_TAGS_OBJECT_MAX, &tags, NULL);
-    s3_tags_write(&tags, &document);
-    buf_char(&document, '\0');
-    rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key, id,
-                                "tagging", (char *)document.data, err);
-    s3_tags_free(&tags);
-    buf_free(&document);
-    free(query);
-    return rc;
-}
-
-static int send_lock(const struct link_transfer *t, const struct meta_object *o,
-                     const char *id, struct err *err)
-{
-    char until[TEXT_TIME_MAX];
-    char *document;
-    int rc = 0;
-
-    if (o->lock != META_LOCK_NONE) {
-        document = mem_printf(
-            "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
-            "</RetainUntilDate></Retention>",
-            lock_modes[o->lock], text_iso8601(o->retain_ms, until));
-        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
-                                    id, "retention", document, err);
-        free(document);
-    }
-    if (rc == 0 && o->hold_said) {
-        document = mem_printf("<LegalHold><Status>%s</Status></LegalHold>",
-                              o->hold ? "ON" : "OFF");
-        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
-                                    id, "legal-hold", document, err);
-        free(document);
-    }
-    return rc;
-}
-
-static int send_set(const struct link_transfer *t, const struct meta_object *o,
-                    const char *id, struct err *err)
-{
-    int rc = 0;
-
-    if ((t->owed->what & META_OWED_TAGS) != 0) {
-        rc = send_tags(t, o, id, err);
-    }
-    if (rc == 0 && (t->owed->what & META_OWED_LOCK) != 0) {
-        rc = send_lock(t, o, id, err);
-    }
-    return rc;
-}
-
-/* ---- one change ---- */
-
-static int transfer_object(const struct link_transfer *t,
-                           const struct meta_object *o, struct err *err)
-{
-    bool is_new = (t->owed->what & META_OWED_NEW) != 0;
-    char source[SOURCE_MAX];
-    char *id = NULL;
-    int rc = 0;
-
-    if (came_back(t, o) ||
-        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len) ==
-            NULL) {
+    if (!s3_replication_removes(t->rules, t->owed->key,
+                                (t->owed->what & META_OWED_ERASED) != 0)) {
         return 0;
     }
-    source_text(t, o, source);
-    if (!is_new || t->tried) {
-        rc = find_there(t, source, &id, err);
-    } else if ((t->owed->what & META_OWED_WALK) != 0) {
-        rc = is_ours(t, NULL, source, &id, err);
+    rc = find_site(t, &site, err);
+    if (rc != 0) {
+        return rc;
     }
-    if (rc == 0 && id != NULL) {
-        rc = send_set(t, o, id, err);
-    } else if (rc == 0 && is_new) {
-        rc = send_object(t, o, err);
-    }
-    free(id);
-    return rc;
+    rc = site == LINK_SITE_PLAIN ? link_plain_remove(t, err)
+                                 : link_site_remove(t, err);
+    /* A locked version is refused with AccessDenied. That must not slow down
+     * the other keys, as a wrong access key does. */
+    return rc == ERR_DENIED ? ERR_RETAINED : rc;
 }
 
-/* A second marker would hide nothing more. */
-static int transfer_marker(const struct link_transfer *t, struct err *err)
+static int send_version(const struct link_transfer *t,
+                        const struct meta_object *o, struct err *err)
 {
     const struct s3_replication_rule *rule =
-        s3_replication_rule_of(t->rules, t->owed->key, NULL, 0);
-    struct s3_info info;
+        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
+    uint64_t site;
     int rc;
 
-    if (rule == NULL || !rule->markers) {
+    if (rule == NULL || (o->is_marker && !rule->markers)) {
         return 0;
     }
-    if (t->tried) {
-        rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key,
-                                   &info, err);
-        if (rc != 0) {
-            return rc == ERR_NO_KEY ? 0 : rc;
-        }
-        s3_info_free(&info);
+    rc = find_site(t, &site, err);
+    if (rc != 0) {
+        return rc;
     }
-    return s3_client_delete_object(t->client, t->rules->bucket, t->owed->key,
-                                   err);
+    return site == LINK_SITE_PLAIN ? link_plain_send(t, o, err)
+                                   : link_site_send(t, site, o, err);
 }
 
-int link_transfer(const struct link_transfer *t, struct err *err)
+static int send_change(const struct link_transfer *t, struct err *err)
 {
     struct meta_object o = {0};
     int rc = meta_version_get(t->store->meta, t->bucket, t->owed->key,
@@ -513,9 +83,19 @@ int link_transfer(const struct link_transfer *t, struct err *err)
         return 0; /* it was removed meanwhile */
     }
     if (rc == 0) {
-        rc =
-            o.is_marker ? transfer_marker(t, err) : transfer_object(t, &o, err);
+        rc = send_version(t, &o, err);
     }
     meta_object_free(&o);
+    return rc;
+}
+
+int link_transfer(const struct link_transfer *t, struct err *err)
+{
+    int rc = (t->owed->version & META_OWED_REMOVAL) != 0 ? send_removal(t, err)
+                                                         : send_change(t, err);
+
+    if (rc != 0) { /* the remote may have been upgraded or replaced */
+        atomic_store(t->site, LINK_SITE_UNKNOWN);
+    }
     return rc;
 }

@@ -1,20 +1,17 @@
-/* link_transfer.h: one change of a linked bucket on its way to another store.
+/* link_transfer.h: sends one change of a linked bucket to its remote.
  *
- * What is sent is what the version is now, so ten changes of its tags are one
+ * It sends the present state of the version, so ten changes of its tags are one
  * request. Objects go in their own parts, which gives them the same ETag. The
- * other store gives its own version ids and times; ours travel as metadata:
+ * remote is either another Godwit (link_site.c) or any S3 store (link_plain.c).
  *
- *     x-amz-meta-godwit-source: CLUSTER/VERSION/MILLISECONDS
- *
- * by which a version is found again there. So what was sent before its answer
- * was lost is not sent twice, and what comes back in a circle is known.
- *
- * Threads: a worker's; it waits for the other store.
+ * Threads: a worker's; it waits for the remote.
  */
 #ifndef GODWIT_STORE_LINK_TRANSFER_H
 #define GODWIT_STORE_LINK_TRANSFER_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct err;
 struct meta_owed;
@@ -22,17 +19,24 @@ struct s3_client;
 struct s3_replication;
 struct store;
 
+#define LINK_SITE_UNKNOWN 0 /* the remote has not been asked yet */
+#define LINK_SITE_PLAIN 1   /* it only speaks S3 */
+
 struct link_transfer {
     struct store *store;
     struct s3_client *client;
     const struct s3_replication *rules;
     const char *bucket; /* here */
+    /* The remote bucket's site (replica_name.h), or LINK_SITE_*. The transfers
+     * of a link share it, so that they need not each ask. */
+    atomic_ullong *site;
     const struct meta_owed *owed;
     bool tried; /* it may have been sent before */
 };
 
-/* 0: the other store has it, or is not to have it. ERR_UNAVAILABLE, ERR_BUSY:
- * that store takes nothing now; others are of this change. */
+/* Returns 0 if the remote has the change, or the rules exclude it.
+ * ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED and ERR_FULL mean that the remote
+ * accepts nothing now; other errors concern only this change. */
 int link_transfer(const struct link_transfer *t, struct err *err);
 
 #endif

@@ -522,6 +522,7 @@ def test_links(machines):
     m.run("LINKS.md", "godwit remote add dr", {
         "https://s3.example.org": "http://127.0.0.1:9300",
         "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
+    m.run("LINKS.md", "godwit link add")
     m.run("LINKS.md", "aws --endpoint-url")
     m.run("LINKS.md", "godwit link ls")
     m.until(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 "

@@ -10,6 +10,8 @@ class CutLine:
              the server has done what it was asked
     cut_after: None, or bytes of a request after which the line is cut
     down: connections are refused at once
+    plain: the server does not say that it is a Godwit
+    open: while this event is cleared, PUT requests wait; waiting counts them
     """
 
     def __init__(self, port):
@@ -19,6 +21,10 @@ class CutLine:
         self.cut_after = None
         self.cuts = 0
         self.down = False
+        self.plain = False
+        self.open = threading.Event()
+        self.open.set()
+        self.waiting = 0
         self.lock = threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
@@ -68,6 +74,11 @@ class CutLine:
                 if self.is_cut(data, passed, answers):
                     break
                 passed += len(data)
+                if answers and self.plain:
+                    data = data.replace(b"x-godwit-site", b"x-hidden-name")
+                if data.startswith(b"PUT") and not self.open.is_set():
+                    self.waiting += 1
+                    self.open.wait()
                 b.sendall(data)
         except OSError:
             pass

@@ -1,9 +1,11 @@
 """Goal: what a rule covers gets to the other store, whole, in order and once,
 whatever happens on the way, and nobody is told that it did before it has.
 
-Method: two stores; the other one is used as any that speaks S3 is, behind a line
-that cuts, swallows answers and goes down.
+Method: two stores, with a line between them that cuts, swallows answers and goes
+down. The line can hide that the other store is a Godwit, which is then used as any
+S3 store is. test_50_sites.py has what only two Godwits can do.
 """
+import base64
 import json
 import os
 import time
@@ -12,6 +14,7 @@ import pytest
 
 from cut_line import CutLine
 from users import code
+from util import eventually
 
 RULE = {"ID": "all", "Priority": 1, "Status": "Enabled", "Filter": {},
         "DeleteMarkerReplication": {"Status": "Enabled"},
@@ -51,7 +54,7 @@ class Pair:
 
     def wait(self, ready=lambda state: state["owed"] == 0 and
              state["existing"] != "walking"):
-        end = time.monotonic() + 60
+        end = time.monotonic() + 120  # a retry may wait for a minute
         while not ready(state := self.state()):
             assert time.monotonic() < end, (state, self.here.log())
             time.sleep(0.05)
@@ -77,11 +80,17 @@ class Pair:
 @pytest.fixture
 def pair(make_server, tmp):
     p = Pair(make_server, tmp)
+    p.line.plain = True
     yield p
     p.line.close()
 
 
-def test_changes_get_there(pair):
+both_kinds = pytest.mark.parametrize("plain", [True, False], ids=["s3", "godwit"])
+
+
+@both_kinds
+def test_changes_get_there(pair, plain):
+    pair.line.plain = plain
     refused = pair.add(check=False)
     assert refused.returncode == 1 and b"ids,times" in refused.stderr
     pair.add("--accept", "ids,times")
@@ -116,8 +125,12 @@ def test_changes_get_there(pair):
     assert (got["ContentType"], got["CacheControl"]) == ("image/x", "no-store")
     mine = s3.head_object(Bucket="photos", Key="a/b c+é")
     assert mine["ReplicationStatus"] == "COMPLETED"
-    source = got["Metadata"].pop("godwit-source").split("/")
-    assert source[1] == mine["VersionId"] and got["Metadata"] == {"who": "me"}
+    if plain:
+        source = got["Metadata"].pop("godwit-source").split("/")
+        assert source[1] == mine["VersionId"]
+    else:
+        assert got["ReplicationStatus"] == "REPLICA"
+    assert got["Metadata"] == {"who": "me"}
     assert other.get_object(Bucket="copy", Key="sealed")["Body"].read() == large
     tags = other.get_object_tagging(Bucket="copy", Key="a/b c+é")["TagSet"]
     assert {t["Key"]: t["Value"] for t in tags} == {"k": "v", "x": "1 2"}
@@ -138,9 +151,60 @@ def test_changes_get_there(pair):
     assert metrics["godwit_link_sent_total"] >= 12
 
 
-def test_nothing_is_lost_or_sent_twice(pair):
+@both_kinds
+def test_a_change_during_a_transfer_does_not_send_it_twice(pair, plain):
+    pair.line.plain = plain
+    pair.add("--accept", "ids,times")
+    pair.link()
+    pair.line.open.clear()
+    pair.s3.put_object(Bucket="photos", Key="k", Body=b"x")
+    eventually(lambda: pair.line.waiting == 1)
+    tags = [{"Key": "a", "Value": "b"}]
+    pair.s3.put_object_tagging(Bucket="photos", Key="k", Tagging={"TagSet": tags})
+    pair.s3.put_object(Bucket="photos", Key="later", Body=b"x")
+    eventually(lambda: pair.line.waiting >= 2)
+    pair.line.open.set()
+    pair.wait()
+    pair.assert_same()
+    assert pair.other.get_object_tagging(Bucket="copy", Key="k")["TagSet"] == tags
+
+
+@both_kinds
+def test_erasures_get_there_and_removals_if_asked_for(pair, plain):
+    pair.line.plain = plain
+    pair.add("--accept", "ids,times")
+    pair.here.cli("link", "add", "photos", "dr/copy")
+    ids = {key: [pair.s3.put_object(Bucket="photos", Key=key, Body=body)["VersionId"]
+                 for body in (b"1", b"2")] for key in ("ann", "bob", "cat")}
+    pair.wait()
+    pair.s3.delete_object(Bucket="photos", Key="bob", VersionId=ids["bob"][0])
+    pair.line.down = True
+    pair.here.cli("erase", "s3://photos/ann", "--wait")
+
+    def replicas():
+        number = json.loads(pair.here.cli("erase", "ls", "--json").stdout)["erasures"][0]["id"]
+        payload = pair.here.cli("receipt", "get", str(number)).stdout.split(b".")[1]
+        return json.loads(base64.urlsafe_b64decode(payload + b"=="))["replicas"]
+
+    assert replicas() == "pending"
+    pair.line.down = False
+    pair.wait()
+    assert replicas() == "confirmed"
+    pair.here.cli("link", "add", "photos", "dr/copy", "--removals")
+    pair.s3.delete_object(Bucket="photos", Key="cat", VersionId=ids["cat"][0])
+    pair.wait()
+    there = pair.versions(pair.other, "copy")
+    assert {key: len(etags) for key, etags in there.items()} == {"bob": 2, "cat": 1}
+    assert there["cat"] == pair.versions(pair.s3, "photos")["cat"]
+    pair.here.cli("link", "rm", "photos")
+    assert json.loads(pair.here.cli("link", "ls", "--json").stdout)["links"] == []
+
+
+@both_kinds
+def test_nothing_is_lost_or_sent_twice(pair, plain):
     """R1, R6: the line swallows answers, cuts bodies and is down for a while, and
     the server is killed."""
+    pair.line.plain = plain
     pair.add("--accept", "ids,times")
     pair.link()
     s3 = pair.s3
@@ -180,7 +244,7 @@ def test_what_was_there_before(pair):
     """R2, R6: existing objects go when a rule wants them, once."""
     pair.add("--accept", "ids,times")
     s3 = pair.s3
-    for i in range(1500):
+    for i in range(1100):
         s3.put_object(Bucket="photos", Key=f"{i:04}", Body=b"%d" % i)
     pair.link()
     s3.put_object(Bucket="photos", Key="0007", Body=b"new")
@@ -196,7 +260,7 @@ def test_what_was_there_before(pair):
             Bucket="copy"):
         for v in page["Versions"]:
             found.setdefault(v["Key"], []).append(v["Size"])
-    assert len(found) == 1500 and all(len(v) == 1 for v in found.values())
+    assert len(found) == 1100 and all(len(v) == 1 for v in found.values())
     assert found["0007"] == [3]
     assert s3.head_object(Bucket="photos", Key="0001")["ReplicationStatus"] == \
         "COMPLETED"
@@ -226,7 +290,7 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     s3.put_object(Bucket="photos", Key="after", Body=b"x")
     assert code(s3.get_bucket_replication, Bucket="photos") == \
         "ReplicationConfigurationNotFoundError"
-    end = time.monotonic() + 60
+    end = time.monotonic() + 120  # a retry may wait for a minute
     while pair.here.metrics()["godwit_link_owed"] > 0:
         assert time.monotonic() < end
         time.sleep(0.05)

@@ -136,6 +136,7 @@ static const struct {
     {{"HEAD", 1, 1, 0, {0}}, S3_OP_HeadObject},
     {{"GET", 1, 1, 0, {"attributes"}}, S3_OP_GetObjectAttributes},
     {{"POST", 1, 1, 0, {"restore"}}, S3_OP_RestoreObject},
+    {{"POST", 1, 1, 0, {"godwit-replica"}}, S3_OP_Replica},
     {{"DELETE", 1, 1, 0, {0}}, S3_OP_DeleteObject},
     {{"GET", 1, 1, 0, {"tagging", "versionId=x"}}, S3_OP_GetObjectTagging},
     {{"PUT", 1, 1, 0, {"tagging"}}, S3_OP_PutObjectTagging},

@@ -1,0 +1,213 @@
+#include "gateway/s3/s3_replica.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "gateway/access/s3_access.h"
+#include "gateway/http/request.h"
+#include "gateway/s3/s3_more.h"
+#include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_tags.h"
+#include "store/store.h"
+
+#define AHEAD_MS                                                \
+    (15 * 60 * 1000) /* as far as a signature's time may be off \
+                      */
+
+/* ---- the name ---- */
+
+bool s3_replica_asked(const struct request *r)
+{
+    return request_header(r, REPLICA_HEADER) != NULL;
+}
+
+static bool take_name(struct request *r, struct command_replica *out)
+{
+    const char *text = request_header(r, REPLICA_HEADER);
+
+    if (text == NULL || !replica_name_parse(text, out)) {
+        reply_error(r, S3_InvalidArgument,
+                    REPLICA_HEADER ": must be SITE/NUMBER/MILLISECONDS");
+        return false;
+    }
+    out->here = replica_site(r->store->cluster_id, r->bucket);
+    return true;
+}
+
+/* Later writes are dated after a replica, so it must not be in the future. */
+static bool judge_time(struct request *r, const char *field, uint64_t ms)
+{
+    if (ms > r->time_ms + AHEAD_MS) {
+        reply_error(r, S3_InvalidArgument,
+                    "%s: its time is more than 15 minutes ahead of the "
+                    "receiving store's clock",
+                    field);
+        return false;
+    }
+    return true;
+}
+
+bool s3_replica_take(struct request *r, struct command_more *more)
+{
+    return !s3_replica_asked(r) ||
+           (s3_require(r, "s3:ReplicateObject", r->bucket, r->key) &&
+            take_name(r, &more->replica) &&
+            judge_time(r, REPLICA_HEADER, more->replica.modified_ms));
+}
+
+bool s3_replica_reply_known(struct request *r, int rc)
+{
+    if (rc != ERR_EXISTS || !s3_replica_asked(r)) {
+        return false;
+    }
+    reply_error(r, S3_PreconditionFailed,
+                REPLICA_HEADER ": this version has already arrived");
+    return true;
+}
+
+/* ---- changes other than new objects ---- */
+
+static void reply_known(struct request *r, int rc, bool known,
+                        const struct err *err)
+{
+    if (rc != 0) {
+        reply_err(r, rc, err);
+        return;
+    }
+    reply(r, 200);
+    reply_header(r, "Content-Type", "text/plain");
+    buf_str(&r->reply_body, known ? REPLICA_KNOWN : REPLICA_UNKNOWN);
+}
+
+static void propose(struct request *r)
+{
+    struct err err = {{0}};
+    int rc = request_change_wait(r, &r->proposal, &err);
+
+    reply_known(r, rc == ERR_EXISTS ? 0 : rc,
+                rc == ERR_EXISTS || r->proposal.body != 0, &err);
+}
+
+static void ask(struct request *r, struct command_more *more)
+{
+    struct err err = {{0}};
+    bool known = false;
+    int rc = meta_replica_known(r->store->meta, r->bucket, r->key,
+                                &more->replica, &known, &err);
+
+    reply_known(r, rc, known, &err);
+}
+
+static void delete_one(struct request *r, struct command_more *more)
+{
+    static const struct meta_condition none = {NULL, NULL};
+
+    if (more->replica.how != REPLICA_MARKER ||
+        judge_time(r, REPLICA_HEADER, more->replica.modified_ms)) {
+        command_object_delete(&r->command, r->bucket, r->key, &none,
+                              r->date_ms);
+        command_add_more(&r->command, 0, more);
+        propose(r);
+    }
+}
+
+static void set(struct request *r, enum command_type type,
+                const struct command_more *more)
+{
+    command_object_set(&r->command, type, r->bucket, r->key, more, r->time_ms);
+    propose(r);
+}
+
+static bool take_stamp(struct request *r, struct command_more *more)
+{
+    uint64_t *stamp = &more->replica.stamp;
+
+    return request_param_u64(r, "stamp", 0, 1, REPLICA_STAMP_MAX, stamp) &&
+           judge_time(r, "stamp", *stamp >> REPLICA_STAMP_SHIFT);
+}
+
+static void set_tags(struct request *r, struct command_more *more)
+{
+    char *text = mem_strndup(
+        r->document.len > 0 ? (char *)r->document.data : "", r->document.len);
+    struct s3_tags tags = {0};
+    struct buf stored = {0};
+    struct err err = {{0}};
+    enum s3_error e = s3_tags_query(text, S3_TAGS_OBJECT_MAX, &tags, &err);
+
+    if (e != S3_OK) {
+        reply_error(r, e, "%s", err.text);
+    } else if (take_stamp(r, more)) {
+        s3_tags_write_query(&tags, &stored);
+        more->tags = stored.data;
+        more->tags_len = stored.len;
+        set(r, COMMAND_OBJECT_TAGS, more);
+    }
+    buf_free(&stored);
+    s3_tags_free(&tags);
+    free(text);
+}
+
+static void set_hold(struct request *r, struct command_more *more)
+{
+    uint64_t on;
+
+    if (request_param_u64(r, "on", 0, 0, 1, &on) && take_stamp(r, more)) {
+        more->hold = on != 0;
+        set(r, COMMAND_OBJECT_HOLD, more);
+    }
+}
+
+static void set_retention(struct request *r, struct command_more *more)
+{
+    const char *mode = request_param(r, "mode");
+
+    if (mode == NULL || !s3_lock_mode_parse(mode, &more->lock)) {
+        reply_error(r, S3_InvalidArgument,
+                    "mode: must be GOVERNANCE or COMPLIANCE");
+    } else if (request_param_u64(r, "until", 0, 1, REPLICA_TIME_MAX,
+                                 &more->retain_ms)) {
+        set(r, COMMAND_OBJECT_RETAIN, more);
+    }
+}
+
+/* s3_authorize has already required s3:ReplicateObject. */
+static const struct change {
+    const char *name, *action;
+    enum command_replica_how how;
+    void (*run)(struct request *r, struct command_more *more);
+} changes[] = {
+    {"ask", NULL, 0, ask},
+    {"marker", "s3:ReplicateDelete", REPLICA_MARKER, delete_one},
+    {"remove", "s3:ReplicateDelete", REPLICA_REMOVE, delete_one},
+    {"erase", "s3:ReplicateDelete", REPLICA_ERASE, delete_one},
+    {"tags", "s3:ReplicateTags", 0, set_tags},
+    {"hold", "s3:PutObjectLegalHold", 0, set_hold},
+    {"retention", "s3:PutObjectRetention", 0, set_retention},
+};
+
+void s3_replica(struct request *r)
+{
+    const char *name = request_param(r, REPLICA_SUBRESOURCE);
+
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        const struct change *c = &changes[i];
+        struct command_more more = {.replica.how = (uint8_t)c->how};
+        if (strcmp(name, c->name) != 0) {
+            continue;
+        }
+        if ((c->action == NULL ||
+             s3_require(r, c->action, r->bucket, r->key)) &&
+            take_name(r, &more.replica)) {
+            c->run(r, &more);
+        }
+        return;
+    }
+    reply_error(r, S3_InvalidArgument,
+                REPLICA_SUBRESOURCE
+                ": must be ask, marker, remove, erase, "
+                "tags, hold or retention");
+}

@@ -1,0 +1,43 @@
+#include "store/documents/replica_name.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "crypto/digest.h"
+#include "meta/command/command_link.h"
+
+uint64_t replica_site(const uint8_t cluster_id[16], const char *bucket)
+{
+    uint64_t sum = crc64nvme(0, cluster_id, 16);
+
+    return (crc64nvme(sum, bucket, strlen(bucket)) & INT64_MAX) | 2;
+}
+
+const char *replica_name_text(const struct command_replica *r,
+                              char out[REPLICA_NAME_MAX])
+{
+    snprintf(out, REPLICA_NAME_MAX, "%llu/%llu/%llu",
+             (unsigned long long)r->site, (unsigned long long)r->origin,
+             (unsigned long long)r->modified_ms);
+    return out;
+}
+
+/* Reads a number from 1 to @max that ends with the character @end. */
+static bool take_number(const char **text, char end, uint64_t max,
+                        uint64_t *out)
+{
+    size_t len = strcspn(*text, "/");
+    bool good = (*text)[len] == end && text_u64_n(*text, len, out) &&
+                *out > 0 && *out <= max;
+
+    *text += len + 1;
+    return good;
+}
+
+bool replica_name_parse(const char *text, struct command_replica *out)
+{
+    return take_number(&text, '/', INT64_MAX, &out->site) &&
+           take_number(&text, '/', META_OWED_REMOVAL - 1, &out->origin) &&
+           take_number(&text, '\0', REPLICA_TIME_MAX, &out->modified_ms);
+}

@@ -1,0 +1,313 @@
+/* Sends the bytes and metadata of one version to the remote. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+#include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_attrs.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/link_internal.h"
+#include "store/objects/sse.h"
+#include "store/objects/store_get.h"
+#include "store/store.h"
+
+#define HEADERS_MAX 90 /* of HTTP_HEADERS_MAX; the client adds some */
+#define LOCK "x-amz-object-lock-"
+
+const char *link_retention(const struct meta_object *o)
+{
+    if (o->lock == META_LOCK_NONE || o->retain_ms <= clock_real_ms()) {
+        return NULL;
+    }
+    return o->lock == META_LOCK_COMPLIANCE ? "COMPLIANCE" : "GOVERNANCE";
+}
+
+/* ---- bytes ---- */
+
+/* Some bytes of the object, which may be read more than once. */
+struct source {
+    struct store_get reader;
+    uint64_t begin, size;
+    bool hashing; /* its ETag is no MD5 */
+    struct digest md5;
+    char etag[2 * DIGEST_MAX + 1];
+};
+
+static void open_at(struct source *s, uint64_t at)
+{
+    struct store_get *r = &s->reader;
+
+    store_get_close(r);
+    *r = (struct store_get){.store = r->store,
+                            .object = r->object,
+                            .key = r->key,
+                            .offset = s->begin + at,
+                            .left = s->size - at};
+    if (s->hashing && at == 0) {
+        digest_free(&s->md5);
+        digest_init(&s->md5, DIGEST_MD5);
+    }
+}
+
+static void hash(struct source *s, const void *p, size_t len)
+{
+    uint8_t sum[DIGEST_MAX];
+
+    digest_update(&s->md5, p, len);
+    if (s->reader.left == 0) {
+        text_hex(sum, digest_final(&s->md5, sum), s->etag);
+    }
+}
+
+static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
+                       struct err *err)
+{
+    struct source *s = arg;
+    struct object_bytes b;
+    int rc;
+
+    if (s->reader.offset != s->begin + at || at == 0) {
+        open_at(s, at);
+    }
+    rc = store_get_take(&s->reader, max, &b, err);
+    if (rc != 0) {
+        return rc;
+    }
+    memcpy(p, b.p, b.len);
+    *len = b.len;
+    if (s->hashing) {
+        hash(s, p, b.len);
+    }
+    object_bytes_free(s->reader.store->objects, &b);
+    return 0;
+}
+
+static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
+{
+    s->begin = begin;
+    s->size = size;
+    s->reader.offset = UINT64_MAX; /* to be opened */
+    return (struct s3_body){
+        .fd = -1, .size = size, .read = read_source, .read_arg = s};
+}
+
+/* ---- what is said of it ---- */
+
+struct said {
+    struct http_header list[HEADERS_MAX];
+    size_t count;
+    char until[TEXT_TIME_MAX];
+    char *texts[HEADERS_MAX]; /* that the list has; free() */
+    size_t text_count;
+};
+
+static void say(struct said *s, const char *name, const char *value)
+{
+    if (s->count < HEADERS_MAX) {
+        s->list[s->count++] = (struct http_header){name, value};
+    }
+}
+
+static bool say_attr(void *arg, const char *name, const char *value)
+{
+    struct said *s = arg;
+
+    if (!text_starts(name, S3_ATTRS_HIDDEN) && strcmp(name, LINK_SOURCE) != 0 &&
+        !text_starts(name, "x-amz-checksum-") &&
+        !text_starts(name, "x-amz-server-side-encryption") &&
+        s->text_count + 2 <= HEADERS_MAX) {
+        char **two = &s->texts[s->text_count];
+        two[0] = mem_strdup(name);
+        two[1] = mem_strdup(value);
+        s->text_count += 2;
+        say(s, two[0], two[1]);
+    }
+    return true;
+}
+
+static void say_all(const struct meta_object *o, struct said *s)
+{
+    const char *mode = link_retention(o);
+
+    s3_attrs_each(o->attrs, o->attrs_len, say_attr, s);
+    if (o->tags_len > 0) {
+        s->texts[s->text_count] = mem_strndup((char *)o->tags, o->tags_len);
+        say(s, "x-amz-tagging", s->texts[s->text_count++]);
+    }
+    if (mode != NULL) {
+        say(s, LOCK "mode", mode);
+        say(s, LOCK "retain-until-date", text_iso8601(o->retain_ms, s->until));
+    }
+    if (o->hold) {
+        say(s, LOCK "legal-hold", "ON");
+    }
+}
+
+static void said_free(struct said *s)
+{
+    for (size_t i = 0; i < s->text_count; i++) {
+        free(s->texts[i]);
+    }
+}
+
+/* ---- sending an object ---- */
+
+/* "\"abc\"" and "abc" are one. */
+static bool is_etag(const char *there, const char *here)
+{
+    size_t len = strlen(here);
+
+    there += there[0] == '"';
+    return strncmp(there, here, len) == 0 &&
+           (there[len] == '\0' || there[len] == '"');
+}
+
+/* The store answered @there for what has @here. One that seals by a key of KMS
+ * has ETags that tell nothing; it was sent a checksum, too. */
+static int judge_etag(const struct link_transfer *t, const char *there,
+                      const char *here, struct err *err)
+{
+    struct s3_info info;
+    const char *sealed;
+    bool tells_nothing;
+    int rc;
+
+    if (is_etag(there, here)) {
+        return 0;
+    }
+    rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key, &info,
+                               err);
+    if (rc != 0) {
+        return rc;
+    }
+    sealed =
+        http_response_header(&info.response, "x-amz-server-side-encryption");
+    tells_nothing = sealed != NULL && text_starts(sealed, "aws:kms");
+    s3_info_free(&info);
+    return tells_nothing
+               ? 0
+               : err_set(err, ERR_MISMATCH,
+                         "the store has other bytes: ETag %.80s, not %s", there,
+                         here);
+}
+
+/* Returns true if the upload goes to a Godwit. That refuses a body with the
+ * wrong checksum, so ETags need not be compared. */
+static bool is_replica(const struct s3_put *p)
+{
+    return strcmp(p->headers[0].name, REPLICA_HEADER) == 0;
+}
+
+static int put_whole(const struct link_transfer *t, const struct meta_object *o,
+                     struct s3_put *p, struct source *s, struct err *err)
+{
+    char *etag = NULL;
+    int rc;
+
+    p->body = body_of(s, 0, o->size_bytes);
+    rc = s3_client_put_object(t->client, p, &etag, err);
+    if (rc == 0 && !is_replica(p)) {
+        rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
+    }
+    free(etag);
+    return rc;
+}
+
+static int put_part(const struct link_transfer *t, const struct meta_object *o,
+                    const struct s3_client_upload *u, uint32_t number,
+                    struct source *s, struct s3_part *out, struct err *err)
+{
+    struct meta_part part = {0};
+    struct s3_body body;
+    int rc = meta_part_get(t->store->meta, o->body, number, &part, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    body = body_of(s, part.offset, part.size_bytes);
+    out->number = number;
+    out->size = part.size_bytes;
+    rc = s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
+    meta_part_free(&part);
+    return rc;
+}
+
+static int put_parts(const struct link_transfer *t, const struct meta_object *o,
+                     struct s3_put *p, struct source *s, struct err *err)
+{
+    struct s3_client_upload u = {.bucket = p->bucket, .key = p->key};
+    struct s3_parts parts = {
+        .items = mem_calloc(o->parts, sizeof(struct s3_part)),
+        .count = o->parts};
+    struct s3_info info;
+    char *id = NULL;
+    int rc = s3_client_create_upload(t->client, p, &id, err);
+
+    u.id = id;
+    u.header = is_replica(p) ? &p->headers[0] : NULL;
+    for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
+        rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
+    }
+    if (rc == 0) {
+        rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
+                                       err);
+    }
+    if (rc != 0 && id != NULL) {
+        s3_client_abort_upload(t->client, &u, NULL);
+    }
+    s3_parts_free(&parts);
+    free(id);
+    if (rc != 0 || s->hashing || is_replica(p)) {
+        return rc;
+    }
+    rc = s3_client_head_object(t->client, p->bucket, p->key, &info, err);
+    if (rc == 0) {
+        rc = judge_etag(t, info.etag, o->etag, err);
+        s3_info_free(&info);
+    }
+    return rc;
+}
+
+int link_send_object(const struct link_transfer *t, const struct meta_object *o,
+                     const struct http_header *name, struct err *err)
+{
+    struct said said = {.count = 0};
+    struct s3_put p = {
+        .bucket = t->rules->bucket, .key = t->owed->key, .headers = said.list};
+    struct source s = {.reader = {.store = t->store, .object = o}};
+    uint8_t key[AEAD_KEY];
+    struct sse_how how;
+    int rc = 0;
+
+    sse_how_of(o->attrs, o->attrs_len, &how);
+    if (how.kind == SSE_C) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "only its client has the key (SSE-C)");
+    }
+    if (how.kind != SSE_NONE) {
+        rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
+        s.reader.key = key;
+        s.hashing = how.kind == SSE_KMS;
+    }
+    if (rc == 0) {
+        say(&said, name->name, name->value); /* first: see is_replica */
+        say_all(o, &said);
+        if (how.kind != SSE_NONE) { /* what is sealed here is there */
+            say(&said, "x-amz-server-side-encryption", "AES256");
+        }
+        p.header_count = said.count;
+        rc = o->parts > 0 ? put_parts(t, o, &p, &s, err)
+                          : put_whole(t, o, &p, &s, err);
+        said_free(&said);
+    }
+    store_get_close(&s.reader);
+    digest_free(&s.md5);
+    mem_wipe(key, sizeof key);
+    return rc;
+}

@@ -1,0 +1,187 @@
+"""Goal: two Godwit buckets that are linked to each other end with the same versions
+in the same order, and nothing goes in circles or returns after it was removed.
+
+Method: two stores, with a line in each direction that can go down and swallow
+answers. tests/unit/meta/test_apply_replica.c tries many more histories, with
+clocks that differ.
+"""
+import datetime
+import json
+import os
+import random
+
+import pytest
+
+from cut_line import CutLine
+from users import code
+from util import eventually
+
+NAME = "x-amz-godwit-replica"
+
+
+class Site:
+    def __init__(self, server):
+        self.server = server
+        self.s3 = server.client()
+        self.s3.create_bucket(Bucket="both", ObjectLockEnabledForBucket=True)
+        self.line = CutLine(server.port)  # the way to this site
+
+    def link_to(self, other, tmp):
+        secret = os.path.join(tmp, "secret")
+        with open(secret, "w") as file:
+            file.write(other.server.credentials[1])
+        self.server.cli("remote", "add", "other", "--url",
+                        f"http://127.0.0.1:{other.line.port}", "--access-key",
+                        other.server.credentials[0], "--secret-file", secret,
+                        "--accept", "ids,times")
+        self.server.cli("link", "add", "both", "other", "--removals")
+
+    def link(self):
+        return json.loads(self.server.cli("link", "ls", "--json").stdout)["links"][0]
+
+    def rows(self):
+        found = self.s3.list_object_versions(Bucket="both")
+        rows = found.get("Versions", []) + found.get("DeleteMarkers", [])
+        return sorted(rows, key=lambda row: (row["Key"], row["VersionId"]))
+
+    def content(self):
+        def tags(row):
+            return "ETag" in row and self.s3.get_object_tagging(
+                Bucket="both", Key=row["Key"], VersionId=row["VersionId"])["TagSet"]
+
+        return [(row["Key"], row["LastModified"], row.get("ETag"), row["IsLatest"],
+                 tags(row)) for row in self.rows()]
+
+
+@pytest.fixture
+def sites(make_server, tmp):
+    a, b = Site(make_server()), Site(make_server("--partitions", "2"))
+    a.link_to(b, tmp)
+    b.link_to(a, tmp)
+    yield a, b
+    a.line.close()
+    b.line.close()
+
+
+def settle(a, b):
+    """A site gets a change before the other one stops owing it, and it never makes
+    the first one owe more by passing the change back."""
+    def idle():
+        return all(link["owed"] == 0 and link["existing"] == "done"
+                   for link in (a.link(), b.link(), a.link()))
+
+    eventually(idle, timeout=120, what="both links are idle")
+    assert a.content() == b.content()
+
+
+def change(site, draw):
+    key, rows = f"k{draw.randrange(3)}", site.rows()
+    kind = draw.randrange(6) if rows else 0
+    row = draw.choice(rows) if rows else None
+    if kind < 3:
+        site.s3.put_object(Bucket="both", Key=key,
+                           Body=draw.randbytes(draw.choice((9, 9, 70000))))
+    elif kind == 3:
+        site.s3.delete_object(Bucket="both", Key=key)
+    elif kind == 4:
+        site.s3.delete_object(Bucket="both", Key=row["Key"], VersionId=row["VersionId"])
+        return row["Key"], row["LastModified"], row.get("ETag")
+    elif "ETag" in row:
+        assert code(site.s3.put_object_tagging, Bucket="both", Key=row["Key"],
+                    VersionId=row["VersionId"], Tagging={"TagSet": [
+                        {"Key": "n", "Value": str(draw.randrange(999))}]}
+                    ) in ("OK", "NoSuchVersion")
+    return None
+
+
+def test_sites_that_were_cut_off_end_equal(sites):
+    a, b = sites
+    draw, removed = random.Random(1), set()
+    for down in (False, True, False):
+        for site in sites:
+            site.line.down = down
+            site.line.swallow = 2
+        for _ in range(30):
+            removed.add(change(draw.choice(sites), draw))
+        if down:
+            b.server.kill9()
+            b.server.start()
+    settle(a, b)
+    content = a.content()
+    assert len(content) > 20
+    assert not {row for row in removed if row and row[2]} & {row[:3] for row in content}
+    usage = [json.loads(site.server.cli("usage", "--json").stdout)["buckets"][0]
+             for site in sites]
+    assert [(u["bytes"], u["objects"], u["versions"]) for u in usage[:1]] == \
+        [(u["bytes"], u["objects"], u["versions"]) for u in usage[1:]]
+
+
+def test_an_older_upload_arrives_behind_the_newer_version(sites):
+    a, b = sites
+    a.line.down = b.line.down = True
+    upload = {"Bucket": "both", "Key": "k"}
+    upload["UploadId"] = a.s3.create_multipart_upload(**upload)["UploadId"]
+    part = a.s3.upload_part(**upload, PartNumber=1, Body=b"older")
+    a.s3.complete_multipart_upload(**upload, MultipartUpload={
+        "Parts": [{"ETag": part["ETag"], "PartNumber": 1}]})
+    older = a.rows()[0]["LastModified"]
+    eventually(lambda: datetime.datetime.now(older.tzinfo) - older >
+               datetime.timedelta(milliseconds=5))
+    b.s3.put_object(Bucket="both", Key="k", Body=b"newer")
+    a.line.down = b.line.down = False
+    settle(a, b)
+    for site in sites:
+        assert [site.s3.get_object(Bucket="both", Key="k", VersionId=row["VersionId"])
+                ["Body"].read() for row in site.rows()] == [b"older", b"newer"]
+        assert "Uploads" not in site.s3.list_multipart_uploads(Bucket="both")
+
+
+def test_locks_of_a_replica_go_back_and_keep_it(sites):
+    a, b = sites
+    where = {"Bucket": "both", "Key": "k"}
+    version = a.s3.put_object(**where, Body=b"x")["VersionId"]
+    settle(a, b)
+    until = datetime.datetime(2099, 1, 1, tzinfo=datetime.timezone.utc)
+    b.s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+    b.s3.put_object_retention(**where, Retention={"Mode": "GOVERNANCE",
+                                                  "RetainUntilDate": until})
+    settle(a, b)
+    head = a.s3.head_object(**where)
+    assert (head["ObjectLockLegalHoldStatus"], head["ObjectLockRetainUntilDate"]) == \
+        ("ON", until)
+    a.s3.put_object_legal_hold(**where, LegalHold={"Status": "OFF"})
+    settle(a, b)
+    assert b.s3.head_object(**where)["ObjectLockLegalHoldStatus"] == "OFF"
+
+    # The other site refuses the removal, which delays no new version of the key.
+    a.s3.delete_object(**where, VersionId=version, BypassGovernanceRetention=True)
+    eventually(lambda: "object lock" in a.link()["trouble"])
+    a.s3.put_object(**where, Body=b"y")
+    eventually(lambda: len(b.rows()) == 2)
+
+
+def test_a_replica_needs_permission_and_a_valid_name(make_server):
+    site = Site(make_server())
+    site.line.close()
+    raw = site.server.raw()
+
+    def put(name):
+        return raw.request("PUT", "both", "k", body=b"x", headers={NAME: name})
+
+    for bad in ("", "1/2", "0/2/3", "1/2/3/4", "1/2/-3", "1/2/99999999999999"):
+        reply = put(bad)
+        assert reply.status == 400 and NAME.encode() in reply.body, bad
+    assert [put("1/2/3000").status for _ in range(2)] == [200, 412]
+    assert site.rows()[0]["LastModified"].timestamp() == 3
+
+    site.s3.put_bucket_policy(Bucket="both", Policy=json.dumps({"Statement": [{
+        "Effect": "Deny", "Principal": "*", "Resource": "arn:aws:s3:::both/*",
+        "Action": "s3:ReplicateDelete"}, {
+        "Effect": "Deny", "Principal": "*", "Resource": "arn:aws:s3:::both/no",
+        "Action": "s3:ReplicateObject"}]}))
+    assert raw.request("PUT", "both", "no", body=b"x",
+                       headers={NAME: "1/3/3000"}).status == 403
+    for what, status in (("remove", 403), ("marker", 403), ("ask", 200), ("x", 400)):
+        assert raw.request("POST", "both", "k", query={"godwit-replica": what},
+                           headers={NAME: "1/2/3000"}).status == status
+    assert len(site.rows()) == 1
