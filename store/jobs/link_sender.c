@@ -189,12 +189,13 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
     return any;
 }
 
-/* What became of it says whether the store takes anything. */
+/* The result says whether the remote accepts anything. Transfers that fail
+ * together count as one failure, or a short outage would cause a long pause. */
 static void note_result(struct lane *l, unsigned slot, int rc)
 {
     pthread_mutex_lock(&l->sender->mutex);
     l->flying[slot] = 0;
-    if (is_of_store(rc)) {
+    if (is_of_store(rc) && clock_mono_ms() >= l->next_ms) {
         l->next_ms = clock_mono_ms() +
                      rng_pause_ms(l->fails++, AGAIN_MIN_MS, STORE_AGAIN_MAX_MS);
     } else if (rc == 0) {
@@ -437,7 +438,18 @@ static void read_rows(struct lane *l)
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* Let as many workers run as there are rows, one when the store takes nothing.
+/* Counts the rows that are being sent or wait for a worker. */
+static size_t rows_open(const struct lane *l)
+{
+    size_t open = l->count - l->taken;
+
+    for (unsigned i = 0; i < TRANSFERS; i++) {
+        open += l->flying[i] != 0;
+    }
+    return open;
+}
+
+/* Starts a worker for each row, but only one while the remote accepts nothing.
  */
 static void start_workers(struct lane *l)
 {
@@ -448,7 +460,7 @@ static void start_workers(struct lane *l)
     }
     pthread_mutex_lock(&s->mutex);
     while (l->running < (l->fails > 0 ? 1 : s->width) &&
-           l->running < l->count - l->taken && clock_mono_ms() >= l->next_ms) {
+           l->running < rows_open(l) && clock_mono_ms() >= l->next_ms) {
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
         l->running++;
