@@ -37,6 +37,7 @@ const ICONS = {
   groups: "M6 7.5a2.2 2.2 0 1 0 0-4.4A2.2 2.2 0 0 0 6 7.5zM1.8 13c.6-4 7.8-4 8.4 0M10.5 3.3a2.2 2.2 0 0 1 0 4M12 10c1.2.5 2 1.5 2.2 3",
   encryption: "M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2",
   events: "M4 11V7a4 4 0 0 1 8 0v4l1 1.5H3zM7 14h2",
+  replication: "M2.5 5.5h11L11 3M13.5 10.5h-11L5 13",
   erasures: "M3 4.5h10M6 4.5V2.5h4v2M4.2 4.5l.6 9h6.4l.6-9M6.7 7v4M9.3 7v4",
   audit: "M3.5 2.5h9v11h-9zM6 6h4M6 8.5h4M6 11h2",
   folder: "M2 4h4.5l1.5 1.5h6v7H2z",

@@ -17,6 +17,7 @@ import * as keys from "./keys.js";
 import * as object from "./object.js";
 import * as objects from "./objects.js";
 import * as overview from "./overview.js";
+import * as replication from "./replication.js";
 import * as servers from "./servers.js";
 import * as users from "./users.js";
 
@@ -31,6 +32,7 @@ const menu = [
   ["keys", "Access keys", keys.show, "AdminKeys"],
   ["encryption", "Encryption", encryption.show, "AdminMasterKeys"],
   ["events", "Events", events.show, "AdminEvents"],
+  ["replication", "Replication", replication.show, "AdminLinks"],
   ["erasures", "Erasures", erasures.show, "AdminErasures"],
   ["audit", "Audit log", audit.show, "AdminAudit"],
 ];

@@ -47,6 +47,7 @@
     CONSOLE_SCRIPT(X, overview)                                \
     CONSOLE_SCRIPT(X, policy)                                  \
     CONSOLE_SCRIPT(X, preview)                                 \
+    CONSOLE_SCRIPT(X, replication)                             \
     CONSOLE_SCRIPT(X, rules)                                   \
     CONSOLE_SCRIPT(X, servers)                                 \
     CONSOLE_SCRIPT(X, sha256)                                  \

@@ -729,6 +729,28 @@ def test_a_bucket_tells_a_target(page, store):
     page.sees("No targets yet")
 
 
+def test_a_remote_is_added_and_its_link_is_shown(page, store):
+    """The store is its own remote."""
+    s3 = store.client()
+    for bucket in ("original", "replica"):
+        s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    page.go("#/replication")
+    page.sees("No remotes yet")
+    page.press("Add a remote")
+    page.fill(name="dr", url=store.endpoint, access_key=store.credentials[0],
+              secret=store.credentials[1])
+    page.press("Add")
+    page.sees("No bucket is linked yet")
+    store.cli("link", "add", "original", "dr/replica")
+    s3.put_object(Bucket="original", Key="k", Body=b"x",
+                  SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+    page.sees("SSE-C", "table")
+    store.cli("link", "rm", "original")
+    page.press("Remove dr")
+    page.press("Remove")
+    page.sees("No remotes yet")
+
+
 def test_a_device_gets_a_code(page, store):
     store.client().create_bucket(Bucket="sensors")
     page.go("#/devices")

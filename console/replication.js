@@ -1,0 +1,70 @@
+// Replication: the other stores, and the backlog of each bucket that is linked to one.
+
+import { admin } from "./api.js";
+import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, small, sure,
+  table } from "./dom.js";
+import { ago, count, size, some } from "./format.js";
+
+async function set(r = {}) {
+  const input = (name, more) => h("input", { name, required: true, value: r[name] ?? "", ...more });
+  const saved = await ask({
+    title: r.name ? `Edit ${r.name}` : "Add a remote", verb: r.name ? "Save" : "Add",
+    body: [
+      !r.name && field("Name", input("name", { maxlength: 63, pattern: "[A-Za-z0-9\\-]+" }),
+        "Use letters, digits and hyphens."),
+      field("URL", input("url", { type: "url", placeholder: "https://HOST:PORT" })),
+      field("Region", input("region", { value: r.region ?? "us-east-1" })),
+      field("Access key", input("access_key", { autocomplete: "off" })),
+      field("Secret key", input("secret", { type: "password", autocomplete: "off" }),
+        "The store tests the key before it saves it."),
+      h("p", {}, "The remote gives replicas its own version ids. Unless it is a Godwit store, ",
+        "it also gives them its own times."),
+    ],
+    act: (given) => admin("POST", "remotes", {}, { body: JSON.stringify(
+      { name: r.name, users: r.users ?? "", accept: "ids,times", ...given }) }),
+  });
+  if (saved) changed();
+}
+
+const remove = (name) => sure("Remove", name,
+  "A remote can be removed only if no bucket is linked to it.",
+  () => admin("DELETE", "remotes", { name }));
+
+function state(l) {
+  if (l.failed > 0) {
+    return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
+  }
+  if (l.existing === "walking") return badge("warn", "copying existing objects");
+  return l.owed > 0 ? [badge("warn", "sending"), h("small", {},
+    ` oldest change: ${ago(l.oldest_ms, Date.now())}`)] : badge("good", "up to date");
+}
+
+const linkRow = (l) => [[h("b", {}, l.bucket), h("small", {}, ` to ${l.remote}/${l.target}`)],
+  state(l), count(l.owed), size(l.owed_bytes)];
+const remoteRow = (r) => [h("b", {}, r.name), r.url,
+  [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
+
+export async function show(_, signal) {
+  const body = h("div", {});
+
+  async function look() {
+    const [{ links }, { remotes }] = await Promise.all(
+      ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
+    redraw(body, remotes.length === 0
+      ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
+        "every change in a bucket."))]
+      : [h("h2", {}, "Linked buckets"),
+        links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
+          ["Queued", "number"], ["Size", "number side"]], links.map(linkRow))
+          : h("p", {}, "No bucket is linked yet."),
+        h("p", {}, "To link a bucket, run ",
+          h("code", {}, `godwit link add BUCKET ${remotes[0].name}`), "."),
+        h("h2", {}, "Remotes"),
+        table("Remotes", [["Name", "long"], ["URL", "long"], ["", "do"]], remotes.map(remoteRow))]);
+  }
+
+  await live(look, signal);
+  return { title: "Replication", content: [
+    head("Replication", button("Add a remote", () => set(), "primary")),
+    hint("Clients never wait for a remote. Changes are queued while it is down."), body] };
+}
