@@ -94,13 +94,16 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
 
 
 def leads(c: Cluster, program: str) -> Member:
-    """Restart leaders until one of @program leads."""
+    """Restart leaders until one of @program leads. A rival is stopped first, or two
+    of them could pass the lead back and forth."""
     for _ in range(20):
         leader = c.leader()
         if leader.program == program:
             return leader
-        leader.stop()
-        leader.start()
+        rivals = [m for m in c.live() if m is not leader and m.program != program]
+        for member in [*rivals[:1], leader]:
+            member.stop()
+        c.start_all()
     raise AssertionError(f"no leader runs {program}:\n{c.logs()}")
 
 

@@ -103,10 +103,10 @@ def test_who_empties_chunks_dies():
     with Cluster(3, flags=FLAGS) as c:
         assert c.raw(0).request("PUT", "bucket").status == 200
         known = share_some(c, [f"a{i}" for i in range(200)])
-        leader = c.leader()
+        left, gone = delete_most(c.raw(0), known)
+        await_true(lambda: any(moved(m) for m in c.members), "it has begun")
+        leader = next(m for m in c.members if moved(m))
         there = [m for m in c.members if m is not leader]
-        left, gone = delete_most(there[0].raw(), known)
-        await_true(lambda: moved(leader), "it has begun")
         leader.kill9()
         raw = there[0].raw()
         persist(lambda: raw.put("bucket", "others lead", b""))

@@ -5,6 +5,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from test_08_bad_http import put_head
+from util import eventually
 
 GROUP = 24
 SENT_FIRST = 30000  # bytes that the system takes for a server that stands still
@@ -12,7 +13,7 @@ SENT_FIRST = 30000  # bytes that the system takes for a server that stands still
 
 def put_group(raw, bucket, group, freeze, go_on, headers=()):
     """The server stands still until each connection has sent most of its body.
-    Gives the ETags."""
+    Gives the ETags; None for a put that met an election."""
     ready = threading.Barrier(len(group) + 1)
 
     def put(item):
@@ -24,7 +25,7 @@ def put_group(raw, bucket, group, freeze, go_on, headers=()):
             sock.sendall(body[SENT_FIRST:])
             reply = http.client.HTTPResponse(sock)
             reply.begin()
-            assert reply.status == 200, reply.read()
+            assert reply.status in (200, 503), reply.read()
             return reply.getheader("etag")
 
     with ThreadPoolExecutor(len(group)) as pool:
@@ -36,9 +37,17 @@ def put_group(raw, bucket, group, freeze, go_on, headers=()):
 
 
 def put_together(raw, bucket, bodies, freeze, go_on, headers=()):
-    """Put {key: body}, a group at a time."""
-    items, tags = list(bodies.items()), []
-    for i in range(0, len(items), GROUP):
-        tags += put_group(raw, bucket, items[i:i + GROUP], freeze, go_on,
-                          headers)
-    return tags
+    """Put {key: body}, a group at a time. As S3 clients do, it repeats what was
+    answered with 503."""
+    tags = {}
+
+    def put_missing():
+        items = [item for item in bodies.items() if tags.get(item[0]) is None]
+        for i in range(0, len(items), GROUP):
+            group = items[i:i + GROUP]
+            tags.update(zip(dict(group), put_group(raw, bucket, group, freeze,
+                                                   go_on, headers)))
+        return None not in tags.values()
+
+    eventually(put_missing, timeout=120, what="all puts are accepted")
+    return [tags[key] for key in bodies]

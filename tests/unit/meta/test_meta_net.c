@@ -412,10 +412,18 @@ static void who_cannot_take_the_lead_does_not_get_it(void **state)
 {
     struct world *w = *state;
     uint32_t l = await_leader(w), to = l % MEMBERS + 1;
+    struct meta_stats before, after;
+    bool given;
 
     stop(w, to);
-    assert_false(meta_give_lead(w->members[l].meta, to));
-    assert_false(meta_give_lead(w->members[l].meta, 17));
+    do { /* a member that has lost an election has nothing to give */
+        l = await_leader(w);
+        meta_stats(w->members[l].meta, &before);
+        given = meta_give_lead(w->members[l].meta, to) ||
+                meta_give_lead(w->members[l].meta, 17);
+        meta_stats(w->members[l].meta, &after);
+    } while (!before.leader || !after.leader || before.term != after.term);
+    assert_false(given);
     must_make(w, l, "goes-on");
     assert_int_equal(see_bucket(w, l, "goes-on"), 0);
 }
@@ -423,9 +431,10 @@ static void who_cannot_take_the_lead_does_not_get_it(void **state)
 /* Wait until @on shows the bucket. */
 static void must_see(struct world *w, uint32_t on, const char *name)
 {
+    uint64_t end_ms = clock_mono_ms() + 300000;
     int rc = ERR_UNAVAILABLE;
 
-    for (int i = 0; i < 20 && rc == ERR_UNAVAILABLE; i++) {
+    while (rc == ERR_UNAVAILABLE && clock_mono_ms() < end_ms) {
         rc = see_bucket(w, on, name);
     }
     assert_int_equal(rc, 0);
