@@ -1,4 +1,4 @@
-/* godwit provider: identity providers, by whose tokens programs become a role.
+/* godwit provider: identity providers, and the rules that give people policies.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,60 +7,134 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
+#include "cli/ready_policy.h"
+#include "store/identity/provider.h"
 
-#define TOKEN_MAX 20000
+#define FILE_MAX 20000 /* a token; the server has lower limits for the rest */
 
 struct options {
     struct cli_options common;
     char *data;
     bool json;
-    char *clients;
-    char *token_file;
+    char *oidc, *clients, *secret_file, *jwks, *policy_claim, *scopes;
+    char *ldap, *base, *bind_dn, *bind_password_file, *user_filter, *group_base;
+    bool console, starttls, nested;
+    uint64_t timeout_ms, recheck_ms;
+    char *claim, *group, *user, *attach;
+    char *token_file, *password_file;
 };
+
+#define TEXT(key, field, arg, help) \
+    CLI_ROW(struct options, key, STRING, field, NULL, 0, 0, arg, help)
+#define FLAG(key, field, help) \
+    CLI_ROW(struct options, key, BOOL, field, NULL, 0, 0, NULL, help)
 
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
-    CLI_ROW(struct options, "client-id", STRING, clients, NULL, 0, 0, "LIST",
-            "add: the accepted audiences (aud) of its tokens, separated by "
-            "commas."),
-    CLI_ROW(struct options, "token-file", STRING, token_file, NULL, 0, 0,
-            "FILE", "test: the token."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls, test: print all details as JSON."),
+    TEXT("oidc", oidc, "URL", "add: the issuer of an OpenID Connect provider."),
+    TEXT("client-id", clients, "LIST",
+         "The accepted audiences (aud) of its tokens, separated by commas. The "
+         "console uses the first."),
+    TEXT("client-secret-file", secret_file, "FILE",
+         "The secret of the console's client."),
+    TEXT("jwks", jwks, "FILE|URL",
+         "The issuer's key set, if it cannot be found through the issuer."),
+    TEXT("policy-claim", policy_claim, "CLAIM",
+         "Also give the policies that this claim names."),
+    TEXT("scopes", scopes, "TEXT",
+         "What the console asks for. Default: \"openid profile email\"."),
+    FLAG("console", console,
+         "Show a button in the console. New providers have one unless "
+         "--no-console or --jwks is given."),
+    TEXT("ldap", ldap, "URL", "The address of an LDAP directory."),
+    FLAG("starttls", starttls, "Use StartTLS with an ldap:// address."),
+    TEXT("base", base, "DN", "Where to search for people and groups."),
+    TEXT("bind-dn", bind_dn, "DN",
+         "The account that searches. Default: anonymous."),
+    TEXT("bind-password-file", bind_password_file, "FILE", "Its password."),
+    TEXT("user-filter", user_filter, "FILTER",
+         "Finds a person; %s is the login name. Default: by uid, "
+         "sAMAccountName or userPrincipalName."),
+    TEXT("group-base", group_base, "DN", "Where to search for groups instead."),
+    FLAG("nested", nested, "Count the groups that a person's groups are in."),
+    CLI_ROW(
+        struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
+        "TIME",
+        "How long to wait for an answer. Default: 4s, or 10s for a directory."),
+    CLI_ROW(struct options, "recheck", DURATION, recheck_ms, NULL, 1000, 300000,
+            "TIME",
+            "How often to ask the directory about people with sessions. "
+            "Default: 5m."),
+    TEXT("claim", claim, "CLAIM=VALUE",
+         "map, unmap: tokens with this value; it may end in *."),
+    TEXT("group", group, "DN", "map, unmap: a group of the directory."),
+    TEXT("user", user, "DN|NAME",
+         "map, unmap: the DN of a person. test: a login name."),
+    TEXT("attach", attach, "LIST",
+         "map: managed policies of root's account, or " READY_POLICY_NAMES "."),
+    TEXT("token-file", token_file, "FILE", "test: the token."),
+    TEXT("password-file", password_file, "FILE", "test: the user's password."),
+    FLAG("json", json, "ls, test: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-/* The texts of an array, with commas between. */
-static void print_texts(const char *item, const char *name)
-{
-    size_t count = json_count(item, name);
+/* `set` must tell --no-nested from no flag, so the options are read a second
+ * time, with these flags on. A flag was given if both readings agree. */
+struct flags {
+    bool console, starttls, nested;
+};
+static struct flags from_on;
 
-    for (size_t i = 0; i < count; i++) {
-        char path[32];
-        char *text;
-        snprintf(path, sizeof path, "%s.%zu", name, i);
-        text = json_text(item, path);
-        printf("%s%s", i > 0 ? "," : "", text);
+static void read_flags(int argc, char **argv)
+{
+    char **copy = mem_dup(argv, (size_t)argc * sizeof *argv);
+    struct options o = {.json = false};
+    int rest;
+
+    config_init(table, &o);
+    o.console = o.starttls = o.nested = true;
+    config_args(table, &o, argc - 1, copy + 1, &rest, NULL);
+    from_on = (struct flags){o.console, o.starttls, o.nested};
+    config_free(table, &o);
+    free(copy);
+}
+
+/* ---- printing ---- */
+
+/* Prints the strings of the array @name, with @between them. */
+static void print_texts(const char *item, const char *name, const char *between)
+{
+    const char *one = json_item(item, name, 0);
+
+    for (bool first = true; one != NULL; one = json_next(one), first = false) {
+        char *text = json_text(one, "");
+        fputs(first ? "" : between, stdout);
+        cli_print_name(text);
         free(text);
     }
     putchar('\n');
 }
 
-/* A line for each item of @list: its text @name, and the texts of @texts. */
-static void print_items(const char *json, const char *list, const char *name,
-                        const char *texts)
+static void print_provider(const char *item)
 {
-    const char *item = json_item(json, list, 0);
+    char *name = json_text(item, "name"), *url = json_text(item, "url");
 
-    for (; item != NULL; item = json_next(item)) {
-        char *text = json_text(item, name);
-        printf("%-56s ", text);
-        free(text);
-        print_texts(item, texts);
+    printf("%-12s %-48s ", name[0] != '\0' ? name : "-", url);
+    print_texts(item, "clients", ",");
+    for (const char *rule = json_item(item, "rules", 0); rule != NULL;
+         rule = json_next(rule)) {
+        char *match = json_text(rule, "match");
+        printf("    %s -> ", match);
+        print_texts(rule, "policies", ",");
+        free(match);
     }
+    free(name);
+    free(url);
 }
 
 static int list(const struct options *o, struct err *err)
@@ -72,73 +146,244 @@ static int list(const struct options *o, struct err *err)
     if (rc == 0 && o->json) {
         fputs((const char *)json.data, stdout);
     } else if (rc == 0) {
-        printf("%-56s %s\n", "ISSUER", "CLIENTS");
-        print_items((const char *)json.data, "providers", "url", "clients");
-    }
-    buf_free(&json);
-    return rc;
-}
-
-static void put_clients(struct buf *body, const char *clients)
-{
-    buf_str(body, ",\"clients\":[");
-    while (clients[0] != '\0') {
-        struct buf one = {0};
-        size_t len = strcspn(clients, ",");
-        buf_append(&one, clients, len);
-        buf_char(&one, '\0');
-        put_json_text(body, (const char *)one.data);
-        buf_free(&one);
-        clients += len;
-        if (clients[0] == ',') {
-            buf_char(body, ',');
-            clients++;
+        printf("%-12s %-48s %s\n", "NAME", "URL", "CLIENTS");
+        for (const char *item = json_item((char *)json.data, "providers", 0);
+             item != NULL; item = json_next(item)) {
+            print_provider(item);
         }
     }
-    buf_char(body, ']');
-}
-
-static int add(const struct options *o, const char *url, struct err *err)
-{
-    struct buf json = {0}, body = {0};
-    int rc;
-
-    if (o->clients == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--client-id is needed");
-    }
-    buf_str(&body, "{\"url\":");
-    put_json_text(&body, url);
-    put_clients(&body, o->clients);
-    buf_char(&body, '}');
-    rc = cli_tell(&o->common, o->data, "/-/providers", NULL, body.data,
-                  body.len, &json, err);
-    buf_free(&body);
     buf_free(&json);
     return rc;
 }
 
-static int test(const struct options *o, struct err *err)
+static void print_test(const char *json)
 {
-    struct buf json = {0}, token = {0}, body = {0};
-    int rc = o->token_file == NULL
-                 ? err_set(err, ERR_BAD_INPUT, "--token-file is needed")
-                 : text_file_value(o->token_file, TOKEN_MAX, &token, err);
+    printf("%-12s ", "passed");
+    print_texts(json, "checks", ", ");
+    for (const char *item = json_item(json, "claims", 0); item != NULL;
+         item = json_next(item)) {
+        char *name = json_text(item, "name");
+        printf("%-12s ", "claim");
+        cli_print_name(name);
+        putchar(' ');
+        print_texts(item, "values", "; ");
+        free(name);
+    }
+    if (json_count(json, "policies") > 0) {
+        printf("%-12s ", "rules");
+        print_texts(json, "rules", "; ");
+        printf("%-12s ", "policies");
+        print_texts(json, "policies", ", ");
+    }
+}
 
+/* ---- bodies ---- */
+
+/* Each member is followed by a comma, which post() removes. */
+static void put_given(struct buf *body, const char *name, const char *text)
+{
+    if (text != NULL) {
+        put_json_member(body, name, text, false);
+    }
+}
+
+/* An empty @path gives an empty text, which removes a setting. */
+static int put_file(struct buf *body, const char *name, const char *path,
+                    struct err *err)
+{
+    struct buf text = {0};
+    int rc = path == NULL || path[0] == '\0'
+                 ? 0
+                 : text_file_value(path, FILE_MAX, &text, err);
+
+    if (rc == 0 && path != NULL) {
+        buf_char(&text, '\0');
+        put_json_member(body, name, (const char *)text.data, false);
+    }
+    buf_wipe(&text);
+    return rc;
+}
+
+static void put_list(struct buf *body, const char *name, const char *items)
+{
+    const char *comma = "";
+    char *item;
+
+    buf_printf(body, "\"%s\":[", name);
+    while ((item = provider_list_next(&items)) != NULL) {
+        buf_str(body, comma);
+        put_json_text(body, item);
+        comma = ",";
+        free(item);
+    }
+    buf_str(body, "],");
+}
+
+static void put_flag(struct buf *body, const char *name, bool off, bool on)
+{
+    if (off == on) {
+        put_json_bool(body, name, on, false);
+    }
+}
+
+static int put_settings(const struct options *o, struct buf *body,
+                        struct err *err)
+{
+    bool jwks_is_url = o->jwks != NULL && strstr(o->jwks, "://") != NULL;
+    const char *const files[][2] = {
+        {"client_secret", o->secret_file},
+        {"bind_password", o->bind_password_file},
+        {"ca", o->common.ca},
+        {"jwks", jwks_is_url ? NULL : o->jwks},
+    };
+    int rc = 0;
+
+    put_given(body, "jwks", jwks_is_url ? o->jwks : NULL);
+    put_given(body, "policy_claim", o->policy_claim);
+    put_given(body, "scopes", o->scopes);
+    put_given(body, "base", o->base);
+    put_given(body, "bind_dn", o->bind_dn);
+    put_given(body, "user_filter", o->user_filter);
+    put_given(body, "group_base", o->group_base);
+    put_flag(body, "console", o->console, from_on.console);
+    put_flag(body, "starttls", o->starttls, from_on.starttls);
+    put_flag(body, "nested", o->nested, from_on.nested);
+    if (o->clients != NULL) {
+        put_list(body, "clients", o->clients);
+    }
+    if (o->timeout_ms > 0) {
+        put_json_u64(body, "timeout_ms", o->timeout_ms, false);
+    }
+    if (o->recheck_ms > 0) {
+        put_json_u64(body, "recheck_ms", o->recheck_ms, false);
+    }
+    for (size_t i = 0; i < sizeof files / sizeof files[0] && rc == 0; i++) {
+        rc = put_file(body, files[i][0], files[i][1], err);
+    }
+    return rc;
+}
+
+/* Sends the @members as an object, and wipes them. */
+static int post(const struct cli_options *common, const char *data,
+                const char *path, const char *const *pairs, struct buf *members,
+                struct buf *json, struct err *err)
+{
+    struct buf body = {0}, ignored = {0};
+    int rc;
+
+    buf_char(&body, '{');
+    buf_append(&body, members->data, members->len > 0 ? members->len - 1 : 0);
+    buf_char(&body, '}');
+    rc = cli_tell(common, data, path, pairs, body.data, body.len,
+                  json != NULL ? json : &ignored, err);
+    buf_free(&ignored);
+    buf_wipe(&body);
+    buf_wipe(members);
+    return rc;
+}
+
+/* ---- actions ---- */
+
+static int check_add(const struct options *o, bool by_url, struct err *err)
+{
+    if (by_url + (o->oidc != NULL) + (o->ldap != NULL) != 1) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "add needs either --oidc URL or --ldap URL");
+    }
+    if (o->ldap != NULL && !text_starts(o->ldap, "ldap")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--ldap: must begin with ldaps:// or ldap://");
+    }
+    if (o->ldap != NULL ? o->base == NULL : o->clients == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s is needed",
+                       o->ldap != NULL ? "--base" : "--client-id");
+    }
+    return 0;
+}
+
+/* `set NAME --oidc URL` names a provider that the IAM API has made. */
+static int save(const struct options *o, const char *which, bool is_new,
+                struct err *err)
+{
+    const char *const pairs[] = {"provider", o->oidc != NULL ? o->oidc : which,
+                                 NULL};
+    bool by_url = strstr(which, "://") != NULL;
+    struct cli_options common = o->common;
+    struct buf body = {0};
+    int rc = is_new ? check_add(o, by_url, err) : 0;
+
+    common.ca = NULL; /* it is the provider's */
+    put_given(&body, by_url ? "url" : "name",
+              is_new || o->oidc != NULL ? which : NULL);
+    put_given(&body, "url", o->ldap != NULL ? o->ldap : o->oidc);
     if (rc == 0) {
-        buf_char(&token, '\0');
-        buf_char(&body, '{');
-        put_json_member(&body, "token", (const char *)token.data, true);
-        buf_char(&body, '}');
-        rc = cli_tell(&o->common, o->data, "/-/providers/test", NULL, body.data,
-                      body.len, &json, err);
+        rc = put_settings(o, &body, err);
     }
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-56s %s\n", "GOOD; POLICIES KNOW", "AS");
-        print_items((const char *)json.data, "claims", "name", "values");
+    if (rc == 0) {
+        rc = post(&common, o->data, "/-/providers", is_new ? NULL : pairs,
+                  &body, NULL, err);
     }
-    buf_wipe(&token);
+    buf_wipe(&body);
+    return rc;
+}
+
+static int map(const struct options *o, const char *which, bool removes,
+               struct err *err)
+{
+    struct buf body = {0};
+    char *match;
+
+    if ((o->claim != NULL) + (o->group != NULL) + (o->user != NULL) != 1) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "one of --claim, --group and --user is needed");
+    }
+    if (removes ? o->attach != NULL
+                : o->attach == NULL || !o->attach[strspn(o->attach, ", ")]) {
+        return err_set(err, ERR_BAD_INPUT, "%s",
+                       removes ? "unmap removes a whole rule, and takes no "
+                                 "--attach"
+                               : "--attach is needed");
+    }
+    match = o->group != NULL  ? mem_printf("group=%s", o->group)
+            : o->user != NULL ? mem_printf("user=%s", o->user)
+                              : mem_strdup(o->claim);
+    put_given(&body, "provider", which);
+    put_given(&body, "match", match);
+    put_list(&body, "policies", o->attach);
+    free(match);
+    return post(&o->common, o->data, "/-/providers/rules", NULL, &body, NULL,
+                err);
+}
+
+static int test(const struct options *o, const char *which, struct err *err)
+{
+    struct buf json = {0}, body = {0};
+    char *refusal;
+    int rc = which == NULL && o->token_file == NULL
+                 ? err_set(err, ERR_BAD_INPUT,
+                           "a directory's name or --token-file is needed")
+                 : put_file(&body, "token", o->token_file, err);
+
+    put_given(&body, "provider", which);
+    put_given(&body, "user", o->user);
+    if (rc == 0) {
+        rc = put_file(&body, "password", o->password_file, err);
+    }
+    if (rc == 0) {
+        rc = post(&o->common, o->data, "/-/providers/test", NULL, &body, &json,
+                  err);
+    }
+    if (rc == 0) {
+        if (o->json) {
+            fputs((const char *)json.data, stdout);
+        } else {
+            print_test((const char *)json.data);
+        }
+        fflush(stdout);
+        refusal = json_text((const char *)json.data, "refusal");
+        rc = refusal[0] != '\0' ? err_set(err, ERR_DENIED, "%s", refusal) : 0;
+        free(refusal);
+    }
     buf_wipe(&body);
     buf_free(&json);
     return rc;
@@ -147,41 +392,54 @@ static int test(const struct options *o, struct err *err)
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
+    const char *verb = argv[1], *which = rest == 2 ? argv[2] : NULL;
+    const char *const pairs[] = {"provider", which, NULL};
 
-    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+    if (which == NULL && strcmp(verb, "ls") == 0) {
         return list(o, err);
     }
-    if (rest == 1 && strcmp(argv[1], "test") == 0) {
-        return test(o, err);
+    if (strcmp(verb, "test") == 0) {
+        return test(o, which, err);
     }
-    if (rest == 2 && strcmp(argv[1], "add") == 0) {
-        return add(o, argv[2], err);
+    if (which != NULL && (!strcmp(verb, "add") || !strcmp(verb, "set"))) {
+        return save(o, which, verb[0] == 'a', err);
     }
-    if (rest == 2 && strcmp(argv[1], "rm") == 0) {
-        const char *const pairs[] = {"url", argv[2], NULL};
+    if (which != NULL && (!strcmp(verb, "map") || !strcmp(verb, "unmap"))) {
+        return map(o, which, verb[0] == 'u', err);
+    }
+    if (which != NULL && strcmp(verb, "rm") == 0) {
         return cli_order(&o->common, o->data, "DELETE", "/-/providers", pairs,
                          err);
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, add URL --client-id LIST, rm URL, or test "
-                   "--token-file FILE");
+                   "expected ls, or add, set, map, unmap, test or rm with the "
+                   "provider's name");
 }
 
 static int run(int argc, char **argv)
 {
     struct options o;
 
+    read_flags(argc, argv);
     return cli_do(&cli_provider, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_provider = {
     "provider",
-    "ls | add URL --client-id LIST | rm URL | test --token-file FILE",
-    "manage OpenID Connect identity providers",
-    "URL is the issuer of an OpenID Connect provider. Its tokens can assume "
-    "the roles that trust it (AssumeRoleWithWebIdentity). test checks a token "
-    "in the same way, and names the check that fails or shows the values that "
-    "policy conditions see. The IAM API manages the same providers.",
+    "ls | add NAME | set NAME | map NAME | unmap NAME | test [NAME] | rm NAME",
+    "manage OpenID Connect providers and LDAP directories",
+    "add registers a provider (--oidc and --client-id) or a directory (--ldap "
+    "and --base) without contacting it. set changes the settings that it is "
+    "given; an empty value removes one. For these two, --ca names the "
+    "certificates that the servers trust for the provider, and "
+    "$GODWIT_CA_BUNDLE those for Godwit itself.\n\n"
+    "map gives policies to the people who have a claim or are in a group, and "
+    "unmap removes such a rule. Whoever fits no rule cannot sign in, except to "
+    "a role that trusts the provider. test checks a token, a directory or one "
+    "of its users, and shows the claims, groups and policies, or the check "
+    "that fails.\n\n"
+    "An issuer's URL can stand for NAME. To name a provider that the IAM API "
+    "made, use set NAME --oidc URL.",
     table,
     run,
 };

@@ -74,6 +74,7 @@ paths:
       description: >-
         /-/console/buckets and /-/console/permissions tell the console what the user may use.
         They need a signature but no permission, and may change with the console.
+        /-/console/sign-in names the identity providers, and needs no signature.
       security: []
       responses:
         "200":
@@ -539,10 +540,10 @@ paths:
     get:
       operationId: AdminProviders
       tags: [users]
-      summary: Identity providers, by whose tokens programs become a role
+      summary: OpenID Connect providers and LDAP directories, with their rules
       responses:
         "200":
-          description: "docs/S3.md"
+          description: "docs/SIGNIN.md"
           content:
             application/json:
               schema:
@@ -553,56 +554,72 @@ paths:
     post:
       operationId: AdminProviderPut
       tags: [users]
-      summary: Add a provider
+      summary: Add a provider without contacting it, or change its settings
+      parameters:
+        - {name: provider, in: query, description: "The name or issuer of the one to change; an empty text removes a setting", schema: {type: string}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/ProviderSettings"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminProviderRemove
+      tags: [users]
+      summary: Remove a provider, and end the sessions that its rules gave
+      parameters:
+        - {name: provider, in: query, required: true, description: Its name or issuer, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
+  /-/providers/rules:
+    post:
+      operationId: AdminProviderMap
+      tags: [users]
+      summary: Set the policies of a rule; an empty list removes the rule
       requestBody:
         required: true
         content:
           application/json:
             schema:
-              type: object
-              required: [url, clients]
-              properties:
-                url: {type: string, maxLength: 255, description: Its issuer}
-                clients: {type: array, items: {type: string, maxLength: 255}}
+              allOf:
+                - {$ref: "#/components/schemas/ProviderRule"}
+                - {required: [provider], properties: {provider: {type: string}}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
-        "412": {$ref: "#/components/responses/Error"}
-    delete:
-      operationId: AdminProviderRemove
-      tags: [users]
-      summary: Remove a provider; sessions that began go on
-      parameters:
-        - {name: url, in: query, required: true, schema: {type: string}}
-      responses:
-        "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
   /-/providers/test:
     post:
       operationId: AdminProviderTest
       tags: [users]
-      summary: Judge a token as AssumeRoleWithWebIdentity does
+      summary: Check a token, a directory or one of its users, as a sign-in does
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [token]
               properties:
+                provider: {type: string, description: Needed without a token}
                 token: {type: string, maxLength: 20000}
+                user: {type: string, description: A login name}
+                password: {type: string}
       responses:
         "200":
-          description: What policies know of it
+          description: The checks that passed, and what the rules give
           content:
             application/json:
               schema:
                 type: object
-                required: [provider, subject, audience, claims]
+                required: [provider, checks, claims]
                 properties:
-                  provider: {type: string, description: Its ARN}
+                  provider: {type: string, description: "Its ARN, or a directory's name"}
                   subject: {type: string}
                   audience: {type: string}
+                  checks: {type: array, items: {type: string}}
                   claims:
                     type: array
                     items:
@@ -611,7 +628,11 @@ paths:
                       properties:
                         name: {type: string}
                         values: {type: array, items: {type: string}}
+                  rules: {type: array, items: {type: string}}
+                  policies: {type: array, items: {type: string}}
+                  refusal: {type: string, description: "Why the rules refuse the person, or empty"}
         "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
   /-/remotes:
     get:
       operationId: AdminRemotes
@@ -1399,12 +1420,41 @@ components:
         trouble: {type: string, description: "Why it takes nothing; empty: it does"}
         trouble_ms: {$ref: "#/components/schemas/Ms"}
     Provider:
+      allOf:
+        - {$ref: "#/components/schemas/ProviderSettings"}
+        - required: [name, url, created_ms, clients, has_secret, rules]
+          properties:
+            created_ms: {$ref: "#/components/schemas/Ms"}
+            has_secret: {type: boolean}
+            rules: {type: array, items: {$ref: "#/components/schemas/ProviderRule"}}
+    ProviderSettings:
       type: object
-      required: [url, created_ms, clients]
+      description: "`godwit provider --help` explains each of them"
       properties:
-        url: {type: string}
-        created_ms: {$ref: "#/components/schemas/Ms"}
-        clients: {type: array, items: {type: string}}
+        name: {type: string, maxLength: 32}
+        url: {type: string, maxLength: 255, description: "The issuer, or ldaps://HOST or ldap://HOST"}
+        ca: {type: string, maxLength: 8192, description: Certificates in PEM form}
+        timeout_ms: {type: integer, minimum: 1000, maximum: 60000}
+        clients: {type: array, items: {type: string, maxLength: 255}}
+        client_secret: {type: string, maxLength: 1024, writeOnly: true}
+        jwks: {type: string, maxLength: 8192, description: A key set or its URL}
+        policy_claim: {type: string, maxLength: 255}
+        scopes: {type: string, maxLength: 255}
+        console: {type: boolean}
+        starttls: {type: boolean}
+        base: {type: string, maxLength: 1000}
+        bind_dn: {type: string, maxLength: 1000}
+        bind_password: {type: string, maxLength: 1024, writeOnly: true, description: Must be given again with a new url}
+        user_filter: {type: string, maxLength: 1000}
+        group_base: {type: string, maxLength: 1000}
+        nested: {type: boolean}
+        recheck_ms: {type: integer, minimum: 1000, maximum: 300000}
+    ProviderRule:
+      type: object
+      required: [match, policies]
+      properties:
+        match: {type: string, maxLength: 1024, description: "CLAIM=VALUE; for a directory, group=DN or user=DN"}
+        policies: {type: array, items: {type: string}}
     Remote:
       type: object
       required: [name, url, region, access_key, users, created_ms]

@@ -10,6 +10,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/serve/http.h"
+#include "gateway/signin/signin.h"
 #include "gateway/stop_limit.h"
 #include "gateway/tls_auto.h"
 #include "gateway/tls_cert.h"
@@ -44,6 +45,7 @@ static int start_http(struct gateway *g, struct err *err)
         return rc;
     }
     g->keys = sigv4_keys_new();
+    g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
     rc = http_start(g, &g->http, err);
     if (rc != 0) {
@@ -98,6 +100,7 @@ int gateway_start(const struct server_options *options, struct gateway **out,
         if (g->http != NULL) {
             http_stop(g->http, 0);
         }
+        signin_free(g->signin);
         close_tls(g);
         store_end(g->store);
         gateway_free(g);
@@ -136,6 +139,7 @@ void gateway_stop(struct gateway *g)
     http_stop(g->http, STOP_GRACE_MS);
     stop_limit_set(limit, STOP_MS);
     store_leave(g->store);
+    signin_free(g->signin);
     close_tls(g);
     store_end(g->store);
     gateway_free(g);

@@ -15,6 +15,7 @@
 
 struct http;
 struct job;
+struct signin;
 struct sigv4_keys;
 struct tls_auto;
 struct tls_files;
@@ -25,6 +26,7 @@ struct gateway {
     char *endpoint, *admin_endpoint;
     char control_secret[48];
     struct sigv4_keys *keys;
+    struct signin *signin;
     struct job *control; /* keeps DATA/control */
     struct http *http;
     struct tls_auto *tls;        /* NULL: not --tls auto */

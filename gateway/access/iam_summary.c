@@ -6,6 +6,7 @@
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
+#include "store/identity/provider.h"
 #include "store/store.h"
 
 static void put_entry(struct buf *b, const char *key, uint64_t value)
@@ -21,13 +22,16 @@ static bool put_count(struct iam_call *c, const struct iam_sort *kind,
                       struct buf *b)
 {
     struct meta_user *rows = NULL;
-    size_t count = 0;
+    size_t count = 0, shown = 0;
 
     if (!iam_call_rows(c, kind, &rows, &count)) {
         return false;
     }
+    for (size_t i = 0; i < count; i++) {
+        shown += !provider_is_internal(rows[i].name);
+    }
     iam_call_free_rows(rows, count);
-    put_entry(b, kind->plural, count);
+    put_entry(b, kind->plural, shown);
     return true;
 }
 

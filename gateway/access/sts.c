@@ -13,6 +13,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/sts_form.h"
+#include "gateway/access/sts_person.h"
 #include "gateway/access/sts_web.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
@@ -20,18 +21,31 @@
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"
+#include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
 
 #define WEB_ASKER "-" /* in the place of an access key */
+#define END_TRIES 8   /* when sign-outs of one user race */
 
-bool sts_is(const struct request *r)
+static bool has_form(const struct request *r)
 {
     static const char form[] = "application/x-www-form-urlencoded";
     const char *type = request_header(r, "content-type");
 
+    return type != NULL && strncasecmp(type, form, sizeof form - 1) == 0;
+}
+
+static bool is_in_query(const struct request *r)
+{
+    const char *action = request_param(r, "Action");
+
+    return action != NULL && text_starts(action, "AssumeRoleWith");
+}
+
+bool sts_is(const struct request *r)
+{
     return strcmp(r->method, "POST") == 0 && strcmp(r->path, "/") == 0 &&
-           r->bucket[0] == '\0' && type != NULL &&
-           strncasecmp(type, form, sizeof form - 1) == 0;
+           r->bucket[0] == '\0' && (has_form(r) || is_in_query(r));
 }
 
 bool iam_is(const struct request *r)
@@ -107,13 +121,29 @@ static void log_session(const struct request *r, const struct access_user *u,
              r->web != NULL ? r->web->subject : "-", NULL);
 }
 
-/* Answer with a new session of @u, which acts in @role, or as itself (NULL). */
+/* Appends what the answer says about a person. */
+static void put_person(struct buf *b, const struct request *r)
+{
+    xml_open(b, "AssumedRoleUser");
+    xml_text(b, "AssumedRoleId", r->user->id);
+    xml_text(b, "Arn", r->user->arn);
+    xml_close(b, "AssumedRoleUser");
+    if (r->web != NULL) {
+        xml_text(b, "DisplayName",
+                 web_token_text(r->web, "preferred_username"));
+    }
+}
+
+/* Answers with a new session of @u, which acts in @role, or as itself (NULL).
+ */
 static void make_session(struct request *r, const struct access_user *u,
                          const struct access_user *role,
                          struct session_claims *c)
 {
     const char *action = s3_operation(r->op)->name;
-    const char *by = r->web != NULL ? WEB_ASKER : r->auth.access_key;
+    const char *by = c->kind == SESSION_WEB || c->kind == SESSION_PERSON
+                         ? WEB_ASKER
+                         : r->auth.access_key;
     struct session_keys keys = {{0}, {0}};
     struct err err = {{0}};
     struct buf token = {0};
@@ -126,7 +156,9 @@ static void make_session(struct request *r, const struct access_user *u,
     }
     b = sts_begin(r, action);
     put_credentials(b, &keys, (char *)token.data, c->expires_ms);
-    if (c->kind != SESSION_PLAIN) {
+    if (c->kind == SESSION_PERSON) {
+        put_person(b, r);
+    } else if (c->kind != SESSION_PLAIN) {
         put_role(b, role != NULL ? role : u, c);
     }
     if (r->web != NULL) {
@@ -138,25 +170,42 @@ static void make_session(struct request *r, const struct access_user *u,
     buf_wipe(&token);
 }
 
-static void give_session(struct request *r, const struct sts_form *f)
+static void begin_claims(const struct request *r, const struct sts_form *f,
+                         enum session_kind kind, struct session_claims *c)
 {
-    struct session_claims c = {
+    *c = (struct session_claims){
         .made_ms = r->time_ms,
         .expires_ms = r->time_ms + f->duration_s * 1000,
-        .kind = f->action == STS_WEB_IDENTITY  ? SESSION_WEB
-                : f->action == STS_ASSUME_ROLE ? SESSION_ASSUMED
-                                               : SESSION_PLAIN,
+        .kind = kind,
         .policy_len = f->policy_len,
     };
+    strcpy(c->name, f->name);
+    strcpy(c->policy, f->policy);
+}
+
+static bool keep_token(struct request *r, struct session_claims *c)
+{
+    struct buf context = {0};
+    bool fits;
+
+    web_token_context(r->web, &context);
+    fits = sts_web_keep(r, &context, c);
+    buf_free(&context);
+    return fits;
+}
+
+static void give_session(struct request *r, const struct sts_form *f,
+                         enum session_kind kind)
+{
     struct access_user *role = NULL;
+    struct session_claims c;
     struct err err = {{0}};
     int rc;
 
-    strcpy(c.name, f->name);
-    strcpy(c.policy, f->policy);
-    if ((c.kind != SESSION_PLAIN &&
+    begin_claims(r, f, kind, &c);
+    if ((kind != SESSION_PLAIN &&
          !iam_role_take(r, f->role, f->duration_s, c.role)) ||
-        (r->web != NULL && !sts_web_keep(r, &c))) {
+        (r->web != NULL && !keep_token(r, &c))) {
         return;
     }
     rc = c.role[0] != '\0' ? access_role(r->store, c.role, &role, &err) : 0;
@@ -168,17 +217,96 @@ static void give_session(struct request *r, const struct sts_form *f)
     access_user_free(role);
 }
 
-/* Nobody has signed: the token says who asks. */
+/* r->web is a verified token of @provider. */
+static void give_by_rules(struct request *r, const struct sts_form *f,
+                          const struct record_row *provider)
+{
+    struct session_claims c;
+
+    begin_claims(r, f, SESSION_PERSON, &c);
+    if (text_starts(f->role, "arn:aws:") &&
+        strcmp(f->role, r->web->provider) != 0) {
+        reply_error(r, S3_AccessDenied,
+                    "RoleArn: the token's provider is %.250s",
+                    r->web->provider);
+    } else if (sts_person_by_token(r, provider, r->web, &c)) {
+        make_session(r, r->user, NULL, &c);
+    }
+}
+
+/* Nobody has signed: a token, or a code for one, says who asks. */
 static void give_by_token(struct request *r, const struct sts_form *f)
 {
+    struct record_row provider;
     struct web_token token;
+    struct buf text = {0};
 
-    if (sts_web_take(r, f->token, &token)) {
+    if (f->action == STS_AUTHORIZATION_CODE
+            ? sts_person_redeem(r, f, &text, &token, &provider)
+            : sts_web_take(r, f->token, &token, &provider)) {
         r->web = &token;
-        give_session(r, f);
+        if (sts_form_asks_rules(f->role)) {
+            give_by_rules(r, f, &provider);
+        } else {
+            give_session(r, f, SESSION_WEB);
+        }
         r->web = NULL;
     }
     web_token_free(&token);
+    record_row_free(&provider);
+    buf_wipe(&text);
+}
+
+static void give_by_password(struct request *r, const struct sts_form *f)
+{
+    struct session_claims c;
+
+    begin_claims(r, f, SESSION_PERSON, &c);
+    if (sts_person_by_password(r, f, &c)) {
+        make_session(r, r->user, NULL, &c);
+    }
+}
+
+static int propose_end(struct request *r, struct err *err)
+{
+    for (int i = 0; i < END_TRIES; i++) {
+        int rc;
+        buf_clear(&r->command);
+        rc = sign_out_command(r->store, r->session, r->time_ms, &r->command,
+                              err);
+        if (rc == 0) {
+            rc = request_propose_wait(r, NULL, err);
+        }
+        if (!record_row_is_conflict(rc)) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY, "too many sign-outs of this user at once");
+}
+
+/* A session needs no permission to end itself. */
+static void end_session(struct request *r)
+{
+    struct err err = {{0}};
+    int rc;
+
+    if (r->session == NULL) {
+        reply_error(r, S3_ValidationError,
+                    "EndSession must be signed with temporary credentials");
+        return;
+    }
+    rc = provider_check_format(r->store, &err);
+    if (rc == 0) {
+        rc = propose_end(r, &err);
+    }
+    if (rc == ERR_BUSY) {
+        reply_error(r, S3_SlowDown, "%s", err.text);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        sts_begin(r, "EndSession");
+        sts_end(r, "EndSession");
+    }
 }
 
 static void give_identity(struct request *r)
@@ -195,6 +323,51 @@ static void give_identity(struct request *r)
     sts_end(r, "GetCallerIdentity");
 }
 
+static enum s3_error read_form(const struct request *r, struct sts_form *f,
+                               struct err *err)
+{
+    struct buf text = {0};
+    enum s3_error e;
+
+    buf_str(&text, is_in_query(r) ? r->query : "");
+    if (has_form(r)) {
+        buf_char(&text, '&');
+        buf_append(&text, r->document.data, r->document.len);
+    }
+    e = sts_form_read(text.data, text.len, f, err);
+    buf_wipe(&text);
+    return e;
+}
+
+static void act(struct request *r, const struct sts_form *f)
+{
+    switch (f->action) {
+        case STS_GET_CALLER_IDENTITY: /* needs no permission */
+            give_identity(r);
+            break;
+        case STS_END_SESSION:
+            end_session(r);
+            break;
+        case STS_WEB_IDENTITY:
+        case STS_AUTHORIZATION_CODE:
+            if (check_policy(r, f)) {
+                give_by_token(r, f);
+            }
+            break;
+        case STS_LDAP_IDENTITY:
+            if (check_policy(r, f)) {
+                give_by_password(r, f);
+            }
+            break;
+        default:
+            if (s3_authorize_session(r) && check_policy(r, f)) {
+                give_session(r, f,
+                             f->action == STS_ASSUME_ROLE ? SESSION_ASSUMED
+                                                          : SESSION_PLAIN);
+            }
+    }
+}
+
 /* POST /: which action it is, is known with its body. */
 void sts_post(struct request *r)
 {
@@ -202,30 +375,22 @@ void sts_post(struct request *r)
         [STS_ASSUME_ROLE] = S3_OP_AssumeRole,
         [STS_GET_SESSION_TOKEN] = S3_OP_GetSessionToken,
         [STS_GET_CALLER_IDENTITY] = S3_OP_GetCallerIdentity,
+        [STS_END_SESSION] = S3_OP_EndSession,
         [STS_WEB_IDENTITY] = S3_OP_AssumeRoleWithWebIdentity,
+        [STS_LDAP_IDENTITY] = S3_OP_AssumeRoleWithLDAPIdentity,
+        [STS_AUTHORIZATION_CODE] = S3_OP_AssumeRoleWithAuthorizationCode,
     };
     struct sts_form f;
     struct err err = {{0}};
-    enum s3_error e;
+    enum s3_error e = read_form(r, &f, &err);
 
-    e = sts_form_read(
-        r->document.data != NULL ? r->document.data : (uint8_t *)"",
-        r->document.len, &f, &err);
-    if (f.action != STS_WEB_IDENTITY && !s3_authenticate_sts(r, "sts")) {
-        return;
-    }
-    if (e != S3_OK) {
-        reply_error(r, e, "%s", err.text);
-        return;
-    }
-    r->op = ops[f.action];
-    if (f.action == STS_GET_CALLER_IDENTITY) { /* anyone may know who he is */
-        give_identity(r);
-    } else if (f.action == STS_WEB_IDENTITY) {
-        if (check_policy(r, &f)) {
-            give_by_token(r, &f);
+    if (f.action >= STS_WEB_IDENTITY || s3_authenticate_sts(r, "sts")) {
+        if (e != S3_OK) {
+            reply_error(r, e, "%s", err.text);
+        } else {
+            r->op = ops[f.action];
+            act(r, &f);
         }
-    } else if (s3_authorize_session(r) && check_policy(r, &f)) {
-        give_session(r, &f);
     }
+    mem_wipe(f.secret, sizeof f.secret);
 }

@@ -2,8 +2,10 @@
  *
  * AssumeRole and GetSessionToken give temporary credentials of who asks
  * (session.h), or of a role. AssumeRoleWithWebIdentity is not signed: a token
- * says who asks (sts_web.h). The body is gathered before the signature is
- * judged, which covers its hash.
+ * says who asks (sts_web.h). Nor are AssumeRoleWithLDAPIdentity and the
+ * console's AssumeRoleWithAuthorizationCode (sts_person.h). EndSession ends the
+ * session that signed it. The body is gathered before the signature is judged,
+ * which covers its hash.
  *
  * Source: AWS Security Token Service API Reference. Threads: as request.h.
  */
@@ -14,7 +16,8 @@
 
 struct request;
 
-/* Is it to STS, by its method, path and Content-Type? */
+/* Is it to STS, by its method, path and Content-Type? MinIO's clients put the
+ * actions that nobody signs into the query instead. */
 bool sts_is(const struct request *r);
 /* Is it to IAM (iam_api.c), by the scope of its signature? It is then also
  * sts_is. */

@@ -22,30 +22,67 @@ enum field {
     ROLE,
     NAME,
     EXTERNAL_ID,
-    TOKEN
+    TOKEN,
+    ACCESS_TOKEN,
+    REFRESH_TOKEN,
+    LOGIN,
+    PASSWORD,
+    PROVIDER,
+    CODE,
+    VERIFIER,
+    REDIRECT,
+    FIELDS
 };
 
-#define FIELDS 8
-
-/* ExternalId says whom a role trusts, and narrows nothing. */
+/* ExternalId says whom a role trusts, and narrows nothing. Nor do the two
+ * further tokens that MinIO's clients can send. */
 static const char *const names[FIELDS] = {
-    "Action",  "Version",         "DurationSeconds", "Policy",
-    "RoleArn", "RoleSessionName", "ExternalId",      "WebIdentityToken"};
+    [ACTION] = "Action",
+    [VERSION] = "Version",
+    [DURATION] = "DurationSeconds",
+    [POLICY] = "Policy",
+    [ROLE] = "RoleArn",
+    [NAME] = "RoleSessionName",
+    [EXTERNAL_ID] = "ExternalId",
+    [TOKEN] = "WebIdentityToken",
+    [ACCESS_TOKEN] = "WebIdentityAccessToken",
+    [REFRESH_TOKEN] = "WebIdentityRefreshToken",
+    [LOGIN] = "LDAPUsername",
+    [PASSWORD] = "LDAPPassword",
+    [PROVIDER] = "ConfigName",
+    [CODE] = "Code",
+    [VERIFIER] = "CodeVerifier",
+    [REDIRECT] = "RedirectUri",
+};
 
 static const struct action {
     const char *name;
     uint64_t default_s, max_s;
-    unsigned fields; /* a set of enum field */
+    unsigned fields, needed; /* sets of enum field */
 } actions[] = {
     [STS_ASSUME_ROLE] = {"AssumeRole", DEFAULT_S, 43200,
                          1 << DURATION | 1 << POLICY | 1 << ROLE | 1 << NAME |
-                             1 << EXTERNAL_ID},
+                             1 << EXTERNAL_ID,
+                         0},
     [STS_GET_SESSION_TOKEN] = {"GetSessionToken", DEFAULT_PLAIN_S,
-                               STS_DURATION_MAX_S, 1 << DURATION},
-    [STS_GET_CALLER_IDENTITY] = {"GetCallerIdentity", 0, 0, 0},
+                               STS_DURATION_MAX_S, 1 << DURATION, 0},
+    [STS_GET_CALLER_IDENTITY] = {"GetCallerIdentity", 0, 0, 0, 0},
+    [STS_END_SESSION] = {"EndSession", 0, 0, 0, 0},
     [STS_WEB_IDENTITY] = {"AssumeRoleWithWebIdentity", DEFAULT_S, 43200,
                           1 << DURATION | 1 << POLICY | 1 << ROLE | 1 << NAME |
-                              1 << TOKEN},
+                              1 << TOKEN | 1 << ACCESS_TOKEN |
+                              1 << REFRESH_TOKEN,
+                          1 << TOKEN},
+    [STS_LDAP_IDENTITY] = {"AssumeRoleWithLDAPIdentity", DEFAULT_S, 43200,
+                           1 << DURATION | 1 << POLICY | 1 << LOGIN |
+                               1 << PASSWORD | 1 << PROVIDER,
+                           1 << LOGIN | 1 << PASSWORD},
+    [STS_AUTHORIZATION_CODE] = {"AssumeRoleWithAuthorizationCode", DEFAULT_S,
+                                43200,
+                                1 << DURATION | 1 << PROVIDER | 1 << CODE |
+                                    1 << VERIFIER | 1 << REDIRECT,
+                                1 << PROVIDER | 1 << CODE | 1 << VERIFIER |
+                                    1 << REDIRECT},
 };
 
 #define ACTIONS (sizeof actions / sizeof actions[0])
@@ -166,22 +203,60 @@ static enum s3_error take_texts(const struct fields *f, struct sts_form *out,
     return S3_OK;
 }
 
-/* All of it is needed: no signature says who asks. */
-static enum s3_error take_token(const struct fields *f, struct sts_form *out,
-                                struct err *err)
+bool sts_form_asks_rules(const char *role)
 {
-    static const enum field needed[] = {ROLE, NAME, TOKEN};
+    return role[0] == '\0' || text_starts(role, "arn:minio:iam:") ||
+           strstr(role, ":oidc-provider/") != NULL;
+}
 
-    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++) {
-        if (f->values[needed[i]] == NULL || f->values[needed[i]][0] == '\0') {
-            return invalid(err, needed[i], "Member must not be null");
+static enum s3_error check_needed(const struct fields *f,
+                                  const struct sts_form *form, struct err *err)
+{
+    unsigned needed = actions[form->action].needed;
+
+    if (form->action == STS_WEB_IDENTITY && !sts_form_asks_rules(form->role)) {
+        needed |= 1 << NAME;
+    }
+    for (size_t i = 0; i < FIELDS; i++) {
+        if ((needed >> i & 1) != 0 &&
+            (f->values[i] == NULL || f->values[i][0] == '\0')) {
+            return invalid(err, (enum field)i, "Member must not be null");
         }
     }
-    if (strlen(f->values[TOKEN]) > WEB_TOKEN_MAX) {
-        return invalid(err, TOKEN,
-                       "Member must have length less than or equal to 20000");
+    return S3_OK;
+}
+
+/* The fields that say who asks when there is no signature. */
+static enum s3_error take_identity(const struct fields *f, struct sts_form *out,
+                                   struct err *err)
+{
+    const struct {
+        enum field field;
+        char *to;
+        size_t size;
+    } rows[] = {
+        {TOKEN, out->token, sizeof out->token},
+        {CODE, out->token, sizeof out->token},
+        {LOGIN, out->login, sizeof out->login},
+        {PASSWORD, out->secret, sizeof out->secret},
+        {VERIFIER, out->secret, sizeof out->secret},
+        {PROVIDER, out->provider, sizeof out->provider},
+        {REDIRECT, out->redirect_uri, sizeof out->redirect_uri},
+    };
+    char why[80];
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *value = f->values[rows[i].field];
+        if (value != NULL && strlen(value) >= rows[i].size) {
+            snprintf(why, sizeof why,
+                     "Member must have length less than or equal to %zu",
+                     rows[i].size - 1);
+            return invalid(err, rows[i].field, why);
+        }
+        if (value != NULL) {
+            strcpy(rows[i].to, value);
+        }
     }
-    strcpy(out->token, f->values[TOKEN]);
     return S3_OK;
 }
 
@@ -195,6 +270,8 @@ enum s3_error sts_form_read(const void *p, size_t len, struct sts_form *out,
     *out = (struct sts_form){.action = STS_ASSUME_ROLE};
     if (e == S3_OK) { /* first: others have fields that are not known */
         e = find_action(&form, &out->action, err);
+    } else { /* an action that nobody signs must not be asked for a signature */
+        find_action(&form, &out->action, NULL);
     }
     if (e == S3_OK) {
         e = take_fields(&form, &f, err);
@@ -209,8 +286,11 @@ enum s3_error sts_form_read(const void *p, size_t len, struct sts_form *out,
     if (e == S3_OK) {
         e = take_texts(&f, out, err);
     }
-    if (e == S3_OK && out->action == STS_WEB_IDENTITY) {
-        e = take_token(&f, out, err);
+    if (e == S3_OK) {
+        e = check_needed(&f, out, err);
+    }
+    if (e == S3_OK) {
+        e = take_identity(&f, out, err);
     }
     query_form_free(&form);
     return e;

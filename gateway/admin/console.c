@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "gateway/access/s3_auth.h"
+#include "gateway/admin/console_signin.h"
 #include "gateway/admin/console_user.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
@@ -150,6 +151,8 @@ void admin_console(struct request *r)
         serve_signed(r, console_show_permissions);
     } else if (strcmp(r->path, CONSOLE_PATH "/buckets") == 0) {
         serve_signed(r, console_show_buckets);
+    } else if (strcmp(r->path, CONSOLE_PATH "/sign-in") == 0) {
+        request_in_worker(r, console_show_sign_in);
     } else {
         serve_file(r);
     }

@@ -210,13 +210,6 @@ struct buf *reply_document(struct request *r, int status)
     return &r->reply_body;
 }
 
-static bool is_sts(enum s3_op op)
-{
-    return op == S3_OP_Iam || op == S3_OP_Sts || op == S3_OP_AssumeRole ||
-           op == S3_OP_AssumeRoleWithWebIdentity ||
-           op == S3_OP_GetSessionToken || op == S3_OP_GetCallerIdentity;
-}
-
 /* Was it signed for another region? SDKs that are told ours sign again. */
 static bool wants_region(const struct request *r, enum s3_error e)
 {
@@ -236,7 +229,7 @@ static void reply_error_text(struct request *r, enum s3_error e,
     if (r->err.text[0] == '\0') {
         err_set(&r->err, 0, "%s", message);
     }
-    if (is_sts(r->op)) {
+    if (sts_answers(r->op)) {
         sts_reply_error(r, e, message);
         return;
     }

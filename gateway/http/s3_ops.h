@@ -82,6 +82,7 @@
     X(AdminProviders, NONE, admin_providers)            \
     X(AdminProviderPut, XML, admin_provider_put)        \
     X(AdminProviderRemove, NONE, admin_provider_remove) \
+    X(AdminProviderMap, XML, admin_provider_map)        \
     X(AdminProviderTest, XML, admin_provider_test)
 
 /* Policies of the store's own: admin_policy.c. */
@@ -92,11 +93,14 @@
 
 /* Temporary credentials: sts.h. Sts is one of the others, before it is known
  * which. */
-#define STS_OPS(X)                              \
-    X(Sts, XML, sts_post)                       \
-    X(AssumeRole, XML, sts_post)                \
-    X(AssumeRoleWithWebIdentity, XML, sts_post) \
-    X(GetSessionToken, XML, sts_post)           \
+#define STS_OPS(X)                                    \
+    X(Sts, XML, sts_post)                             \
+    X(AssumeRole, XML, sts_post)                      \
+    X(AssumeRoleWithWebIdentity, XML, sts_post)       \
+    X(AssumeRoleWithLDAPIdentity, XML, sts_post)      \
+    X(AssumeRoleWithAuthorizationCode, XML, sts_post) \
+    X(EndSession, XML, sts_post)                      \
+    X(GetSessionToken, XML, sts_post)                 \
     X(GetCallerIdentity, XML, sts_post)
 
 /* Users of accounts: iam_api.c. */

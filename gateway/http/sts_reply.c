@@ -12,6 +12,20 @@ static const char *xmlns(const struct request *r)
                               : "https://sts.amazonaws.com/doc/2011-06-15/";
 }
 
+static bool is_unsigned(enum s3_op op)
+{
+    return op == S3_OP_AssumeRoleWithWebIdentity ||
+           op == S3_OP_AssumeRoleWithLDAPIdentity ||
+           op == S3_OP_AssumeRoleWithAuthorizationCode;
+}
+
+bool sts_answers(enum s3_op op)
+{
+    return op == S3_OP_Iam || op == S3_OP_Sts || op == S3_OP_AssumeRole ||
+           op == S3_OP_GetSessionToken || op == S3_OP_GetCallerIdentity ||
+           op == S3_OP_EndSession || is_unsigned(op);
+}
+
 /* ---- errors ---- */
 
 /* What STS calls what S3 calls otherwise. */
@@ -26,9 +40,10 @@ static enum s3_error error_of(const struct request *r, enum s3_error e)
             return S3_IncompleteSignature;
         case S3_RequestTimeTooSkewed:
             return S3_SignatureDoesNotMatch;
+        case S3_SignatureDoesNotMatch: /* also a wrong password */
+            return is_unsigned(r->op) ? S3_AccessDenied : e;
         case S3_AccessDenied:
-            return r->auth.access_key[0] == '\0' &&
-                           r->op != S3_OP_AssumeRoleWithWebIdentity
+            return r->auth.access_key[0] == '\0' && !is_unsigned(r->op)
                        ? S3_MissingAuthenticationToken
                        : e;
         default:

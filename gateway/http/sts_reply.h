@@ -6,10 +6,16 @@
 #ifndef GODWIT_GATEWAY_STS_REPLY_H
 #define GODWIT_GATEWAY_STS_REPLY_H
 
+#include <stdbool.h>
+
+#include "gateway/http/s3_ops.h"
 #include "store/documents/s3_error.h"
 
 struct buf;
 struct request;
+
+/* Returns true if @op is answered in this form. */
+bool sts_answers(enum s3_op op);
 
 /* An answer in the form of both: sts_begin, what it says, sts_end. */
 struct buf *sts_begin(struct request *r, const char *action);

@@ -313,6 +313,7 @@ static const struct {
     {"GET", "/-/providers", S3_OP_AdminProviders},
     {"POST", "/-/providers", S3_OP_AdminProviderPut},
     {"DELETE", "/-/providers", S3_OP_AdminProviderRemove},
+    {"POST", "/-/providers/rules", S3_OP_AdminProviderMap},
     {"POST", "/-/providers/test", S3_OP_AdminProviderTest},
     {"GET", "/-/remotes", S3_OP_AdminRemotes},
     {"POST", "/-/remotes", S3_OP_AdminRemotePut},

@@ -17,6 +17,7 @@
 #include "client/http_endpoint.h"
 #include "crypto/jwt.h"
 #include "policy/json_tree.h"
+#include "store/identity/provider.h"
 
 #define WHOLE_MS 4000
 #define DOCUMENT_MAX ((size_t)256 << 10)
@@ -33,10 +34,13 @@ struct named_key {
 struct key_set {
     struct named_key keys[KEYS_MAX];
     size_t count;
+    /* From the discovery document; NULL if it names no usable one. */
+    char *sign_in_page; /* a URL */
+    char *token_path;   /* on the issuer's host */
 };
 
 struct issuer {
-    char *url; /* NULL: this place is free */
+    char *source; /* a hash of its settings; NULL: this place is free */
     struct key_set *set;
     uint64_t fetched_ms; /* when @set was */
     uint64_t asked_ms;   /* for a key that was not known, or in vain; or 0 */
@@ -60,6 +64,8 @@ static void key_set_free(struct key_set *s)
             free(s->keys[i].id);
             jwt_key_free(s->keys[i].key);
         }
+        free(s->sign_in_page);
+        free(s->token_path);
         free(s);
     }
 }
@@ -106,6 +112,28 @@ static int read_set(const struct json_node *root, struct key_set **out,
     }
     *out = s;
     return 0;
+}
+
+static int parse_set(const void *text, size_t len, struct key_set **out,
+                     struct err *err)
+{
+    struct json_tree *tree = NULL;
+    int rc = json_tree_read(text, len, &tree, err);
+
+    if (rc == 0) {
+        rc = read_set(json_tree_root(tree), out, err);
+        json_tree_free(tree);
+    }
+    return rc;
+}
+
+int issuer_check_keys(const void *text, size_t len, struct err *err)
+{
+    struct key_set *set = NULL;
+    int rc = parse_set(text, len, &set, err);
+
+    key_set_free(set);
+    return rc == 0 ? 0 : ERR_BAD_INPUT;
 }
 
 /* ---- asking ---- */
@@ -175,10 +203,77 @@ static int get(struct http_client *c, const char *path, struct json_tree **out,
     return rc == 0 ? 0 : err_wrap(err, ERR_UNAVAILABLE, "%.200s", path);
 }
 
-/* The path of the key set, which @endpoint must have; free(). */
-static int find_set(struct http_client *c, const char *endpoint,
-                    const char *url, const char *path, char **out,
-                    struct err *err)
+/* Connects to the host of @url, and points *@path at the rest of it. */
+static int open_client(const struct record_row *p, const char *url,
+                       struct http_client **out, const char **path,
+                       struct err *err)
+{
+    uint64_t ms = record_row_has(p, PROVIDER_TIMEOUT)
+                      ? record_row_u64(p, PROVIDER_TIMEOUT)
+                      : WHOLE_MS;
+    struct http_client_options options = {.connect_timeout_ms = ms,
+                                          .stall_timeout_ms = ms,
+                                          .whole_timeout_ms = ms};
+    struct provider_ca ca;
+    char *endpoint;
+    int rc = provider_ca_open(p, &ca, err);
+
+    http_url_split(url, &endpoint, path);
+    options.endpoint = endpoint;
+    options.ca_file = ca.path;
+    if (rc == 0) {
+        rc = http_client_new(&options, out, err);
+    }
+    provider_ca_close(&ca);
+    free(endpoint);
+    return rc == 0 ? 0 : ERR_UNAVAILABLE;
+}
+
+/* Returns the path of @url if that is on the host of @issuer, or NULL. */
+static const char *path_at(const char *issuer, const char *url)
+{
+    const char *path, *ignored;
+    char *here, *there;
+    bool same;
+
+    http_url_split(issuer, &here, &ignored);
+    http_url_split(url, &there, &path);
+    same = text_ieq(here, there) && path[0] == '/';
+    free(here);
+    free(there);
+    return same ? path : NULL;
+}
+
+/* A browser is sent to the sign-in page, so it must be a web address. */
+static void take_endpoints(const char *issuer, const struct json_node *root,
+                           struct key_set *set)
+{
+    const char *page = member(root, "authorization_endpoint");
+    const char *token = path_at(issuer, member(root, "token_endpoint"));
+    char *bare = mem_strndup(page, strcspn(page, "?"));
+
+    if (token != NULL && issuer_check_url(bare, NULL) == 0) {
+        set->sign_in_page = mem_strdup(page);
+        set->token_path = mem_strdup(token);
+    }
+    free(bare);
+}
+
+static int get_set(struct http_client *c, const char *path,
+                   struct key_set **out, struct err *err)
+{
+    struct json_tree *tree = NULL;
+    int rc = get(c, path, &tree, err);
+
+    if (rc == 0) {
+        rc = read_set(json_tree_root(tree), out, err);
+        json_tree_free(tree);
+    }
+    return rc;
+}
+
+static int discover(struct http_client *c, const char *url, const char *path,
+                    struct key_set **out, struct err *err)
 {
     size_t len = strlen(path);
     char *target = mem_printf(
@@ -190,52 +285,40 @@ static int find_set(struct http_client *c, const char *endpoint,
     free(target);
     if (rc == 0) {
         const struct json_node *root = json_tree_root(tree);
-        const char *at;
-        char *where;
-        http_url_split(member(root, "jwks_uri"), &where, &at);
+        const char *keys = path_at(url, member(root, "jwks_uri"));
         if (strcmp(member(root, "issuer"), url) != 0) {
             rc = err_set(err, ERR_UNAVAILABLE, "it calls itself \"%.200s\"",
                          member(root, "issuer"));
-        } else if (!text_ieq(where, endpoint) || at[0] != '/') {
+        } else if (keys == NULL) {
             rc = err_set(err, ERR_UNAVAILABLE,
-                         "its keys are at another host, \"%.200s\"",
+                         "its keys are at another host, \"%.200s\"; to trust "
+                         "that, name it with --jwks",
                          member(root, "jwks_uri"));
-        } else {
-            *out = mem_strdup(at);
+        } else if ((rc = get_set(c, keys, out, err)) == 0) {
+            take_endpoints(url, root, *out);
         }
-        free(where);
         json_tree_free(tree);
     }
     return rc;
 }
 
-static int fetch(const char *url, struct key_set **out, struct err *err)
+static int fetch(const struct record_row *p, struct key_set **out,
+                 struct err *err)
 {
-    struct http_client_options options = {.connect_timeout_ms = WHOLE_MS,
-                                          .stall_timeout_ms = WHOLE_MS,
-                                          .whole_timeout_ms = WHOLE_MS};
+    const char *jwks = record_row_text(p, PROVIDER_JWKS), *path;
+    const char *url = jwks[0] != '\0' ? jwks : provider_url(p);
     struct http_client *c = NULL;
-    struct json_tree *tree = NULL;
-    char *endpoint, *set = NULL;
-    const char *path;
     int rc;
 
-    http_url_split(url, &endpoint, &path);
-    options.endpoint = endpoint;
-    rc = http_client_new(&options, &c, err);
-    if (rc == 0) {
-        rc = find_set(c, endpoint, url, path, &set, err);
+    if (jwks[0] == '{') {
+        return parse_set(jwks, strlen(jwks), out, err);
     }
+    rc = open_client(p, url, &c, &path, err);
     if (rc == 0) {
-        rc = get(c, set, &tree, err);
-    }
-    if (rc == 0) {
-        rc = read_set(json_tree_root(tree), out, err);
-        json_tree_free(tree);
+        rc = url == jwks ? get_set(c, path[0] != '\0' ? path : "/", out, err)
+                         : discover(c, url, path, out, err);
     }
     http_client_free(c);
-    free(set);
-    free(endpoint);
     return rc;
 }
 
@@ -252,9 +335,9 @@ struct issuers *issuers_new(void)
 
 static void forget(struct issuer *i)
 {
-    free(i->url);
+    free(i->source);
     key_set_free(i->set);
-    *i = (struct issuer){.url = NULL};
+    *i = (struct issuer){.source = NULL};
 }
 
 void issuers_free(struct issuers *s)
@@ -271,31 +354,31 @@ void issuers_free(struct issuers *s)
 
 /* Its place, or a free one, or that of whose keys are the oldest. NULL: all are
  * being asked. */
-static struct issuer *place_of(struct issuers *s, const char *url)
+static struct issuer *place_of(struct issuers *s, const char *source)
 {
     struct issuer *best = NULL;
 
     for (size_t i = 0; i < ISSUERS_MAX; i++) {
         struct issuer *one = &s->list[i];
-        if (one->url != NULL && strcmp(one->url, url) == 0) {
+        if (one->source != NULL && strcmp(one->source, source) == 0) {
             return one;
         }
         if (!one->fetching &&
             (best == NULL ||
-             (best->url != NULL &&
-              (one->url == NULL || one->fetched_ms < best->fetched_ms)))) {
+             (best->source != NULL &&
+              (one->source == NULL || one->fetched_ms < best->fetched_ms)))) {
             best = one;
         }
     }
     if (best != NULL) {
         forget(best);
-        best->url = mem_strdup(url);
+        best->source = mem_strdup(source);
     }
     return best;
 }
 
 /* By what is known at @now_ms: 0, ERR_MISMATCH, or ERR_NOT_FOUND when there is
- * no such key. */
+ * no such key. Without a token, any fresh key set will do. */
 static int judge(const struct issuer *i, const char *key_id,
                  const struct jwt *t, uint64_t now_ms)
 {
@@ -303,6 +386,9 @@ static int judge(const struct issuer *i, const char *key_id,
 
     if (i->set == NULL || now_ms - i->fetched_ms > GOOD_MS) {
         return rc;
+    }
+    if (t == NULL) {
+        return 0;
     }
     for (size_t k = 0; k < i->set->count; k++) {
         const struct named_key *key = &i->set->keys[k];
@@ -317,8 +403,10 @@ static int judge(const struct issuer *i, const char *key_id,
     return rc;
 }
 
-/* Ask the provider of @i, without the mutex. */
-static void renew(struct issuers *s, struct issuer *i, bool had_keys)
+/* Asks the provider, without the mutex. A pause follows if that fails, or if an
+ * @unknown_key was the reason. */
+static void renew(struct issuers *s, struct issuer *i,
+                  const struct record_row *p, bool unknown_key)
 {
     struct key_set *set = NULL;
     struct err err = {{0}};
@@ -326,14 +414,15 @@ static void renew(struct issuers *s, struct issuer *i, bool had_keys)
 
     i->fetching = true; /* keeps the place */
     pthread_mutex_unlock(&s->mutex);
-    rc = fetch(i->url, &set, &err);
+    rc = fetch(p, &set, &err);
     if (rc != 0) {
-        log_errf(LOG_WARN, "identity provider", "%s: %s", i->url, err.text);
+        log_errf(LOG_WARN, "identity provider", "%s: %s", provider_url(p),
+                 err.text);
     }
     pthread_mutex_lock(&s->mutex);
     i->fetching = false;
     i->trouble = err;
-    i->asked_ms = had_keys || rc != 0 ? clock_elapsed_ms() + 1 : 0;
+    i->asked_ms = unknown_key || rc != 0 ? clock_elapsed_ms() + 1 : 0;
     if (rc == 0) {
         key_set_free(i->set);
         i->set = set;
@@ -355,15 +444,29 @@ static int refuse(const struct issuer *i, int rc, struct err *err)
             : "signature: it does not match the key that the token names");
 }
 
-int issuer_verify(struct issuers *s, const char *url, const char *key_id,
-                  const struct jwt *t, struct err *err)
+/* Changed settings get a new place, so they take effect at once. */
+static void source_of(const struct record_row *p, char out[RECORD_ROW_HASH + 1])
 {
+    char trust[RECORD_ROW_HASH + 1];
+
+    record_row_hash(record_row_text(p, PROVIDER_CA),
+                    record_row_text(p, PROVIDER_JWKS), trust);
+    record_row_hash(provider_url(p), trust, out);
+}
+
+/* Judges @t, which may be NULL, and fetches the keys first if that is needed.
+ * The mutex is held, and *@out is valid until it is released. */
+static int consult(struct issuers *s, const struct record_row *p,
+                   const char *key_id, const struct jwt *t,
+                   const struct key_set **out, struct err *err)
+{
+    char source[RECORD_ROW_HASH + 1];
     struct issuer *i;
     bool asked = false;
-    int rc;
+    int rc = 0;
 
-    pthread_mutex_lock(&s->mutex);
-    while ((i = place_of(s, url)) != NULL) {
+    source_of(p, source);
+    while ((i = place_of(s, source)) != NULL) {
         uint64_t now_ms = clock_elapsed_ms();
         bool old = i->set == NULL || now_ms - i->fetched_ms > REFRESH_MS;
         rc = judge(i, key_id, t, now_ms);
@@ -371,7 +474,6 @@ int issuer_verify(struct issuers *s, const char *url, const char *key_id,
             break;
         }
         if (i->fetching && s->waiting == ISSUER_WAITING_MAX) {
-            pthread_mutex_unlock(&s->mutex);
             return err_set(err, ERR_BUSY, "its keys are being fetched");
         }
         if (i->fetching) {
@@ -380,18 +482,162 @@ int issuer_verify(struct issuers *s, const char *url, const char *key_id,
             s->waiting--;
             continue;
         }
-        if (i->asked_ms != 0 && now_ms - i->asked_ms < ISSUER_PAUSE_MS) {
+        if (i->asked_ms != 0 && now_ms + 1 - i->asked_ms < ISSUER_PAUSE_MS) {
             break;
         }
-        renew(s, i, i->set != NULL);
+        renew(s, i, p, i->set != NULL && rc != 0);
         asked = true;
     }
     if (i == NULL) {
-        rc = err_set(err, ERR_BUSY,
-                     "too many providers' keys are being fetched");
-    } else if (rc != 0) {
-        rc = refuse(i, rc, err);
+        return err_set(err, ERR_BUSY,
+                       "too many providers' keys are being fetched");
+    }
+    *out = i->set;
+    return rc == 0 ? 0 : refuse(i, rc, err);
+}
+
+int issuer_verify(struct issuers *s, const struct record_row *p,
+                  const char *key_id, const struct jwt *t, struct err *err)
+{
+    const struct key_set *set;
+    int rc;
+
+    pthread_mutex_lock(&s->mutex);
+    rc = consult(s, p, key_id, t, &set, err);
+    pthread_mutex_unlock(&s->mutex);
+    return rc;
+}
+
+/* ---- the authorization code flow ---- */
+
+/* Gives the sign-in page if @page is set, and otherwise the token path. */
+static int endpoint_of(struct issuers *s, const struct record_row *p, bool page,
+                       char **out, struct err *err)
+{
+    const struct key_set *set = NULL;
+    int rc;
+
+    pthread_mutex_lock(&s->mutex);
+    rc = consult(s, p, "", NULL, &set, err);
+    if (rc == 0 && set->token_path == NULL) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "its discovery document must name an "
+                     "authorization_endpoint, and a token_endpoint on the "
+                     "issuer's host");
+    } else if (rc == 0) {
+        *out = mem_strdup(page ? set->sign_in_page : set->token_path);
     }
     pthread_mutex_unlock(&s->mutex);
+    return rc;
+}
+
+int issuer_sign_in_page(struct issuers *s, const struct record_row *p,
+                        char **out, struct err *err)
+{
+    return endpoint_of(s, p, true, out, err);
+}
+
+static void put_field(struct buf *b, const char *prefix, const char *value)
+{
+    buf_str(b, prefix);
+    text_uri_encode(b, value, strlen(value), false);
+}
+
+/* RFC 6749, section 2.3.1. */
+static void put_basic(struct buf *b, const struct issuer_code *c)
+{
+    struct buf pair = {0};
+
+    put_field(&pair, "", c->client_id);
+    put_field(&pair, ":", c->secret);
+    buf_str(b, "Basic ");
+    buf_reserve(b, TEXT_BASE64_MAX(pair.len));
+    b->len +=
+        strlen(text_base64(pair.data, pair.len, (char *)b->data + b->len));
+    buf_wipe(&pair);
+}
+
+static int take_token(const struct http_response *r, const struct buf *body,
+                      struct buf *out, struct err *err)
+{
+    struct json_tree *tree = NULL;
+    const struct json_node *root;
+    int rc = 0;
+
+    if (r->status >= 500 || body->len == 0 ||
+        json_tree_read(body->data, body->len, &tree, NULL) != 0) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "its token endpoint answered %d, without a token",
+                       r->status);
+    }
+    root = json_tree_root(tree);
+    if (r->status != 200) {
+        rc = err_set(err, ERR_MISMATCH, "the provider refused the code: %s %s",
+                     member(root, "error"), member(root, "error_description"));
+    } else if (member(root, "id_token")[0] == '\0') {
+        rc = err_set(err, ERR_MISMATCH, "the provider sent no id_token");
+    } else {
+        buf_str(out, member(root, "id_token"));
+    }
+    json_tree_free(tree);
+    return rc;
+}
+
+static int post_code(struct http_client *client, const char *path,
+                     const struct issuer_code *c, struct buf *out,
+                     struct err *err)
+{
+    struct buf form = {0}, basic = {0}, body = {0};
+    struct http_header headers[] = {
+        {"accept", "application/json"},
+        {"content-type", "application/x-www-form-urlencoded"},
+        {"authorization", NULL}};
+    struct http_response response = {0};
+    int rc;
+
+    put_field(&form, "grant_type=authorization_code&code=", c->code);
+    put_field(&form, "&code_verifier=", c->verifier);
+    put_field(&form, "&redirect_uri=", c->redirect_uri);
+    put_field(&form, "&client_id=", c->client_id);
+    put_basic(&basic, c);
+    headers[2].value = (char *)basic.data;
+    rc = http_client_request(client,
+                             &(struct http_request){
+                                 .method = "POST",
+                                 .target = path,
+                                 .headers = headers,
+                                 .header_count = c->secret[0] != '\0' ? 3 : 2,
+                                 .body = form.data,
+                                 .body_len = form.len,
+                                 .sink = take,
+                                 .sink_arg = &body,
+                             },
+                             &response, err);
+    rc = rc != 0 ? err_wrap(err, ERR_UNAVAILABLE, "%.200s", path)
+                 : take_token(&response, body.len > 0 ? &body : &response.body,
+                              out, err);
+    http_response_free(&response);
+    buf_wipe(&form);
+    buf_wipe(&basic);
+    buf_wipe(&body);
+    return rc;
+}
+
+int issuer_redeem(struct issuers *s, const struct record_row *p,
+                  const struct issuer_code *c, struct buf *out, struct err *err)
+{
+    struct http_client *client = NULL;
+    const char *ignored;
+    char *path = NULL;
+    int rc = endpoint_of(s, p, false, &path, err);
+
+    if (rc == 0) {
+        rc = open_client(p, provider_url(p), &client, &ignored, err);
+    }
+    if (rc == 0) {
+        rc = post_code(client, path, c, out, err);
+    }
+    http_client_free(client);
+    free(path);
     return rc;
 }

@@ -1,8 +1,10 @@
 /* issuer.h: fetches and caches the signing keys of OpenID Connect providers.
  *
  * The provider's discovery document names its key set. Both are fetched only
- * from the issuer's own host, without redirects. A request may take 4 s, and a
- * document may have 256 KiB.
+ * from the issuer's own host, without redirects. A request may take 4 s by
+ * default, and a document may have 256 KiB. The provider's settings
+ * (provider.h) can name the key set's URL on any host instead, or hold the key
+ * set itself.
  *
  * The set is fetched again after an hour, and when a token uses an unknown key,
  * but at most once in ISSUER_PAUSE_MS. While the provider is unreachable,
@@ -15,10 +17,13 @@
 #define GODWIT_STORE_ISSUER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
+struct buf;
 struct err;
 struct issuers;
 struct jwt;
+struct record_row;
 
 #define ISSUER_PAUSE_MS 10000
 #define ISSUER_WAITING_MAX 4 /* workers that a silent provider may hold */
@@ -31,11 +36,30 @@ void issuers_free(struct issuers *s); /* accepts NULL */
  * no query or fragment. */
 int issuer_check_url(const char *url, struct err *err);
 
-/* Verifies that the issuer at @url signed @t. @key_id comes from the token's
+/* Returns ERR_BAD_INPUT unless @text is a key set with a usable key. */
+int issuer_check_keys(const void *text, size_t len, struct err *err);
+
+/* Verifies that the provider @p signed @t. @key_id comes from the token's
  * header, or is empty. Returns ERR_MISMATCH for a wrong signature,
  * ERR_UNAVAILABLE if the keys cannot be fetched, and ERR_BUSY if too many
  * threads are waiting for them. */
-int issuer_verify(struct issuers *s, const char *url, const char *key_id,
-                  const struct jwt *t, struct err *err);
+int issuer_verify(struct issuers *s, const struct record_row *p,
+                  const char *key_id, const struct jwt *t, struct err *err);
+
+/* ---- the authorization code flow; errors are as above ---- */
+
+/* Gives the URL of the provider's sign-in page; the caller frees it. */
+int issuer_sign_in_page(struct issuers *s, const struct record_row *p,
+                        char **out, struct err *err);
+
+struct issuer_code {
+    const char *client_id, *secret; /* "" for a public client */
+    const char *code, *verifier, *redirect_uri;
+};
+/* Exchanges a code for an identity token, which it appends to @out without
+ * verifying it. Returns ERR_MISMATCH if the provider refuses the code. */
+int issuer_redeem(struct issuers *s, const struct record_row *p,
+                  const struct issuer_code *c, struct buf *out,
+                  struct err *err);
 
 #endif

@@ -6,11 +6,14 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
+#include "store/identity/person.h"
+#include "store/identity/sign_out.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
@@ -49,6 +52,7 @@ void sessions_free(struct sessions *s)
 void session_free(struct session *s)
 {
     if (s != NULL && atomic_fetch_sub(&s->counted.refs, 1) == 1) {
+        access_user_free(s->person);
         iam_free(s->policy);
         iam_list_free(&s->context);
         mem_wipe(s, sizeof *s);
@@ -145,9 +149,55 @@ int session_find(struct store *store, const char *token, struct session **out,
     return 0;
 }
 
-int session_asker(struct store *store, const struct session *s,
+static struct access_user *share(struct access_user *u)
+{
+    if (u != NULL) {
+        atomic_fetch_add(&u->counted.refs, 1);
+    }
+    return u;
+}
+
+/* Checks that @s has not ended, and gives its person if it has one. The answer
+ * is kept until the catalogue changes. */
+static int check_valid(struct store *store, struct session *s,
+                       struct access_user **person, struct err *err)
+{
+    uint64_t stamp = meta_access_revision(store->meta) + 1;
+    struct access_user *u, *old;
+    bool known, lasting = true;
+    int rc = 0;
+
+    pthread_mutex_lock(&store->sessions->mutex);
+    known = s->valid_at == stamp;
+    u = known ? share(s->person) : NULL;
+    pthread_mutex_unlock(&store->sessions->mutex);
+    if (!known) {
+        rc = sign_out_check(store, s, err);
+    }
+    if (!known && rc == 0 && s->claims.kind == SESSION_PERSON) {
+        rc = person_of_session(store, &s->claims, clock_real_ms(), &u, &lasting,
+                               err);
+    }
+    if (!known && rc == 0 && lasting) {
+        pthread_mutex_lock(&store->sessions->mutex);
+        old = s->person;
+        s->person = share(u);
+        s->valid_at = stamp;
+        pthread_mutex_unlock(&store->sessions->mutex);
+        access_user_free(old);
+    }
+    *person = u;
+    return rc;
+}
+
+int session_asker(struct store *store, struct session *s,
                   struct access_user **out, struct err *err)
 {
+    int rc = check_valid(store, s, out, err);
+
+    if (rc != 0 || s->claims.kind == SESSION_PERSON) {
+        return rc;
+    }
     return s->claims.kind == SESSION_WEB
                ? access_role(store, s->claims.role, out, err)
                : access_user(store, s->claims.access_key, out, err);

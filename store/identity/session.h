@@ -3,7 +3,8 @@
  * A session may do only what both its user and its own policy, if it has one,
  * allow. It ends when it expires, or as soon as its user or the access key that
  * requested it is removed. A web identity's session acts as its role, and ends
- * when that is removed.
+ * when that is removed. A person's session is judged by person.h. Any session
+ * can be ended early (sign_out.h).
  *
  * Decrypted tokens are cached with their compiled policies, because every
  * request repeats its token. Tokens are immutable, so the cache cannot become
@@ -33,6 +34,9 @@ struct session {
     struct iam_policy *policy; /* NULL: nothing narrows it */
     struct iam_list context;   /* keys that policies know, with their values */
     uint8_t id[SESSION_ID];
+    /* What the catalogue said of it, guarded by the mutex of the cache. */
+    uint64_t valid_at;          /* 1 + the revision at which it was not ended */
+    struct access_user *person; /* as of that revision; NULL for other kinds */
 };
 
 struct sessions *sessions_new(void);
@@ -52,9 +56,10 @@ bool session_is_of(const struct store *store, const struct session *s,
 void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);
 
-/* Looks up who requested the session: its user or, for a web identity, its
- * role. Can return ERR_NOT_FOUND. */
-int session_asker(struct store *store, const struct session *s,
+/* Looks up who requested the session: its user, its person or, for a web
+ * identity, its role. Returns ERR_NOT_FOUND if that is gone or the session was
+ * ended. */
+int session_asker(struct store *store, struct session *s,
                   struct access_user **out, struct err *err);
 
 /* Creates a session for @u, requested with @access_key, and appends its token.

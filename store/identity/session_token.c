@@ -21,7 +21,7 @@
 #define CLAIMS_MAX                                                \
     (8 + 8 + 1 + 6 * 4 + 2 * META_ACCESS_KEY_MAX + SESSION_MARK + \
      SESSION_NAME_MAX + SESSION_POLICY_MAX + META_USER_MAX +      \
-     SESSION_CONTEXT_MAX)
+     SESSION_CONTEXT_MAX + 2 * 4 + 8 + SESSION_PERSON_ID + SESSION_GRANT_MAX)
 
 _Static_assert(TEXT_BASE64_MAX(HEAD + CLAIMS_MAX + AEAD_TAG) <=
                    SESSION_TOKEN_MAX,
@@ -93,7 +93,12 @@ void session_claims_put(struct buf *out, const struct session_claims *c)
     put_bytes(out, c->mark, sizeof c->mark);
     put_text(out, c->name);
     put_blob(out, c->policy, c->policy_len);
-    if (c->role[0] != '\0') { /* older ones have none */
+    if (c->kind == SESSION_PERSON) {
+        put_text(out, c->grant.provider);
+        put_text(out, c->grant.person);
+        put_u64(out, c->grant.generation);
+        put_text(out, c->grant.items);
+    } else if (c->role[0] != '\0') { /* older ones have none */
         put_text(out, c->role);
     }
     if (c->context_len > 0) {
@@ -147,7 +152,12 @@ int session_claims_read(const void *p, size_t len, struct session_claims *out,
     take_text(&r, c.name, sizeof c.name);
     take_text(&r, c.policy, sizeof c.policy);
     c.policy_len = strlen(c.policy);
-    if (r.left > 0) {
+    if (c.kind == SESSION_PERSON) {
+        take_text(&r, c.grant.provider, sizeof c.grant.provider);
+        take_text(&r, c.grant.person, sizeof c.grant.person);
+        c.grant.generation = get_u64(&r);
+        take_text(&r, c.grant.items, sizeof c.grant.items);
+    } else if (r.left > 0) {
         take_text(&r, c.role, sizeof c.role);
         r.failed = r.failed || c.role[0] == '\0';
     }

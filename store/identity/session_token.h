@@ -16,7 +16,9 @@
  *                 asked, its user, 16 bytes mark, name, policy; each text as
  *                 u32 length and bytes (base/wire.h); then the role, if there
  *                 is one, and context, if there is any: u32 length, and in it
- *                 texts in turn, the name of a key and its value
+ *                 texts in turn, the name of a key and its value. A person
+ *                 has no role, but a grant in its place: provider, person, u64
+ *                 generation, items
  *     mark        first 16 bytes of HMAC-SHA256(HKDF-Expand(prk, "godwit
  *                 session parent 1"), secret key of who asked): a key that is
  *                 made anew, with another secret, has none of the old sessions.
@@ -45,13 +47,24 @@ struct err;
 #define SESSION_NAME_MAX 64
 #define SESSION_POLICY_MAX 2048 /* AWS: AssumeRole, Policy */
 #define SESSION_CONTEXT_MAX 1024
-#define SESSION_TOKEN_MAX 5120 /* characters */
+#define SESSION_PERSON_ID 32   /* hex digits */
+#define SESSION_GRANT_MAX 1024 /* holds all rules of a provider */
+#define SESSION_TOKEN_MAX 6656 /* characters */
 
 enum session_kind {
     SESSION_ASSUMED = 1,
     SESSION_PLAIN,
-    SESSION_WEB, /* by a token of another party: web_token.h */
+    SESSION_WEB,    /* by a token of another party: web_token.h */
+    SESSION_PERSON, /* by the rules of an identity provider: person.h */
     SESSION_KINDS
+};
+
+/* What a person got from an identity provider. */
+struct session_grant {
+    char provider[META_USER_MAX + 1];   /* its row */
+    char person[SESSION_PERSON_ID + 1]; /* a hash of that and the subject */
+    uint64_t generation;                /* of the person's row, or 0 */
+    char items[SESSION_GRANT_MAX + 1];  /* rules and policies: provider.h */
 };
 
 struct session_claims {
@@ -66,6 +79,7 @@ struct session_claims {
     char role[META_USER_MAX + 1]; /* that it acts in; "": it is its user */
     uint8_t context[SESSION_CONTEXT_MAX]; /* what policies know of it, too */
     size_t context_len;
+    struct session_grant grant; /* of SESSION_PERSON */
 };
 
 /* The credentials that belong to a token. The caller wipes them. */

@@ -66,8 +66,7 @@ static int read_header(struct web_token *t, struct err *err)
                          algorithm);
 }
 
-/* What conditions compare; NULL: it has no such form. */
-static const char *scalar(const struct json_node *n)
+const char *web_scalar(const struct json_node *n)
 {
     return n->kind == JSON_STRING || n->kind == JSON_NUMBER ? n->text
            : n->kind == JSON_TRUE                           ? "true"
@@ -99,7 +98,7 @@ static int add_claim(struct web_token *t, const struct json_node *claim,
     const char **values = mem_calloc(count + 1, sizeof *values);
 
     for (size_t i = 0; i < count; i++, n = n->next) {
-        values[i] = scalar(n);
+        values[i] = web_scalar(n);
         if (values[i] == NULL) { /* conditions cannot ask for it */
             free(values);
             return 0;
@@ -288,7 +287,41 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
     return judge_times(t, (double)now_ms, err);
 }
 
+const char *web_token_text(const struct web_token *t, const char *claim)
+{
+    return text_of(t->claims, claim);
+}
+
+bool web_token_vouches(const struct web_token *t, const char *claim)
+{
+    const struct json_node *n =
+        json_tree_member(json_tree_root(t->claims), "email_verified");
+
+    return strcmp(claim, "email") != 0 || n == NULL || n->kind == JSON_TRUE ||
+           strcmp(n->text, "true") == 0;
+}
+
 /* ---- the session ---- */
+
+void web_token_person_context(const struct web_token *t, struct buf *out)
+{
+    static const char *const kept[] = {"iss",   "sub", "preferred_username",
+                                       "email", "upn", "oid"};
+
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        const char *value = text_of(t->claims, kept[i]);
+        char name[32];
+        if (value[0] != '\0' && web_token_vouches(t, kept[i])) {
+            snprintf(name, sizeof name, "jwt:%s", kept[i]);
+            put_text(out, name);
+            put_text(out, value);
+        }
+    }
+    put_text(out, "jwt:aud");
+    put_text(out, t->audience);
+    put_text(out, "aws:federatedprovider");
+    put_text(out, t->provider);
+}
 
 void web_token_context(const struct web_token *t, struct buf *out)
 {

@@ -25,6 +25,7 @@
 struct buf;
 struct err;
 struct iam_record;
+struct json_node;
 struct json_tree;
 
 #define WEB_TOKEN_MAX 20000      /* characters, as AWS has it */
@@ -65,7 +66,16 @@ void web_token_free(struct web_token *t);
 int web_token_judge(struct web_token *t, const struct iam_record *provider,
                     uint64_t now_ms, struct err *err);
 
-/* Appends the claims that the session keeps (session_token.h). */
+/* Returns a string, number or boolean as text, and NULL for anything else. */
+const char *web_scalar(const struct json_node *n);
+/* Returns a claim that is a string, or "". */
+const char *web_token_text(const struct web_token *t, const char *claim);
+/* Returns false for "email" if the token says that it is not verified. */
+bool web_token_vouches(const struct web_token *t, const char *claim);
+
+/* Appends the claims that the session of a role keeps (session_token.h). */
 void web_token_context(const struct web_token *t, struct buf *out);
+/* The same for the session of a person, whose policies see jwt:CLAIM. */
+void web_token_person_context(const struct web_token *t, struct buf *out);
 
 #endif

@@ -577,5 +577,6 @@ def test_nothing_is_left():
         pytest.skip("only some of the tests above ran")
     left = [(document, command) for document, command in docs.left()
             if command.split()[0] not in ELSEWHERE
-            and not command.startswith("aws_")]
+            and not command.startswith("aws_")
+            and document != "SIGNIN.md"]  # tests/e2e/test_67_*.py run these
     assert not left, "\n".join(f"{d}: {c}" for d, c in left)

@@ -334,11 +334,11 @@ def test_the_command_line_has_the_same_providers(store, root, tmp_path):
         assert root.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)[
             "ClientIDList"] == ["godwit", "two"]
         line = store.cli("provider", "ls").stdout.decode().splitlines()[1]
-        assert line.split() == [issuer.url, "godwit,two"]
+        assert line.split() == ["-", issuer.url, "godwit,two"]
         file = tmp_path / "token"
         file.write_text(issuer.token(groups=["a", "b"]))
         told = store.cli("provider", "test", "--token-file", str(file)).stdout
-        assert [f"{issuer.address}:groups", "a,b"] in [
+        assert ["claim", f"{issuer.address}:groups", "a;", "b"] in [
             line.split() for line in told.decode().splitlines()]
         file.write_text(issuer.token(aud="other"))
         done = store.cli("provider", "test", "--token-file", str(file),

@@ -1,10 +1,15 @@
 """A provider of OpenID Connect on this machine: it gives tokens, rotates its keys,
-shifts its clock, hangs, and lies about where its keys are."""
+shifts its clock, hangs, and lies about where its keys are. Its sign-in page
+lets a browser in at once, by the authorization code flow with PKCE."""
 import base64
+import hashlib
 import http.server
 import json
+import secrets
+import ssl
 import threading
 import time
+from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
@@ -44,15 +49,34 @@ class Key:
         return r.to_bytes(32, "big") + s.to_bytes(32, "big")
 
 
+def send(handler, status, document=None, location=None):
+    body = json.dumps(document).encode() if document else b""
+    try:
+        handler.send_response(status)
+        if location:
+            handler.send_header("Location", location)
+        handler.send_header("Content-Length", str(len(body)))
+        handler.end_headers()
+        handler.wfile.write(body)
+    except OSError:  # who asked has gone
+        pass
+
+
 class Issuer:
-    def __init__(self, path="/realms/corp"):
+    def __init__(self, path="/realms/corp", tls=None, algorithm="RS256"):
+        """@tls: the name, without .pem and .key, of its certificate's files."""
+        self.secret = None   # of the client "godwit"; None: it is public
+        self.person = {}     # the claims of who signs in; None: it refuses
+        self.heeds_pkce = True
+        self.codes = {}      # what each unused code was asked with
+        self.discovery = {}  # replaces members of the discovery document
         self.shift = 0       # seconds that its clock is ahead
         self.hangs = threading.Event()  # set: it answers
         self.hangs.set()
         self.key_url = None  # where it says that its keys are
         self.redirect = None
         self.asked = []      # paths
-        self.key = Key("first")
+        self.key = Key("first", algorithm)
         self.published = [self.key]
         issuer = self
 
@@ -62,35 +86,68 @@ class Issuer:
                 issuer.hangs.wait()
                 issuer.answer(self)
 
+            def do_POST(self):
+                issuer.asked.append(self.path)
+                issuer.redeem(self)
+
             def log_message(self, *args):
                 pass
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads = True
         self.address = f"127.0.0.1:{self.server.server_port}{path}"
-        self.url = f"http://{self.address}"
+        self.url = f"{'https' if tls else 'http'}://{self.address}"
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(tls + ".pem", tls + ".key")
+            self.server.socket = context.wrap_socket(self.server.socket,
+                                                     server_side=True)
         threading.Thread(target=self.server.serve_forever, args=(0.01,),
                          daemon=True).start()
 
     def answer(self, handler):
+        url = urlsplit(handler.path)
         if self.redirect:
-            handler.send_response(302)
-            handler.send_header("Location", self.redirect)
-            handler.send_header("Content-Length", "0")
-            handler.end_headers()
-            return
-        body = json.dumps(
-            {"keys": [k.jwk() for k in self.published]}
-            if handler.path.endswith("/keys") else
-            {"issuer": self.url,
-             "jwks_uri": self.key_url or self.url + "/keys"}).encode()
-        handler.send_response(200)
-        handler.send_header("Content-Length", str(len(body)))
-        handler.end_headers()
-        try:
-            handler.wfile.write(body)
-        except OSError:  # who asked has gone
-            pass
+            send(handler, 302, location=self.redirect)
+        elif url.path.endswith("/auth"):
+            send(handler, 302, location=self.sign_in(dict(parse_qsl(url.query))))
+        elif url.path.endswith("/keys"):
+            send(handler, 200, self.key_set())
+        else:
+            send(handler, 200, {
+                "issuer": self.url, "jwks_uri": self.key_url or self.url + "/keys",
+                "authorization_endpoint": self.url + "/auth",
+                "token_endpoint": self.url + "/token", **self.discovery})
+
+    def key_set(self):
+        return {"keys": [k.jwk() for k in self.published]}
+
+    def sign_in(self, asked):
+        """Where the browser is sent back to."""
+        answer = {"state": asked["state"], "iss": self.url}
+        if self.person is None or "openid" not in asked["scope"].split():
+            answer["error"] = "access_denied"
+        else:
+            answer["code"] = secrets.token_urlsafe()
+            self.codes[answer["code"]] = asked
+        return f"{asked['redirect_uri']}?{urlencode(answer)}"
+
+    def redeem(self, handler):
+        form = dict(parse_qsl(handler.rfile.read(
+            int(handler.headers["Content-Length"])).decode()))
+        basic = self.secret and "Basic " + base64.b64encode(
+            f"godwit:{quote(self.secret, safe='')}".encode()).decode()
+        asked = self.codes.pop(form["code"], None)
+        challenge = b64(hashlib.sha256(form["code_verifier"].encode()).digest())
+        if handler.headers["Authorization"] != basic:
+            send(handler, 401, {"error": "invalid_client"})
+        elif (not asked or form["redirect_uri"] != asked["redirect_uri"]
+              or self.heeds_pkce and (challenge, "S256") != (
+                  asked["code_challenge"], asked["code_challenge_method"])):
+            send(handler, 400, {"error": "invalid_grant"})
+        else:
+            send(handler, 200, {"id_token": self.token(**{
+                "aud": asked["client_id"], "nonce": asked["nonce"], **self.person})})
 
     def rotate(self, algorithm="RS256"):
         """From now on another key signs, and it alone is published."""

@@ -19,6 +19,7 @@
 
 #define V "&Version=2011-06-15"
 #define ROLE "Action=AssumeRole" V
+#define LDAP "Action=AssumeRoleWithLDAPIdentity" V
 #define WEB "Action=AssumeRoleWithWebIdentity" V
 
 static enum s3_error read_form(const char *s, struct sts_form *f,
@@ -97,6 +98,16 @@ static void what_is_wrong_is_named(void **state)
          "WebIdentityToken"},
         {WEB "&RoleArn=a&WebIdentityToken=x", S3_ValidationError,
          "RoleSessionName"},
+        {LDAP "&LDAPUsername=ann", S3_ValidationError, "LDAPPassword"},
+        {LDAP "&LDAPUsername=ann&LDAPPassword=", S3_ValidationError,
+         "LDAPPassword"},
+        {LDAP "&LDAPUsername=&LDAPPassword=x", S3_ValidationError,
+         "LDAPUsername"},
+        {LDAP "&LDAPUsername=a&LDAPPassword=x&RoleArn=x", S3_ValidationError,
+         "RoleArn"},
+        {"Action=AssumeRoleWithAuthorizationCode&ConfigName=a&Code=b&"
+         "RedirectUri=c" V,
+         S3_ValidationError, "CodeVerifier"},
         {WEB "&ProviderId=x", S3_ValidationError, "ProviderId"},
     };
 

@@ -77,6 +77,29 @@ static void the_largest_claims_fit(void **state)
     buf_free(&token);
 }
 
+static void the_largest_grant_fits(void **state)
+{
+    struct session_claims c = claims(SESSION_POLICY_MAX), got;
+    uint8_t got_id[SESSION_ID];
+    struct buf token = {0};
+
+    (void)state;
+    c.kind = SESSION_PERSON;
+    c.context_len = sizeof c.context;
+    c.grant.generation = UINT64_MAX;
+    memset(c.access_key, 'k', sizeof c.access_key - 1);
+    memset(c.user, 'u', sizeof c.user - 1);
+    memset(c.name, 'n', sizeof c.name - 1);
+    memset(c.grant.provider, 'p', sizeof c.grant.provider - 1);
+    memset(c.grant.person, '0', sizeof c.grant.person - 1);
+    memset(c.grant.items, 'i', sizeof c.grant.items - 1);
+    session_token_seal(root, id, &c, &token);
+    assert_int_equal(
+        session_token_open(root, (char *)token.data, got_id, &got, NULL), 0);
+    assert_memory_equal(&got, &c, sizeof c);
+    buf_free(&token);
+}
+
 /* Of a web identity: a role, and what policies know of it. */
 static void a_context_is_kept(void **state)
 {
@@ -237,6 +260,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_sealed_opens),
         cmocka_unit_test(the_largest_claims_fit),
+        cmocka_unit_test(the_largest_grant_fits),
         cmocka_unit_test(a_context_is_kept),
         cmocka_unit_test(no_other_token_opens),
         cmocka_unit_test(claims_have_one_form),

@@ -1,0 +1,83 @@
+#include "gateway/admin/console_signin.h"
+
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "gateway/access/sts_web.h"
+#include "gateway/gateway_internal.h"
+#include "gateway/http/request.h"
+#include "gateway/signin/provider_settings.h"
+#include "gateway/signin/signin.h"
+#include "store/identity/issuer.h"
+#include "store/identity/provider.h"
+
+#define SCOPES "openid profile email"
+
+/* Root must be able to sign in while the catalogue cannot be read, so the page
+ * then offers only access keys. */
+static void show_offers(struct request *r)
+{
+    struct buf *b = &r->reply_body, directories = {0}, buttons = {0};
+    struct err err = {{0}};
+
+    if (atomic_load(&r->store->ready)) {
+        signin_offers(r->gateway->signin, &directories, &buttons, &err);
+    }
+    reply_json(r);
+    buf_str(b, "{\"directories\":");
+    provider_settings_put_list(b, (const char *)directories.data);
+    buf_str(b, ",\"providers\":");
+    provider_settings_put_list(b, (const char *)buttons.data);
+    buf_str(b, "}\n");
+    buf_free(&directories);
+    buf_free(&buttons);
+}
+
+static void show_provider(struct request *r, const char *name)
+{
+    struct buf *b = &r->reply_body;
+    struct record_row p;
+    struct err err = {{0}};
+    char *page = NULL;
+    int rc = signin_provider(r->gateway->signin, name, &p, &err);
+
+    if (rc == 0 && provider_is_directory(&p)) {
+        rc = err_set(&err, ERR_NOT_FOUND, "%s is a directory", name);
+    }
+    if (rc == 0) {
+        rc = issuer_sign_in_page(r->store->issuers, &p, &page, &err);
+    }
+    if (rc == ERR_NOT_FOUND) {
+        reply_error(r, S3_NotFound, "%s", err.text);
+    } else if (rc != 0) {
+        sts_web_refuse(r, ERR_UNAVAILABLE, &err);
+    } else {
+        reply_json(r);
+        buf_char(b, '{');
+        put_json_member(b, "page", page, false);
+        put_json_member(b, "issuer", provider_url(&p), false);
+        put_json_member(b, "client", record_row_text(&p, PROVIDER_CONSOLE),
+                        false);
+        put_json_member(b, "scopes",
+                        record_row_has(&p, PROVIDER_SCOPES)
+                            ? record_row_text(&p, PROVIDER_SCOPES)
+                            : SCOPES,
+                        true);
+        buf_str(b, "}\n");
+    }
+    free(page);
+    record_row_free(&p);
+}
+
+void console_show_sign_in(struct request *r)
+{
+    const char *name = request_param(r, "provider");
+
+    if (name != NULL) {
+        show_provider(r, name);
+    } else {
+        show_offers(r);
+    }
+    request_done(r);
+}

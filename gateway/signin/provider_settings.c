@@ -1,0 +1,521 @@
+#include "gateway/signin/provider_settings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "gateway/signin/directory.h"
+#include "gateway/signin/dn.h"
+#include "policy/json_tree.h"
+#include "store/identity/issuer.h"
+#include "store/identity/person.h"
+#include "store/identity/web_token.h"
+
+#define DOCUMENT_MAX 8192 /* two of them leave room for rules in a row */
+#define TIME_MIN_MS 1000
+#define TIMEOUT_MAX_MS 60000
+
+enum type { TEXT, DOCUMENT, FLAG, TIME };
+enum { OIDC = 1, DIRECTORY = 2 };
+
+/* The members that are stored as they are, under their own names. */
+static const struct setting {
+    const char *name;
+    unsigned kinds;
+    enum type type;
+    uint64_t max; /* bytes, or milliseconds */
+} settings[] = {
+    {PROVIDER_CA, OIDC | DIRECTORY, DOCUMENT, DOCUMENT_MAX},
+    {PROVIDER_JWKS, OIDC, DOCUMENT, DOCUMENT_MAX},
+    {PROVIDER_SCOPES, OIDC, TEXT, 255},
+    {PROVIDER_POLICY_CLAIM, OIDC, TEXT, 255},
+    {PROVIDER_STARTTLS, DIRECTORY, FLAG, 0},
+    {PROVIDER_BASE, DIRECTORY, TEXT, DN_MAX},
+    {PROVIDER_BIND_DN, DIRECTORY, TEXT, DN_MAX},
+    {PROVIDER_USER_FILTER, DIRECTORY, TEXT, 1000},
+    {PROVIDER_GROUP_BASE, DIRECTORY, TEXT, DN_MAX},
+    {PROVIDER_NESTED, DIRECTORY, FLAG, 0},
+    {PROVIDER_TIMEOUT, OIDC | DIRECTORY, TIME, TIMEOUT_MAX_MS},
+    {PROVIDER_RECHECK, DIRECTORY, TIME, DIRECTORY_RECHECK_MS},
+};
+#define SETTINGS (sizeof settings / sizeof settings[0])
+
+static unsigned kind_of(const struct record_row *p)
+{
+    return provider_is_directory(p) ? DIRECTORY : OIDC;
+}
+
+static const char *text_of(const struct json_node *body, const char *name)
+{
+    const struct json_node *n = json_tree_member(body, name);
+
+    return n != NULL && n->kind == JSON_STRING ? n->text : "";
+}
+
+static int put(struct record_row *p, const char *key, const char *text,
+               struct err *err)
+{
+    return record_row_set(p, key, text)
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "a provider has at most %d settings, clients and "
+                         "rules together",
+                         IAM_LIST_MAX);
+}
+
+/* Providers that the IAM API made may have no id. */
+static void give_id(struct record_row *p)
+{
+    uint8_t random[16];
+
+    if (p->record.id[0] == '\0') {
+        rng_bytes(random, sizeof random);
+        text_hex(random, sizeof random, p->record.id);
+    }
+}
+
+int provider_settings_begin(const struct json_node *body,
+                            struct record_row *out, struct err *err)
+{
+    const char *url = text_of(body, "url"), *name = text_of(body, "name");
+    char row[META_USER_MAX + 1];
+    bool is_directory = text_starts(url, "ldap");
+
+    if (is_directory) {
+        snprintf(row, sizeof row, PROVIDER_DIRECTORY_ROWS "%.64s", name);
+    } else {
+        web_provider_row(url, row);
+    }
+    record_row_init(out, row);
+    if (url[0] == '\0' || strlen(url) > WEB_CLIENT_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "url: must have 1 to %d bytes",
+                       WEB_CLIENT_MAX);
+    }
+    if (is_directory && name[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "name: a directory needs one");
+    }
+    if (!is_directory && issuer_check_url(url, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "url");
+    }
+    record_row_set(out, is_directory ? PROVIDER_LDAP : WEB_URL, url);
+    if (is_directory) {
+        record_row_set(out, PROVIDER_NAME, name);
+    }
+    return 0;
+}
+
+/* ---- members ---- */
+
+static int take_setting(const struct setting *s, const struct json_node *n,
+                        struct record_row *p, struct err *err)
+{
+    uint64_t ms = 0;
+
+    if (s->type == FLAG) {
+        return n->kind == JSON_TRUE || n->kind == JSON_FALSE
+                   ? put(p, s->name, n->kind == JSON_TRUE ? "true" : "", err)
+                   : err_set(err, ERR_BAD_INPUT, "must be true or false");
+    }
+    if (s->type == TIME) {
+        return n->kind == JSON_NUMBER && text_u64(n->text, &ms) &&
+                       ms >= TIME_MIN_MS && ms <= s->max
+                   ? put(p, s->name, n->text, err)
+                   : err_set(err, ERR_BAD_INPUT, "must be from %d to %llu",
+                             TIME_MIN_MS, (unsigned long long)s->max);
+    }
+    if (n->kind != JSON_STRING || strlen(n->text) > s->max ||
+        (s->type == TEXT && text_has_control(n->text, strlen(n->text)))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "must be a text of at most %llu bytes",
+                       (unsigned long long)s->max);
+    }
+    return put(p, s->name, n->text, err);
+}
+
+/* The console uses the first client, if it has a button for the provider. */
+static int take_clients(const struct json_node *list, struct record_row *p,
+                        struct err *err)
+{
+    struct iam_list *l = &p->record.about;
+    int rc = 0;
+
+    if (list->kind != JSON_ARRAY) {
+        return err_set(err, ERR_BAD_INPUT, "must be a list");
+    }
+    for (size_t i = l->count; i > 0; i--) {
+        if (text_starts(l->entries[i - 1].name, WEB_CLIENT)) {
+            iam_list_remove(l, l->entries[i - 1].name);
+        }
+    }
+    for (const struct json_node *n = list->first; n != NULL && rc == 0;
+         n = n->next) {
+        char *name = mem_printf(WEB_CLIENT "%s", n->text);
+        if (n->kind != JSON_STRING || n->text[0] == '\0' ||
+            strlen(n->text) > WEB_CLIENT_MAX || !iam_list_put(l, name, "")) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "too many, or one that is empty or too long");
+        }
+        free(name);
+    }
+    if (rc == 0 && record_row_has(p, PROVIDER_CONSOLE)) {
+        rc = put(p, PROVIDER_CONSOLE,
+                 list->first != NULL ? list->first->text : "", err);
+    }
+    return rc;
+}
+
+static int take_name(const struct json_node *n, struct record_row *p,
+                     struct err *err)
+{
+    if (n->kind != JSON_STRING || !provider_is_name(n->text)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "must be 1 to %d small letters, digits and dashes",
+                       PROVIDER_NAME_MAX);
+    }
+    if (record_row_has(p, PROVIDER_NAME) &&
+        strcmp(record_row_text(p, PROVIDER_NAME), n->text) != 0) {
+        return err_set(err, ERR_BAD_INPUT, "cannot be changed");
+    }
+    return put(p, PROVIDER_NAME, n->text, err);
+}
+
+/* A directory's password has to be given again for another address. */
+static int take_url(const struct json_node *n, struct record_row *p,
+                    struct err *err)
+{
+    if (n->kind == JSON_STRING && strcmp(n->text, provider_url(p)) == 0) {
+        return 0;
+    }
+    if (!provider_is_directory(p)) {
+        return err_set(err, ERR_BAD_INPUT, "an issuer cannot be changed");
+    }
+    if (n->kind != JSON_STRING || strlen(n->text) > WEB_CLIENT_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "must have at most %d bytes",
+                       WEB_CLIENT_MAX);
+    }
+    record_row_set(p, PROVIDER_SECRET, "");
+    return put(p, PROVIDER_LDAP, n->text, err);
+}
+
+static const char *secret_member(const struct record_row *p)
+{
+    return provider_is_directory(p) ? "bind_password" : "client_secret";
+}
+
+/* The secret and "console" depend on other members, and are taken last. */
+static int take_member(const struct json_node *n, struct record_row *p,
+                       struct err *err)
+{
+    bool oidc = kind_of(p) == OIDC;
+
+    for (size_t i = 0; i < SETTINGS; i++) {
+        if (strcmp(n->name, settings[i].name) == 0 &&
+            (settings[i].kinds & kind_of(p)) != 0) {
+            return take_setting(&settings[i], n, p, err);
+        }
+    }
+    if (strcmp(n->name, "name") == 0) {
+        return take_name(n, p, err);
+    }
+    if (strcmp(n->name, "url") == 0) {
+        return take_url(n, p, err);
+    }
+    if (oidc && strcmp(n->name, "clients") == 0) {
+        return take_clients(n, p, err);
+    }
+    if (oidc && strcmp(n->name, PROVIDER_CONSOLE) == 0) {
+        return n->kind == JSON_TRUE || n->kind == JSON_FALSE
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT, "must be true or false");
+    }
+    if (strcmp(n->name, secret_member(p)) == 0) {
+        return n->kind == JSON_STRING
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT, "must be a text");
+    }
+    return err_set(err, ERR_BAD_INPUT, "is not a setting of %s",
+                   oidc ? "an OpenID Connect provider" : "a directory");
+}
+
+static int take_secret(struct store *store, const struct json_node *body,
+                       struct record_row *p, struct err *err)
+{
+    const struct json_node *n = json_tree_member(body, secret_member(p));
+    int rc = n == NULL ? 0
+             : n->text[0] == '\0'
+                 ? put(p, PROVIDER_SECRET, "", err)
+                 : provider_seal_secret(store, p, n->text, err);
+
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", secret_member(p));
+}
+
+static const char *first_client(const struct json_node *body,
+                                const struct record_row *p)
+{
+    const struct json_node *given = json_tree_member(body, "clients");
+    const struct iam_list *l = &p->record.about;
+
+    if (given != NULL && given->first != NULL) {
+        return given->first->text;
+    }
+    for (size_t i = 0; i < l->count; i++) {
+        if (text_starts(l->entries[i].name, WEB_CLIENT)) {
+            return l->entries[i].name + strlen(WEB_CLIENT);
+        }
+    }
+    return "";
+}
+
+/* A new provider gets a button if it can have one. */
+static int take_console(const struct json_node *body, struct record_row *p,
+                        struct err *err)
+{
+    const struct json_node *n = json_tree_member(body, PROVIDER_CONSOLE);
+    const char *client = first_client(body, p);
+    bool possible = record_row_has(p, PROVIDER_NAME) && client[0] != '\0' &&
+                    !record_row_has(p, PROVIDER_JWKS) && !provider_is_public(p);
+    bool had = record_row_has(p, PROVIDER_CONSOLE);
+    bool wanted =
+        n != NULL ? n->kind == JSON_TRUE : had || p->stored.policy == NULL;
+
+    if (n != NULL && wanted && !possible) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "console: needs a name and a client, and works neither "
+                       "with jwks nor with GitHub or Google");
+    }
+    if (wanted && possible) {
+        return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);
+    }
+    return put(p, PROVIDER_CONSOLE, "", err);
+}
+
+static int check_oidc(const struct record_row *p, struct err *err)
+{
+    const char *jwks = record_row_text(p, PROVIDER_JWKS);
+    int rc = jwks[0] == '\0'  ? 0
+             : jwks[0] == '{' ? issuer_check_keys(jwks, strlen(jwks), err)
+                              : issuer_check_url(jwks, err);
+
+    if (rc != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, PROVIDER_JWKS);
+    }
+    if (record_row_has(p, PROVIDER_POLICY_CLAIM) && provider_is_public(p)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       PROVIDER_POLICY_CLAIM
+                       ": anybody can get a token from this issuer");
+    }
+    return 0;
+}
+
+int provider_settings_apply(struct store *store, const struct json_node *body,
+                            struct record_row *p, struct err *err)
+{
+    int rc = 0;
+
+    if (body->kind != JSON_OBJECT) {
+        return err_set(err, ERR_BAD_INPUT, "the body must be an object");
+    }
+    for (const struct json_node *n = body->first; n != NULL; n = n->next) {
+        if (take_member(n, p, err) != 0) {
+            return err_wrap(err, ERR_BAD_INPUT, "%.64s", n->name);
+        }
+    }
+    if (record_row_has(p, PROVIDER_CA) &&
+        !strstr(record_row_text(p, PROVIDER_CA), "-BEGIN CERTIFICATE-")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "ca: has no certificate in PEM form");
+    }
+    if (strstr(record_row_text(p, PROVIDER_CA), "PRIVATE KEY-") != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "ca: must not hold a private key");
+    }
+    give_id(p);
+    if (kind_of(p) == OIDC) {
+        rc = take_console(body, p, err);
+    }
+    if (rc == 0) {
+        rc = take_secret(store, body, p, err);
+    }
+    if (rc == 0) {
+        rc = kind_of(p) == OIDC ? check_oidc(p, err) : directory_check(p, err);
+    }
+    return rc;
+}
+
+/* ---- rules ---- */
+
+/* Returns CLAIM=VALUE in canonical form, or NULL if it is no directory's. */
+static char *canonical_match(const char *match)
+{
+    bool known = text_starts(match, "group=") || text_starts(match, "user=");
+    char *dn = known ? dn_canonical(strchr(match, '=') + 1) : NULL;
+    char *out = dn != NULL ? mem_printf("%c=%s", match[0], dn) : NULL;
+
+    free(dn);
+    return out;
+}
+
+/* Returns the entry's name for @match; an existing rule keeps its spelling. */
+static char *entry_of(const struct record_row *p, const char *match)
+{
+    char *wanted = provider_is_directory(p) ? canonical_match(match) : NULL;
+    struct provider_rule rule;
+    size_t at = 0;
+
+    while (wanted != NULL && provider_next_rule(p, &at, &rule)) {
+        char *other = canonical_match(rule.match);
+        if (other != NULL && strcmp(other, wanted) == 0) {
+            match = rule.match;
+        }
+        free(other);
+    }
+    free(wanted);
+    return mem_printf(PROVIDER_RULE "%s", match);
+}
+
+static int check_match(const struct record_row *p, const char *match,
+                       struct err *err)
+{
+    char *canonical;
+    bool good;
+
+    if (strlen(match) > PROVIDER_RULE_MAX ||
+        text_has_control(match, strlen(match))) {
+        return err_set(err, ERR_BAD_INPUT, "must be a text of at most %d bytes",
+                       PROVIDER_RULE_MAX);
+    }
+    if (!provider_is_directory(p)) {
+        return provider_check_claim(p, match, err);
+    }
+    canonical = canonical_match(match);
+    good = canonical != NULL;
+    free(canonical);
+    return good ? 0
+                : err_set(err, ERR_BAD_INPUT,
+                          "a directory's rule names a group or a user by its "
+                          "whole DN");
+}
+
+static int take_policies(const struct store *store, const char *policies,
+                         struct buf *out, struct err *err)
+{
+    char *name;
+    int rc = strlen(policies) > PROVIDER_RULE_MAX
+                 ? err_set(err, ERR_BAD_INPUT, "there are too many")
+                 : 0;
+
+    buf_str(out, "");
+    while (rc == 0 && (name = provider_list_next(&policies)) != NULL) {
+        char *document = NULL;
+        rc = person_policy(store, name, &document, err);
+        provider_list_add(out, name);
+        free(document);
+        free(name);
+    }
+    return rc == 0 ? 0
+                   : err_wrap(err, rc == ERR_NOT_FOUND ? ERR_BAD_INPUT : rc,
+                              "policies");
+}
+
+int provider_settings_map(const struct store *store, struct record_row *p,
+                          const char *match, const char *policies,
+                          struct err *err)
+{
+    struct buf names = {0};
+    char *entry;
+    int rc;
+
+    if (check_match(p, match, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "match");
+    }
+    entry = entry_of(p, match);
+    rc = take_policies(store, policies, &names, err);
+    if (rc == 0 && !record_row_has(p, entry) && names.len == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no rule %.200s", match);
+    }
+    if (rc == 0) {
+        give_id(p);
+        rc = put(p, entry, (const char *)names.data, err);
+    }
+    if (rc == 0 && provider_rule_count(p) > PROVIDER_RULES_MAX) {
+        rc = err_set(err, ERR_BAD_INPUT, "a provider has at most %d rules",
+                     PROVIDER_RULES_MAX);
+    }
+    buf_free(&names);
+    free(entry);
+    return rc;
+}
+
+/* ---- showing ---- */
+
+static void put_comma(struct buf *b)
+{
+    buf_str(b, b->data[b->len - 1] == '[' ? "" : ",");
+}
+
+void provider_settings_put_list(struct buf *b, const char *list)
+{
+    char *item;
+
+    buf_char(b, '[');
+    while ((item = provider_list_next(&list)) != NULL) {
+        put_comma(b);
+        put_json_text(b, item);
+        free(item);
+    }
+    buf_char(b, ']');
+}
+
+static void show_lists(const struct record_row *p, struct buf *b)
+{
+    const struct iam_list *l = &p->record.about;
+    struct provider_rule rule;
+    size_t at = 0;
+
+    buf_str(b, "\"clients\":[");
+    for (size_t i = 0; i < l->count; i++) {
+        if (text_starts(l->entries[i].name, WEB_CLIENT)) {
+            put_comma(b);
+            put_json_text(b, l->entries[i].name + strlen(WEB_CLIENT));
+        }
+    }
+    buf_str(b, "],\"rules\":[");
+    while (provider_next_rule(p, &at, &rule)) {
+        put_comma(b);
+        buf_char(b, '{');
+        put_json_member(b, "match", rule.match, false);
+        buf_str(b, "\"policies\":");
+        provider_settings_put_list(b, rule.policies);
+        buf_char(b, '}');
+    }
+    buf_char(b, ']');
+}
+
+void provider_settings_show(const struct record_row *p, struct buf *b)
+{
+    buf_char(b, '{');
+    put_json_member(b, "name", record_row_text(p, PROVIDER_NAME), false);
+    put_json_member(b, "url", provider_url(p), false);
+    put_json_u64(b, "created_ms", p->stored.created_ms, false);
+    put_json_bool(b, "has_secret", record_row_has(p, PROVIDER_SECRET), false);
+    if (kind_of(p) == OIDC) {
+        put_json_bool(b, PROVIDER_CONSOLE, record_row_has(p, PROVIDER_CONSOLE),
+                      false);
+    }
+    for (size_t i = 0; i < SETTINGS; i++) {
+        const struct setting *s = &settings[i];
+        const char *text = record_row_text(p, s->name);
+        if (text[0] != '\0' && (s->type == FLAG || s->type == TIME)) {
+            buf_printf(b, "\"%s\":%s,", s->name, text);
+        } else if (text[0] != '\0') {
+            put_json_member(b, s->name, text, false);
+        }
+    }
+    show_lists(p, b);
+    buf_char(b, '}');
+}

@@ -1,0 +1,77 @@
+/* person.h: somebody who signed in by the rules of an identity provider.
+ *
+ * A person is not a user: the session's token says who it is and which rules
+ * fitted (struct session_grant), and the rules and their policies are looked up
+ * for each request. A person acts in root's account under the name
+ * /person:PROVIDER:LOGIN, and cannot have access keys.
+ *
+ * While somebody from a directory has sessions, the row /provider:person:ID
+ * lets the leader ask the directory about them. Raising its generation ends all
+ * earlier sessions of that person.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_STORE_PERSON_H
+#define GODWIT_STORE_PERSON_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/identity/provider.h"
+#include "store/identity/session_token.h"
+
+struct access_user;
+struct err;
+struct store;
+
+#define PERSON_ROWS PROVIDER_ROWS "person:"
+/* How long a session is valid on a server that lacks its person's row. */
+#define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
+
+/* The entries of a person's row. */
+#define PERSON_DIRECTORY "directory" /* the id of the provider's record */
+#define PERSON_DN "dn"               /* in canonical form */
+#define PERSON_LOGIN "login"         /* as typed at the last sign-in */
+#define PERSON_GRANT "grant"         /* of all sessions; none: they are ended */
+#define PERSON_GENERATION "generation"
+#define PERSON_UNTIL "until_ms" /* when the last session expires, or later */
+
+/* Returns the document of a policy, which the caller frees. @name is that of a
+ * managed policy of root's account or of AWS, or of a ready-made policy. Can
+ * return ERR_NOT_FOUND. */
+int person_policy(const struct store *store, const char *name, char **out,
+                  struct err *err);
+
+/* Fills in the user and the grant of a new session. @subject identifies the
+ * person at the provider @p, and @login is shown in logs. Returns ERR_DENIED if
+ * @grant is empty or too long. */
+int person_claims(const struct record_row *p, const char *subject,
+                  const char *login, const char *grant,
+                  struct session_claims *out, struct err *err);
+/* Makes the user that a session acts as; release it with access_user_free.
+ * Returns ERR_NOT_FOUND if the provider's present rules give it no policy, or
+ * one that no longer exists. */
+int person_user(const struct store *store, const struct record_row *p,
+                const struct session_claims *c, struct access_user **out,
+                struct err *err);
+/* Like person_user, with the provider from the local copy of the catalogue.
+ * It also returns ERR_NOT_FOUND if the provider was removed or the directory
+ * has dropped the person. *@lasting tells whether the result holds until the
+ * catalogue changes. */
+int person_of_session(const struct store *store, const struct session_claims *c,
+                      uint64_t now_ms, struct access_user **out, bool *lasting,
+                      struct err *err);
+
+/* ---- people of a directory ---- */
+
+/* Records a new session in its person's row, and sets its generation. It waits
+ * for the catalogue. */
+int person_record(struct store *store, const struct record_row *p,
+                  const char *dn, const char *login, struct session_claims *c,
+                  struct err *err);
+/* Ends the sessions in @person, a row that the caller then stores, if they have
+ * a rule of @p that the present @grant lacks. Returns true if it did. */
+bool person_revise(const struct record_row *p, struct record_row *person,
+                   const char *grant);
+
+#endif

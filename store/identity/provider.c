@@ -1,0 +1,416 @@
+#include "store/identity/provider.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "crypto/aead.h"
+#include "policy/json_tree.h"
+#include "store/identity/web_token.h"
+#include "store/keys/master_keys.h"
+#include "store/store.h"
+
+#define SECRET_INFO "godwit provider secret 1"
+#define SECRET_HEAD (4 + AEAD_NONCE) /* the master key's version, the nonce */
+#define SEALED_MAX (SECRET_HEAD + PROVIDER_SECRET_MAX + AEAD_TAG)
+#define GITHUB "token.actions.githubusercontent.com"
+#define GOOGLE "accounts.google.com"
+
+/* ---- settings ---- */
+
+int provider_check_format(const struct store *store, struct err *err)
+{
+    return meta_format(store->meta) >= PROVIDER_FORMAT
+               ? 0
+               : err_set(err, ERR_UNAVAILABLE,
+                         "this needs all servers of the cluster to be "
+                         "upgraded");
+}
+
+bool provider_is_name(const char *name)
+{
+    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    return len > 0 && len <= PROVIDER_NAME_MAX && name[len] == '\0';
+}
+
+bool provider_is_internal(const char *row_name)
+{
+    return text_starts(row_name, PROVIDER_ROWS) &&
+           strchr(row_name + strlen(PROVIDER_ROWS), ':') != NULL;
+}
+
+bool provider_is_directory(const struct record_row *p)
+{
+    return text_starts(p->stored.name, PROVIDER_DIRECTORY_ROWS);
+}
+
+const char *provider_url(const struct record_row *p)
+{
+    return record_row_text(p,
+                           provider_is_directory(p) ? PROVIDER_LDAP : WEB_URL);
+}
+
+const char *provider_label(const struct record_row *p)
+{
+    return record_row_has(p, PROVIDER_NAME) ? record_row_text(p, PROVIDER_NAME)
+                                            : web_address(provider_url(p));
+}
+
+static bool is_at(const struct record_row *p, const char *host)
+{
+    const char *address = web_address(provider_url(p));
+
+    return strncasecmp(address, host, strlen(host)) == 0 &&
+           strchr("/:", address[strlen(host)]) != NULL; /* or its end */
+}
+
+bool provider_is_public(const struct record_row *p)
+{
+    return is_at(p, GITHUB) || is_at(p, GOOGLE);
+}
+
+int provider_find(const struct store *store, const char *which,
+                  struct record_row *out, struct err *err)
+{
+    struct record_row *rows = NULL;
+    size_t count = 0;
+    int rc = record_rows_read(store, PROVIDER_ROWS, &rows, &count, err);
+
+    record_row_init(out, "");
+    if (rc != 0) {
+        return rc;
+    }
+    rc = ERR_NOT_FOUND;
+    for (size_t i = 0; i < count && rc != 0; i++) {
+        const char *url = provider_url(&rows[i]);
+        if (url[0] != '\0' &&
+            (strcmp(provider_label(&rows[i]), which) == 0 ||
+             (!provider_is_directory(&rows[i]) && strcmp(url, which) == 0))) {
+            *out = rows[i];
+            record_row_init(&rows[i], "");
+            rc = 0;
+        }
+    }
+    record_rows_free(rows, count);
+    return rc == 0 ? 0 : err_set(err, rc, "there is no provider %.200s", which);
+}
+
+int provider_seal_secret(struct store *store, struct record_row *p,
+                         const char *secret, struct err *err)
+{
+    uint8_t key[MASTER_KEY], sealed[SEALED_MAX];
+    char text[TEXT_BASE64_MAX(SEALED_MAX)];
+    const char *url = provider_url(p);
+    size_t len = strlen(secret);
+    uint32_t number = 0;
+    int rc;
+
+    if (len == 0 || len > PROVIDER_SECRET_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "a secret must have 1 to %d bytes",
+                       PROVIDER_SECRET_MAX);
+    }
+    rc = master_keys_derive(store, MASTER_S3, &number, true, SECRET_INFO, key,
+                            err);
+    if (rc != 0) {
+        return rc;
+    }
+    store_u32(sealed, number);
+    rng_bytes(sealed + sizeof number, AEAD_NONCE);
+    aead_seal(key, sealed + sizeof number, url, strlen(url), secret, len,
+              sealed + SECRET_HEAD);
+    mem_wipe(key, sizeof key);
+    text_base64(sealed, SECRET_HEAD + len + AEAD_TAG, text);
+    return record_row_set(p, PROVIDER_SECRET, text)
+               ? 0
+               : err_set(err, ERR_BAD_INPUT, "it has too many settings");
+}
+
+int provider_open_secret(struct store *store, const struct record_row *p,
+                         char out[PROVIDER_SECRET_MAX + 1], struct err *err)
+{
+    const char *text = record_row_text(p, PROVIDER_SECRET);
+    const char *url = provider_url(p);
+    uint8_t key[MASTER_KEY], sealed[SEALED_MAX + 2];
+    uint32_t number;
+    size_t len = 0;
+    int rc;
+
+    out[0] = '\0';
+    if (text[0] == '\0') {
+        return 0;
+    }
+    if (strlen(text) >= TEXT_BASE64_MAX(SEALED_MAX) ||
+        !text_unbase64(text, strlen(text), sealed, &len) ||
+        len <= SECRET_HEAD + AEAD_TAG || len > SEALED_MAX) {
+        return err_set(err, ERR_UNAVAILABLE, "its stored secret is damaged");
+    }
+    number = load_u32(sealed);
+    rc = master_keys_derive(store, MASTER_S3, &number, true, SECRET_INFO, key,
+                            err);
+    if (rc == 0) {
+        rc = aead_open(key, sealed + sizeof number, url, strlen(url),
+                       sealed + SECRET_HEAD, len - SECRET_HEAD, out, err);
+        out[len - SECRET_HEAD - AEAD_TAG] = '\0';
+        mem_wipe(key, sizeof key);
+    }
+    return rc == 0 ? 0
+                   : err_wrap(err, ERR_UNAVAILABLE,
+                              "its stored secret cannot be decrypted");
+}
+
+int provider_ca_open(const struct record_row *p, struct provider_ca *out,
+                     struct err *err)
+{
+    const char *pem = record_row_text(p, PROVIDER_CA);
+
+    *out = (struct provider_ca){.fd = -1};
+    if (pem[0] == '\0') {
+        return 0;
+    }
+    out->fd = memfd_create("provider-ca", MFD_CLOEXEC);
+    if (out->fd < 0 ||
+        write(out->fd, pem, strlen(pem)) != (ssize_t)strlen(pem)) {
+        err_errno(err, "cannot load its certificates");
+        return ERR_UNAVAILABLE;
+    }
+    snprintf(out->name, sizeof out->name, "/proc/self/fd/%d", out->fd);
+    out->path = out->name;
+    return 0;
+}
+
+void provider_ca_close(struct provider_ca *ca)
+{
+    if (ca->fd >= 0) {
+        close(ca->fd);
+    }
+}
+
+/* ---- lists with commas ---- */
+
+char *provider_list_next(const char **list)
+{
+    const char *item = *list != NULL ? *list + strspn(*list, ", ") : "";
+    size_t len = strcspn(item, ",");
+
+    *list = item + len;
+    while (len > 0 && item[len - 1] == ' ') {
+        len--;
+    }
+    return len > 0 ? mem_strndup(item, len) : NULL;
+}
+
+bool provider_list_has(const char *list, const char *item)
+{
+    bool found = false;
+    char *one;
+
+    while (!found && (one = provider_list_next(&list)) != NULL) {
+        found = strcmp(one, item) == 0;
+        free(one);
+    }
+    return found;
+}
+
+void provider_list_add(struct buf *list, const char *item)
+{
+    if (list->len == 0 || !provider_list_has((const char *)list->data, item)) {
+        buf_printf(list, "%s%s", list->len > 0 ? "," : "", item);
+    }
+}
+
+/* ---- rules ---- */
+
+bool provider_next_rule(const struct record_row *p, size_t *at,
+                        struct provider_rule *out)
+{
+    const struct iam_list *l = &p->record.about;
+
+    while (*at < l->count) {
+        const struct iam_entry *e = &l->entries[(*at)++];
+        const char *equals = strchr(e->name, '=');
+        char hash[RECORD_ROW_HASH + 1];
+        if (text_starts(e->name, PROVIDER_RULE) && equals != NULL) {
+            out->match = e->name + strlen(PROVIDER_RULE);
+            out->value = equals + 1;
+            out->policies = e->text;
+            snprintf(out->claim, sizeof out->claim, "%.*s",
+                     (int)(equals - out->match), out->match);
+            record_row_hash(e->name, "", hash);
+            snprintf(out->id, sizeof out->id, "#%.8s", hash);
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t provider_rule_count(const struct record_row *p)
+{
+    struct provider_rule rule;
+    size_t at = 0, count = 0;
+
+    while (provider_next_rule(p, &at, &rule)) {
+        count++;
+    }
+    return count;
+}
+
+int provider_check_claim(const struct record_row *p, const char *match,
+                         struct err *err)
+{
+    const char *equals = strchr(match, '='), *star;
+
+    if (equals == NULL || equals == match || equals[1] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "must be CLAIM=VALUE");
+    }
+    star = strchr(equals, '*');
+    if (star != NULL && star[1] != '\0') {
+        return err_set(err, ERR_BAD_INPUT, "* may stand only at the end");
+    }
+    /* A prefix must contain the whole name of the repository's owner. */
+    if (provider_is_public(p) &&
+        (!text_starts(match, "sub=") ||
+         (star != NULL && (!is_at(p, GITHUB) || !strchr(equals, '/'))))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "anybody can get a token from this issuer, so the rule "
+                       "must name a subject, such as sub=repo:OWNER/*");
+    }
+    return 0;
+}
+
+/* Finds a claim by a path such as realm_access.roles. A name on the way may
+ * contain dots itself, as kubernetes.io does. */
+static const struct json_node *find_claim(const struct json_node *n,
+                                          const char *path)
+{
+    const struct json_node *found = json_tree_member(n, path);
+
+    if (n->kind != JSON_OBJECT) {
+        return NULL;
+    }
+    for (n = n->first; n != NULL && found == NULL; n = n->next) {
+        if (text_starts(path, n->name) && path[strlen(n->name)] == '.') {
+            found = find_claim(n, path + strlen(n->name) + 1);
+        }
+    }
+    return found;
+}
+
+/* Entra replaces a long list of groups by a pointer to it (OpenID Connect Core,
+ * section 5.6.2), or by "hasgroups". */
+static int check_present(const struct json_node *claims, const char *name,
+                         struct err *err)
+{
+    const struct json_node *moved = json_tree_member(claims, "_claim_names");
+
+    if (find_claim(claims, name) == NULL &&
+        ((moved != NULL && json_tree_member(moved, name) != NULL) ||
+         (strcmp(name, "groups") == 0 &&
+          json_tree_member(claims, "hasgroups") != NULL))) {
+        return err_set(err, ERR_DENIED,
+                       "%.64s: the provider left this claim out of the token "
+                       "because it is too long, and a rule needs it",
+                       name);
+    }
+    return 0;
+}
+
+static bool is_value(const struct json_node *n, const char *want)
+{
+    const char *text = web_scalar(n);
+    size_t len = strlen(want);
+
+    return text != NULL &&
+           (len > 0 && want[len - 1] == '*' ? strncmp(text, want, len - 1) == 0
+                                            : strcmp(text, want) == 0);
+}
+
+static bool has_value(const struct json_node *claim, const char *want)
+{
+    for (const struct json_node *n = claim->kind == JSON_ARRAY ? claim->first
+                                                               : NULL;
+         n != NULL; n = n->next) {
+        if (is_value(n, want)) {
+            return true;
+        }
+    }
+    return is_value(claim, want);
+}
+
+static void add_all(struct buf *list, const char *items)
+{
+    char *item;
+
+    while ((item = provider_list_next(&items)) != NULL) {
+        provider_list_add(list, item);
+        free(item);
+    }
+}
+
+static void add_names(const struct json_node *claim, struct buf *named)
+{
+    if (claim->kind == JSON_STRING) {
+        add_all(named, claim->text);
+    }
+    for (const struct json_node *n = claim->kind == JSON_ARRAY ? claim->first
+                                                               : NULL;
+         n != NULL; n = n->next) {
+        add_all(named, n->kind == JSON_STRING ? n->text : "");
+    }
+}
+
+int provider_fit_token(const struct record_row *p, const struct web_token *t,
+                       struct buf *grant, struct buf *named, struct err *err)
+{
+    const struct json_node *claims = json_tree_root(t->claims), *claim;
+    const char *policy_claim = record_row_text(p, PROVIDER_POLICY_CLAIM);
+    struct provider_rule rule;
+    size_t at = 0;
+
+    while (provider_next_rule(p, &at, &rule)) {
+        if (check_present(claims, rule.claim, err) != 0) {
+            return ERR_DENIED;
+        }
+        claim = find_claim(claims, rule.claim);
+        if (claim != NULL && web_token_vouches(t, rule.claim) &&
+            has_value(claim, rule.value)) {
+            provider_list_add(grant, rule.id);
+        }
+    }
+    if (policy_claim[0] == '\0') {
+        return 0;
+    }
+    claim = find_claim(claims, policy_claim);
+    if (claim != NULL) {
+        add_names(claim, named);
+    }
+    return check_present(claims, policy_claim, err);
+}
+
+void provider_policies(const struct record_row *p, const char *grant,
+                       struct buf *out)
+{
+    struct provider_rule rule;
+    size_t at = 0;
+    char *item;
+
+    while (provider_next_rule(p, &at, &rule)) {
+        if (provider_list_has(grant, rule.id)) {
+            add_all(out, rule.policies);
+        }
+    }
+    while ((item = provider_list_next(&grant)) != NULL) {
+        if (item[0] != '#' && record_row_has(p, PROVIDER_POLICY_CLAIM)) {
+            provider_list_add(out, item);
+        }
+        free(item);
+    }
+}

@@ -1,0 +1,62 @@
+/* record_row.h: reads and writes a row of the user table that holds settings.
+ *
+ * Identity providers, the people of a directory and ended sessions are stored
+ * as named strings in the @about list of an IAM record (iam_record.h).
+ *
+ * Threads: any; a row belongs to its caller.
+ */
+#ifndef GODWIT_STORE_RECORD_ROW_H
+#define GODWIT_STORE_RECORD_ROW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "meta/read/meta_user.h"
+#include "store/identity/iam_record.h"
+
+struct buf;
+struct err;
+struct store;
+
+#define RECORD_ROW_HASH 32 /* hex digits */
+
+struct record_row {
+    struct meta_user stored; /* its policy is NULL if the row is new */
+    struct iam_record record;
+};
+
+/* Makes @out a new, empty row. */
+void record_row_init(struct record_row *out, const char *name);
+/* Reads a row; with @local from this server's copy of the catalogue, without
+ * waiting. After ERR_NOT_FOUND, @out is a new row of that name. Call
+ * record_row_free even after a failure. */
+int record_row_read(const struct store *store, const char *name, bool local,
+                    struct record_row *out, struct err *err);
+void record_row_free(struct record_row *row);
+
+/* Lists the readable rows whose names begin with @prefix. */
+int record_rows_read(const struct store *store, const char *prefix,
+                     struct record_row **out, size_t *count, struct err *err);
+void record_rows_free(struct record_row *rows, size_t count);
+
+/* Return the value of @key, or "", 0 or false if there is none. */
+const char *record_row_text(const struct record_row *row, const char *key);
+uint64_t record_row_u64(const struct record_row *row, const char *key);
+bool record_row_has(const struct record_row *row, const char *key);
+/* Set @key; an empty @text removes it. They return false if the row is full. */
+bool record_row_set(struct record_row *row, const char *key, const char *text);
+bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
+
+/* Appends the command that stores @row. The command fails with ERR_EXISTS,
+ * ERR_NOT_FOUND or ERR_PRECONDITION if the row has changed since it was read.
+ * Returns ERR_BAD_INPUT if the row is too large. */
+int record_row_command(const struct record_row *row, uint64_t time_ms,
+                       struct buf *out, struct err *err);
+/* Returns true if @rc is one of those three: read the row and try again. */
+bool record_row_is_conflict(int rc);
+
+/* Hashes two strings into RECORD_ROW_HASH hex digits, for names of rows. */
+void record_row_hash(const char *a, const char *b,
+                     char out[RECORD_ROW_HASH + 1]);
+
+#endif
