@@ -6,6 +6,7 @@ import { hex, sha256 } from "./sha256.js";
 
 const KEPT = "godwit-session";
 const STS = "2011-06-15";
+const SESSION_SECONDS = 12 * 3600; // as long as GetSessionToken gives
 const PATIENCE_MS = 15000; // with a server that took the question
 const OVER = ["ExpiredToken", "InvalidToken", "InvalidAccessKeyId"];
 
@@ -85,33 +86,64 @@ async function meet() {
   };
 }
 
-async function sts(keys, ahead, action) {
-  const body = queryText({ Action: action, Version: STS });
-  const headers = signHeaders(keys, Date.now() + ahead, {
-    method: "POST", path: "/", payload: hex(sha256(body)), service: "sts",
-    headers: { "content-type": "application/x-www-form-urlencoded" },
+/**
+ * @param {object | null} keys Null for an action that is not signed.
+ * @param {number} ahead @param {string} action @param {object} [fields]
+ */
+async function sts(keys, ahead, action, fields) {
+  const body = queryText({ Action: action, Version: STS, ...fields });
+  const type = { "content-type": "application/x-www-form-urlencoded" };
+  const headers = !keys ? type : signHeaders(keys, Date.now() + ahead, {
+    method: "POST", path: "/", payload: hex(sha256(body)), service: "sts", headers: type,
   });
-  const reply = await reach("/", { method: "POST", headers, body });
+  // A sign-out must reach the server even if the tab is closed next.
+  const reply = await reach("/", { method: "POST", headers, body,
+    keepalive: action === "EndSession" });
   const answer = parseXml(await reply.text());
   if (!reply.ok) throw errorOf(reply, all(answer, "Error")[0] ?? answer);
   return all(answer, `${action}Result`)[0];
 }
 
-export async function signIn(access, secret) {
-  const { region, ahead } = await meet();
-  const given = { access, secret, region };
-  const answer = await sts(given, ahead, "GetSessionToken");
+/** @param {Element} answer @param {string} name @param {object} server What meet() gives. */
+function keep(answer, name, server) {
   const keys = all(answer, "Credentials")[0];
-  const caller = await sts(given, ahead, "GetCallerIdentity");
   session = {
     access: text(keys, "AccessKeyId"),
     secret: text(keys, "SecretAccessKey"),
     token: text(keys, "SessionToken"),
     until: Date.parse(text(keys, "Expiration")),
-    name: text(caller, "Arn").split(/[:/]/).pop(),
-    region, ahead,
+    name, ...server,
   };
   sessionStorage.setItem(KEPT, JSON.stringify(session));
+}
+
+/** @param {string} arn */
+const nameIn = (arn) => arn.split(/[:/]/).pop() ?? "";
+
+/** @param {string} access @param {string} secret */
+export async function signIn(access, secret) {
+  const server = await meet();
+  const given = { access, secret, region: server.region };
+  const answer = await sts(given, server.ahead, "GetSessionToken");
+  const caller = await sts(given, server.ahead, "GetCallerIdentity");
+  keep(answer, nameIn(text(caller, "Arn")), server);
+}
+
+/** Signs in through an identity provider. @param {string} action @param {object} fields */
+export async function signInAsPerson(action, fields) {
+  const server = await meet();
+  const answer = await sts(null, 0, action, { ...fields, DurationSeconds: SESSION_SECONDS });
+  keep(answer, text(answer, "DisplayName") ||
+    nameIn(text(answer, "AssumedRoleUser", "Arn")), server);
+}
+
+// Forgets the session in this tab, and ends it on all servers.
+export async function endSession() {
+  const ending = session;
+  signOut();
+  await sts(ending, ending.ahead, "EndSession").catch((error) => {
+    if (![...OVER, "InvalidClientTokenId"].includes(error.code)) throw error;
+  });
 }
 
 // ---- requests ----

@@ -1,7 +1,8 @@
 // The frame around all pages: signing in, the menu, and which page is shown.
 
-import { loadPermissions, may, signIn, signOut, whenOver, who } from "./api.js";
-import { button, field, h, hint, icon, tray } from "./dom.js";
+import { endSession, loadPermissions, may, signOut, whenOver, who } from "./api.js";
+import { button, h, icon, tray } from "./dom.js";
+import { finishSignIn, reasonOf, showSignIn } from "./signin.js";
 import { trouble } from "./trouble.js";
 import * as audit from "./audit.js";
 import * as bucket from "./bucket.js";
@@ -65,47 +66,18 @@ function turnTheme() {
 
 // ---- signing in ----
 
+/** @param {string} [why] */
 function signInPage(why) {
-  const access = h("input", { name: "access", required: true,
-    autocomplete: "username", autocapitalize: "off" });
-  const secret = h("input", { name: "secret", type: "password", required: true,
-    autocomplete: "current-password" });
-  const wrong = h("p", { class: "wrong", role: "alert" }, why);
-  const go = h("button", { class: "primary" }, "Sign in");
-  const form = h("form", { class: "card" },
-    h("h1", {}, "Sign in"),
-    field("Access key", access),
-    field("Secret key", secret),
-    wrong, go,
-    hint("The root user's keys are in the file ",
-      h("code", {}, "credentials"), " in the server's data directory. Your secret key is ",
-      "not stored: the console uses temporary credentials."),
-    !isSecureContext && h("p", { class: "hint warn" }, "This connection is not ",
-      "encrypted: anyone on the network path can read what you see and act as you ",
-      "until the session ends. To prevent this, start the server with ",
-      h("code", {}, "--tls auto"), "."));
-
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    go.disabled = true;
-    wrong.textContent = "";
-    try {
-      await signIn(access.value.trim(), secret.value.trim());
-      await frame();
-    } catch (error) {
-      const { title, advice } = trouble(error);
-      wrong.textContent = `${title} ${advice}`;
-      secret.select();
-    }
-    go.disabled = false;
-  });
   life.abort();
-  document.title = "Sign in · Godwit";
-  document.body.className = "signing-in";
-  document.body.replaceChildren(
-    h("main", {}, h("div", { class: "brand" },
-      h("img", { src: "/-/console/icon.svg", alt: "" }), "Godwit"), form));
-  access.focus();
+  return showSignIn(frame, why);
+}
+
+function leave() {
+  const message = signInPage();
+  endSession().catch((error) => {
+    message.textContent = "This tab has forgotten your session, but the server could not " +
+      `end it, so it stays valid until it expires. ${reasonOf(error)}`;
+  });
 }
 
 // ---- the frame ----
@@ -143,10 +115,7 @@ async function frame() {
           "aria-label": "Switch theme", title: "Switch theme" },
         icon("theme")),
         h("button", { type: "button", class: "quiet", "aria-label": "Sign out",
-          title: "Sign out", onclick: () => {
-            signOut();
-            signInPage();
-          } }, icon("out")))),
+          title: "Sign out", onclick: leave }, icon("out")))),
     main, tray);
   main.replaceChildren();
   show();
@@ -215,10 +184,11 @@ addEventListener("keydown", (event) => {
 // What a page changed is shown by drawing it anew.
 addEventListener("godwit-changed", show);
 whenOver(() => {
+  if (!who()) return; // a late answer must not clear the sign-in page
   signOut();
-  signInPage("Your session has expired. Sign in again to continue here.");
+  signInPage("Your session has expired or was ended. Sign in again to continue here.");
 });
 
 useTheme(localStorage.getItem(THEME));
-if (who()) frame();
-else signInPage();
+finishSignIn().then(() => (who() ? frame() : signInPage()),
+  (error) => (who() ? frame() : signInPage(reasonOf(error))));

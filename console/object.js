@@ -25,7 +25,7 @@ async function share(bucket, key, versionId) {
   const seconds = await ask({
     title: "Share a link", verb: "Create the link",
     body: [h("p", {}, "Anyone who has the link can read this object, and nothing ",
-      "else, until the link expires."),
+      "else, until the link expires or you sign out."),
     field("Expires after", choice("seconds",
       [...choices, [most - 1, `${span(most)}, when your session ends`]]))],
     act: (form) => Number(form.seconds),

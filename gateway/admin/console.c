@@ -53,6 +53,7 @@
     CONSOLE_SCRIPT(X, servers)                                 \
     CONSOLE_SCRIPT(X, sha256)                                  \
     CONSOLE_SCRIPT(X, sign)                                    \
+    CONSOLE_SCRIPT(X, signin)                                  \
     CONSOLE_SCRIPT(X, trouble)                                 \
     CONSOLE_SCRIPT(X, upload)                                  \
     CONSOLE_SCRIPT(X, users)                                   \
