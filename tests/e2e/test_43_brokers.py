@@ -180,7 +180,8 @@ def test_a_password_stays_secret(make_server, tmp_path):
         redis.command += ["--rename-command", "AUTH", ""]
         redis.start()
         url = f"redis://{USER}@127.0.0.1:{redis.plain_port}?stream=events"
-        flow = Flow(store, "secret", url, "for now")
+        flow = Flow(store, "secret",
+                    f"redis://127.0.0.1:{redis.reserve()}?stream=events")
         added = store.cli("event", "target", "add", "secret", "--url", url,
                           "--password-file", str(tmp_path / "password"))
         assert added.stdout == b"buckets name it: arn:aws:sqs:::secret\n"
@@ -188,9 +189,9 @@ def test_a_password_stays_secret(make_server, tmp_path):
         assert flow.define(url + "&maxlen=9").status == 200  # it is kept
         assert b"password: the user in the URL needs one" in flow.define(
             url.replace("127.0.0.1", "localhost")).body
-        shown = store.cli("event", "ls").stdout
-        assert b"unknown command 'AUTH'" in shown
-        shown += store.cli("event", "ls", "--json").stdout
+        wait(lambda: b"unknown command 'AUTH'" in store.cli("event", "ls").stdout,
+             "the broker's error is listed")
+        shown = store.cli("event", "ls", "--json").stdout
     assert store.stop() == 0
     files = [path for path in pathlib.Path(store.data).rglob("*")
              if path.is_file() and "drives" not in path.parts]
