@@ -13,6 +13,8 @@
 #include "events/send/broker.h"
 
 #define FIRST_ASK_MS 250 /* for the topic; doubled until a broker answers */
+/* Before 2.6.1, librdkafka repeats its SCRAM nonce, which Kafka 4 refuses. */
+#define SCRAM_FIXED 0x02060100
 
 struct broker {
     rd_kafka_t *kafka;
@@ -55,6 +57,14 @@ static void on_error(rd_kafka_t *kafka, int code, const char *reason, void *arg)
 
 static int unreachable(const struct broker *b, struct err *err)
 {
+    if (b->denied && strstr(b->trouble.text, "SCRAM") != NULL &&
+        rd_kafka_version() < SCRAM_FIXED) {
+        return err_set(err, ERR_DENIED,
+                       "the SCRAM login failed: the password is wrong, or the "
+                       "broker is Kafka 4, which needs librdkafka 2.6.1 for "
+                       "SCRAM; this is %s",
+                       rd_kafka_version_str());
+    }
     return b->trouble.text[0] != '\0'
                ? err_set(err, ERR_UNAVAILABLE, "%s", b->trouble.text)
                : broker_timed_out(err);
