@@ -29,8 +29,8 @@ struct broker_target {
 };
 
 /* Connects to @host, verifies its certificate and name if the URL asks for TLS,
- * and logs in. @t stays valid until the process ends. For Kafka, whose library
- * chooses among all hosts, @host is NULL. */
+ * and logs in. @t stays valid until the process ends. Kafka ignores @host and
+ * is called only once, because its library chooses among all hosts. */
 int broker_connect(const struct broker_target *t,
                    const struct broker_host *host, uint64_t deadline_ms,
                    struct broker **out, struct err *err);

@@ -94,7 +94,8 @@ static int connect_any(struct sender *s, uint64_t deadline_ms, struct err *err)
     int rc = ERR_UNAVAILABLE;
 
     if (u->kind == BROKER_KAFKA) {
-        return broker_connect(&s->target, NULL, deadline_ms, &s->broker, err);
+        return broker_connect(&s->target, u->hosts, deadline_ms, &s->broker,
+                              err);
     }
     for (size_t i = 0; rc != 0 && i < u->host_count; i++) {
         size_t share_ms =

@@ -275,7 +275,7 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
 {
     struct event_sender *s = l->sender;
     struct protocol_batch batch = {.count = 0};
-    size_t places[BATCH_MAX], confirmed = 0;
+    size_t places[BATCH_MAX] = {0}, confirmed = 0;
     int rc = 0;
 
     if (l->process == NULL) {
