@@ -57,7 +57,9 @@ static void on_error(rd_kafka_t *kafka, int code, const char *reason, void *arg)
 
 static int unreachable(const struct broker *b, struct err *err)
 {
-    if (b->denied && strstr(b->trouble.text, "SCRAM") != NULL &&
+    if (b->denied &&
+        strstr(b->trouble.text, "credentials with SASL mechanism SCRAM") !=
+            NULL &&
         rd_kafka_version() < SCRAM_FIXED) {
         return err_set(err, ERR_DENIED,
                        "the SCRAM login failed: the password is wrong, or the "
