@@ -19,14 +19,15 @@
 #define ACCEPTOR_REST_MS 100
 
 struct accepted {
-    int fd; /* does not block */
+    int fd; /* non-blocking */
     struct sockaddr_storage peer;
     socklen_t peer_len;
 };
 
 struct acceptor {
-    /* Takes @c->fd; but when @full is true, no descriptor is left: then a short
-     * answer may be written, and the acceptor closes it. */
+    /* Takes ownership of @c->fd. If @full is true, descriptors have run out:
+     * the callback may only write a short response, and the acceptor closes it.
+     */
     void (*fn)(struct acceptor *a, const struct accepted *c, bool full);
     /* private */
     struct loop *loop;

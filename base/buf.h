@@ -18,10 +18,11 @@ struct buf {
     size_t cap;
 };
 
-void buf_free(struct buf *b);                 /* release and make empty */
-void buf_clear(struct buf *b);                /* make empty, keep the memory */
-void buf_wipe(struct buf *b);                 /* overwrite, then release */
-void buf_reserve(struct buf *b, size_t more); /* room for @more after len */
+void buf_free(struct buf *b);  /* release and make empty */
+void buf_clear(struct buf *b); /* make empty, keep the memory */
+void buf_wipe(struct buf *b);  /* overwrite, then release */
+/* Ensures space for @more bytes. */
+void buf_reserve(struct buf *b, size_t more);
 void buf_append(struct buf *b, const void *p, size_t len);
 void buf_str(struct buf *b, const char *s);
 void buf_char(struct buf *b, char c);

@@ -1,10 +1,10 @@
 /* check.h: assertions that stay on in release.
  *
- * CHECK states what the programmer promises: arguments, state, relations. It is
+ * CHECK asserts the programmer's assumptions about arguments and state. It is
  * never used on bytes that come from disk, network or a user; those are
  * ERR_CORRUPT or ERR_BAD_INPUT. A failed CHECK prints the condition and its
- * place on stderr and aborts: a store that is not sure of itself stops before
- * it acknowledges anything more.
+ * place on stderr and aborts: a store with inconsistent state must not
+ * acknowledge any more writes.
  *
  * Threads: any.
  */

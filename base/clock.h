@@ -27,8 +27,8 @@ struct clock_ops {
     uint64_t (*mono_us)(void *data);
     void (*sleep_ms)(void *data, uint64_t ms);
     void *data;
-    uint64_t (*elapsed_us)(void *data); /* NULL: mono_us, nobody sleeps */
-    /* Is the wall clock kept right by a time server? NULL: never. */
+    uint64_t (*elapsed_us)(void *data); /* NULL: use mono_us */
+    /* Returns true if a time server keeps the wall clock right. May be NULL. */
     bool (*is_synced)(void *data);
 };
 
@@ -42,10 +42,10 @@ uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
-/* Returns the wall-clock time, limited to its value at the first call plus the
- * time since then plus CLOCK_VOUCH_SLACK_MS. So setting the clock ahead has no
- * effect on a running process. The one exception is the first correction by a
- * time server, because a machine without a battery starts in the past. */
+/* Returns the wall-clock time, but ignores forward jumps: the result never
+ * exceeds the time at the first call, plus the elapsed time, plus
+ * CLOCK_VOUCH_SLACK_MS. The first correction by a time server is accepted,
+ * because a machine without a battery-backed clock starts in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 

@@ -53,11 +53,11 @@ void config_free(const struct config_row *table, void *config);
 int config_set(const struct config_row *table, void *config, const char *key,
                const char *value, struct err *err);
 
-/* Read "--key value", "--key=value" and, for CONFIG_BOOL, "--key" and
- * "--no-key". Other arguments (also -h, --help and what follows "--") are
- * counted and moved to the front of @argv from index 0; their number is written
- * to @rest. @argv starts with the first argument, not the program's name. On
- * failure @argv is untouched and the flags before the bad one are set. */
+/* Parses "--key value", "--key=value" and, for CONFIG_BOOL, "--key" and
+ * "--no-key". @argv must not include the program's name. All other arguments,
+ * including -h, --help and those after "--", are moved to the front of @argv
+ * and counted in *@rest. On failure @argv is untouched, but earlier flags have
+ * been set. */
 int config_args(const struct config_row *table, void *config, int argc,
                 char **argv, int *rest, struct err *err);
 

@@ -1,9 +1,9 @@
 /* err.h: error codes, and messages that gain context as they are returned.
  *
  * A function that can fail returns an int: 0 or one of ERR_* below (positive,
- * stable: they travel in logs and on the wire). Its last argument is a
- * `struct err *`, which may be NULL and receives one sentence. Each level
- * that knows more puts its knowledge in front:
+ * stable: they travel in logs and on the wire). Its last argument is a `struct
+ * err *`, which may be NULL and receives one sentence. Each caller adds its own
+ * context in front:
  *
  *     "put photos/cat.jpg: shard 3 on drive 2: fdatasync: No space left on
  * device"
@@ -65,14 +65,15 @@ enum err_code {
 };
 
 struct err {
-    char text[ERR_TEXT_SIZE]; /* ends in NUL; cut, never overrun */
+    char text[ERR_TEXT_SIZE]; /* NUL-terminated; truncated if too long */
 };
 
 /* Write a sentence into @e (may be NULL) and return @code. */
 int err_set(struct err *e, int code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Put "<fmt>: " in front of what @e (may be NULL) says and return @code. */
+/* Prepends "<fmt>: " to the message in @e, which may be NULL, and returns
+ * @code. */
 int err_wrap(struct err *e, int code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -85,7 +86,8 @@ int err_errno(struct err *e, const char *fmt, ...)
 /* Returns true if @code means that a disk is readable but accepts no writes. */
 bool err_is_no_room(int code);
 
-/* "NOMEM" for ERR_NOMEM; "OK" for 0; "?" for what is not in the table. */
+/* Returns a code's name, such as "NOMEM" for ERR_NOMEM, "OK" for 0, or "?" if
+ * it is unknown. */
 const char *err_name(int code);
 
 /* The table's text for @code; "success" for 0. */

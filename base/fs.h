@@ -23,8 +23,8 @@ int fs_mkdirs(const char *path, struct err *err);
 int fs_read(const char *path, size_t size_max, struct buf *out,
             struct err *err);
 
-/* Replace @path whole or not at all, durably: temporary file, fsync, rename,
- * fsync of the folder. */
+/* Replaces @path atomically and durably: it writes and syncs a temporary file,
+ * renames it, and syncs the folder. */
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
              struct err *err);
 

@@ -3,15 +3,17 @@
  * A lock or counter that every request touches is slow on many cores even
  * without waiting, because its cache line moves between them. Such state
  * therefore has LANES copies. Each HTTP I/O loop has its own lane; all other
- * threads share lane 0. A lane's state still has a lock, which is cheap while
- * only one thread takes it.
+ * threads share lane 0. Users, bucket policies, signing keys and catalogue
+ * connections are kept this way, so each loop reads them again after a change.
+ * A lane's state still has a lock, which is cheap while only one thread takes
+ * it.
  *
  * Threads: any.
  */
 #ifndef GODWIT_BASE_LANE_H
 #define GODWIT_BASE_LANE_H
 
-#define LANES 33 /* with more loops, some share */
+#define LANES 33 /* further loops share lanes */
 
 /* Gives the calling thread a lane of its own. */
 void lane_take(void);

@@ -24,7 +24,7 @@ void latch_init(struct latch *l);
 void latch_close(struct latch *l);
 void latch_signal(struct latch *l); /* one more completion */
 
-/* Wait until @count completions came; false when @timeout_ms passed first. */
+/* Waits for @count completions. Returns false if @timeout_ms passes first. */
 bool latch_wait(struct latch *l, uint64_t count, uint64_t timeout_ms);
 
 /* Make a condition that waits on CLOCK_MONOTONIC. */

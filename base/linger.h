@@ -17,23 +17,25 @@
 #include "base/list.h"
 #include "base/loop.h"
 
-#define LINGER_MS 30000     /* for one connection */
-#define LINGER_IDLE_MS 5000 /* without a byte of it */
-/* Many clients read the response only after they have sent the whole body. */
+#define LINGER_MS 30000     /* time limit per connection */
+#define LINGER_IDLE_MS 5000 /* time limit without input */
+/* The most input to discard. It is large because many clients read the response
+ * only after they have sent the whole body. */
 #define LINGER_BYTES_MAX ((uint64_t)1 << 30)
-#define LINGER_MAX 256 /* connections of one struct */
+#define LINGER_MAX 256 /* connections per struct lingers */
 
 struct lingers {
     struct loop *loop;
     struct list_node all; /* oldest first */
     unsigned count;
-    unsigned max; /* at it the oldest ends; LINGER_MAX, or less if the owner
-                     has fewer descriptors for them */
+    /* At this many connections the oldest is closed. It is LINGER_MAX, or less
+     * if the owner has fewer descriptors to spare. */
+    unsigned max;
     struct loop_timer tick;
 };
 
 void lingers_init(struct lingers *s, struct loop *loop);
-void lingers_close(struct lingers *s); /* end all now */
+void lingers_close(struct lingers *s); /* closes all connections now */
 
 /* Sends @last, then closes the non-blocking connection @fd. Takes ownership of
  * @fd. */

@@ -3,7 +3,7 @@
  * A struct list_node is embedded in each element; LIST_OF returns the element.
  * After list_init or list_remove, a node points to itself.
  *
- * Threads: as the owner of the list says.
+ * Threads: the list's owner must provide any locking.
  */
 #ifndef GODWIT_BASE_LIST_H
 #define GODWIT_BASE_LIST_H

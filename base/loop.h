@@ -5,7 +5,8 @@
  * loop_run; functions for the owner may also be called before the loop starts.
  * CHECK_ON_LOOP asserts this.
  *
- * Threads: loop_post, loop_post_once and loop_stop any; the rest owner.
+ * Threads: any may call loop_post, loop_post_once and loop_stop; only the owner
+ * may call the rest.
  */
 #ifndef GODWIT_BASE_LOOP_H
 #define GODWIT_BASE_LOOP_H
@@ -24,7 +25,7 @@ struct loop;
 struct loop_call {
     void (*fn)(struct loop_call *call);
     struct loop_call *next;
-    atomic_bool waiting; /* the loop's, of loop_post_once */
+    atomic_bool waiting; /* private to loop_post_once */
 };
 
 struct loop_fd {
@@ -41,8 +42,9 @@ struct loop_timer {
 struct loop *loop_new(void);
 void loop_free(struct loop *l); /* no thread may be in loop_run */
 
-/* Serve until loop_stop. @before_wait (may be NULL) runs before each wait and
- * lowers *@timeout_ms (-1: for ever) when it must be called again sooner. */
+/* Runs the loop until loop_stop. @before_wait, which may be NULL, is called
+ * before each wait. It may lower *@timeout_ms (-1 means no timeout) to be
+ * called again sooner. */
 void loop_run(struct loop *l, void (*before_wait)(void *arg, int *timeout_ms),
               void *arg);
 void loop_stop(struct loop *l);

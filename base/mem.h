@@ -26,8 +26,8 @@ char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* Returns @size_bytes, rounded up to MEM_PAGE, of page-aligned memory that is
  * not zeroed, or NULL if none is available. Free it with mem_pages_free. */
 void *mem_pages(size_t size_bytes);
-/* The same for memory that is written whole at once: one system call makes all
- * pages present, instead of a fault for each. */
+/* Like mem_pages, for memory that will be filled at once. One system call maps
+ * all pages, which avoids a page fault for each. */
 void *mem_pages_present(size_t size_bytes);
 void mem_pages_free(void *ptr, size_t size_bytes);
 

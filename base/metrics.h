@@ -3,7 +3,7 @@
  * Metrics are registered at start and live for ever. Updates are relaxed
  * atomics. Source: Prometheus "Exposition formats", text format 0.0.4.
  *
- * Threads: updates and printing any; registration any.
+ * Threads: any.
  */
 #ifndef GODWIT_BASE_METRICS_H
 #define GODWIT_BASE_METRICS_H
@@ -15,9 +15,10 @@ struct buf;
 struct metric; /* counter or gauge */
 struct metric_histogram;
 
-/* @name like "godwit_requests_total"; @labels like "op=\"PutObject\"" or NULL.
- * The same name and labels give the same metric; a name has one type. Names and
- * texts are kept and must be static or never freed. */
+/* Registers a metric, or returns the existing one with this name and labels.
+ * @name is like "godwit_requests_total", and @labels like "op=\"PutObject\"" or
+ * NULL. The strings must stay valid for ever. All metrics of one name must have
+ * the same type. */
 struct metric *metric_counter(const char *name, const char *labels,
                               const char *help);
 struct metric *metric_gauge(const char *name, const char *labels,

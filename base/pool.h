@@ -5,7 +5,8 @@
  * When the budget is used up, pool_get_wait queues a callback; waiters are
  * served in FIFO order. Free buffers are cached by size class within the
  * budget, so that the data path does not page-fault. pool_trim releases the
- * memory of an idle pool.
+ * memory of an idle pool. With many uploads at once, the gateway asks for
+ * smaller chunks, so that all of them make progress.
  *
  * Threads: any.
  */

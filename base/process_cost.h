@@ -9,10 +9,10 @@
 #include <stdint.h>
 
 struct process_cost {
-    double cpu_s;       /* of all its threads, those that ended too */
+    double cpu_s;       /* of all threads, including ended ones */
     uint64_t rss_bytes; /* now */
-    /* Given to file systems on disks; none of memory. Only the process itself,
-     * its user and root may know. */
+    /* Whether the bytes written to disks are known. Only the process itself,
+     * its user and root may read them. Writes to tmpfs do not count. */
     bool written_known;
     uint64_t written_bytes;
 };

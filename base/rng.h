@@ -17,8 +17,9 @@ struct rng_ops {
     void *data;
 };
 
-void rng_use(const struct rng_ops *ops); /* keeps; NULL for the system's */
-void rng_bytes(void *out, size_t len);   /* CHECKs that the system delivers */
+/* @ops must stay valid; NULL restores getrandom. */
+void rng_use(const struct rng_ops *ops);
+void rng_bytes(void *out, size_t len); /* aborts if the system fails */
 uint64_t rng_u64(void);
 
 /* Returns the delay before a retry, with exponential backoff: @first_ms,

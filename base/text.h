@@ -36,22 +36,23 @@ static inline bool text_ieq(const char *a, const char *b)
 {
     return ((*a ^ *b) & ~0x20) == 0 && text_ieq_all(a, b);
 }
-void text_lower(char *s); /* the same, in place */
+void text_lower(char *s); /* converts to lower case in place */
 
 /* Lower-case hex; @out needs 2 * len + 1 bytes. */
 char *text_hex(const void *p, size_t len, char *out);
-/* Exactly @len bytes from 2 * len hex digits of either case. */
+/* Decodes 2 * @len hex digits, of either case, into exactly @len bytes. */
 bool text_unhex(const char *s, size_t s_len, void *out, size_t len);
 
 /* Standard base64 with padding; @out needs TEXT_BASE64_MAX(len) bytes. */
 #define TEXT_BASE64_MAX(len) (((len) + 2) / 3 * 4 + 1)
 char *text_base64(const void *p, size_t len, char *out);
-/* Strict: padding required, no blanks. @out needs 3 * (s_len / 4) bytes. */
+/* Decodes base64 strictly: padding is required, and spaces are refused. @out
+ * needs 3 * (s_len / 4) bytes. */
 bool text_unbase64(const char *s, size_t s_len, void *out, size_t *out_len);
 
-/* Append @s percent-encoded as SigV4 wants it: all but A-Z a-z 0-9 - _ . ~
- * and, when @keep_slash, '/'. Source: AWS "Create a signed AWS API request",
- * UriEncode. */
+/* Appends @s percent-encoded for SigV4. Everything is encoded except A-Z a-z
+ * 0-9 - _ . ~ and, with @keep_slash, '/'. Source: AWS "Create a signed AWS API
+ * request", UriEncode. */
 void text_uri_encode(struct buf *b, const void *s, size_t len, bool keep_slash);
 /* Append @s with %XX decoded ('+' stays '+'); false on a bad escape. */
 bool text_uri_decode(struct buf *b, const char *s, size_t len);

@@ -28,7 +28,7 @@ struct err;
  * unchanged, if it is neither UTF-8 nor UTF-16 or contains a NUL. */
 int text_file_decode(struct buf *text, const char *comments, struct err *err);
 
-/* Take a byte-order mark of UTF-8 off, if there is one. */
+/* Removes a UTF-8 byte-order mark, if there is one. */
 void text_file_unmark(struct buf *text);
 
 /* Reads and converts a file into the empty buffer @out. Returns the errors of

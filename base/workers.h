@@ -22,7 +22,7 @@ struct work {
     struct list_node node;
 };
 
-/* @name is shown in ps and top (15 bytes). */
+/* Starts a pool. @name, of up to 15 bytes, names its threads in ps and top. */
 struct workers *workers_new(const char *name, unsigned threads,
                             size_t queue_max);
 /* Finish what is queued, then end the threads. */

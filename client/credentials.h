@@ -1,15 +1,15 @@
-/* credentials.h: which keys to sign with, as S3 tools look for them.
+/* credentials.h: finds the keys to sign with, in the same places as S3 tools.
  *
- * The first that has both keys wins:
- *   1. AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (not with a profile asked
- *      for by flag)
- *   2. GODWIT_ACCESS_KEY_ID and GODWIT_SECRET_ACCESS_KEY, which a server's
- *      root credentials are given by (likewise)
- *   3. section AWS_PROFILE or "default" of AWS_SHARED_CREDENTIALS_FILE or
- *      ~/.aws/credentials
- *   4. for a server on this machine, section "default" of ./data/credentials
- * Those of a session have its token, too, in AWS_SESSION_TOKEN beside 1. or as
- * aws_session_token of the section.
+ * The first of these sources that has both keys is used:
+ *   1. AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY;
+ *   2. GODWIT_ACCESS_KEY_ID and GODWIT_SECRET_ACCESS_KEY;
+ *   3. the section AWS_PROFILE, or "default", of AWS_SHARED_CREDENTIALS_FILE
+ *      or ~/.aws/credentials;
+ *   4. for a server on this machine, the section "default" of
+ *      ./data/credentials.
+ * Sources 1 and 2 are skipped if a flag names a profile. Temporary credentials
+ * also have a token: AWS_SESSION_TOKEN with source 1, or aws_session_token in a
+ * file.
  *
  * Source: AWS "Configuration and credential file settings".
  * Threads: any.
@@ -23,16 +23,16 @@
 struct err;
 
 #define CREDENTIALS_FILE_MAX ((size_t)1 << 20)
-#define CREDENTIALS_LOCAL "data/credentials" /* 4. above */
+#define CREDENTIALS_LOCAL "data/credentials" /* the file of step 4 */
 
 struct credentials {
     char *access_key;
     char *secret_key;
-    char *session_token; /* NULL: keys of a user */
-    char *region;        /* of the section; NULL: it names none */
-    char *endpoint;      /* endpoint_url likewise */
-    char *source;        /* where they were found, for people */
-    char *ca_file;       /* ca_bundle likewise */
+    char *session_token; /* NULL unless the keys are temporary */
+    char *region;        /* from the profile, or NULL */
+    char *endpoint;      /* the profile's endpoint_url, or NULL */
+    char *source;        /* where they were found, for messages */
+    char *ca_file;       /* the profile's ca_bundle, or NULL */
 };
 
 void credentials_free(struct credentials *c); /* wipes */
@@ -51,12 +51,13 @@ int credentials_of_variables(const char *access_name, const char *secret_name,
 int credentials_of_file(const char *path, struct credentials *out,
                         struct err *err);
 
-/* Reads the section @profile of an INI text. '#' or ';' starts a comment at the
- * beginning of a line or after a space, as in AWS's SDKs (the AWS CLI treats
- * the latter as part of the value). Quotes around a value are removed, but a
- * hand-chosen secret keeps them if the access key has none, because they may
- * belong to it. Returns ERR_NOT_FOUND if the section is missing, and
- * ERR_BAD_INPUT for a malformed line or a missing key. */
+/* Reads the section @profile of an INI text. Returns ERR_NOT_FOUND if the
+ * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
+ *
+ * As in AWS's SDKs, '#' or ';' starts a comment at the beginning of a line or
+ * after a space. Quotes around a value are removed. The exception is a
+ * hand-chosen secret whose access key has no quotes: there they may be part of
+ * the secret. */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

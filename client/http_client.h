@@ -10,9 +10,10 @@
  * curl, but are never used for a loopback address. Redirects are not followed,
  * and paths are not normalized, because they are signed.
  *
- * The caller must ignore SIGPIPE.
+ * libcurl costs 2 ms at each start and about 50 us per request, so `godwit
+ * bench` has a small client of its own. The caller must ignore SIGPIPE.
  *
- * Threads: http_client any; each request runs on its caller's thread.
+ * Threads: any may share a client; each request runs on its caller's thread.
  */
 #ifndef GODWIT_CLIENT_HTTP_CLIENT_H
 #define GODWIT_CLIENT_HTTP_CLIENT_H
@@ -30,26 +31,26 @@ struct http_endpoint;
 #define HTTP_GATHER_MAX                                    \
     ((size_t)16 << 20) /* a gathered body; a page of 1,000 \
                           keys is at most 5 MiB */
-#define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies ask first */
+#define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies send Expect */
 #define HTTP_EXPECT_WAIT_MS 1000            /* then send anyway */
 #define HTTP_IDLE_MAX 32                    /* connections kept */
 
 struct http_client_options {
     const char *endpoint; /* "http://127.0.0.1:9000" */
-    /* Trust the certificates of this file (PEM), or the system's when it is
-     * NULL; or with @insecure anyone. */
+    /* A PEM file with the certificates to trust; NULL means the system's. With
+     * @insecure, any certificate is accepted. */
     const char *ca_file;
     bool insecure;
-    bool direct; /* by no proxy, whatever the environment says */
-    uint64_t connect_timeout_ms; /* with its TLS; 0: 10 s */
-    uint64_t stall_timeout_ms;   /* without a byte either way; 0: 60 s */
-    uint64_t whole_timeout_ms;   /* of a request, however it goes; 0: none */
+    bool direct;                 /* ignore the proxy variables */
+    uint64_t connect_timeout_ms; /* includes the TLS handshake; 0: 10 s */
+    uint64_t stall_timeout_ms;   /* longest time without traffic; 0: 60 s */
+    uint64_t whole_timeout_ms;   /* limit for a whole request; 0: none */
 };
 
 /* Returns ERR_BAD_INPUT if the endpoint or the certificate file is invalid. */
 int http_client_new(const struct http_client_options *options,
                     struct http_client **out, struct err *err);
-void http_client_free(struct http_client *c); /* no request runs */
+void http_client_free(struct http_client *c); /* no request may be running */
 /* Makes running and future requests fail with ERR_CLOSED within a second. Call
  * it from any thread, to shut down without waiting. */
 void http_client_break(struct http_client *c);
@@ -59,8 +60,8 @@ const struct http_endpoint *http_client_endpoint(const struct http_client *c);
 struct http_request {
     const char *method;
     const char *target; /* "/bucket/key?list-type=2", encoded */
-    /* Without Host, Content-Length, Transfer-Encoding, Expect, Connection,
-     * which are added. */
+    /* The client adds Host, Content-Length, Transfer-Encoding, Expect and
+     * Connection itself. */
     const struct http_header *headers;
     size_t header_count;
 
@@ -73,15 +74,16 @@ struct http_request {
     void *body_arg;
     uint64_t body_size;
 
-    /* Bytes of a 2xx answer as they come; NULL: gather in response->body.
-     * What it returns but 0 ends the request with that code. */
+    /* Receives the body of a 2xx response as it arrives. A non-zero result ends
+     * the request with that code. If NULL, the body is collected in the
+     * response. */
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
 
-    /* Either keeps the request from being sent twice. @once uses a new
-     * connection. @unrepeated may use a kept one, and fails with ERR_CLOSED if
-     * that turns out to be dead; every POST does. */
+    /* Either flag prevents the request from being sent twice. @once opens a new
+     * connection. @unrepeated may reuse one, and fails with ERR_CLOSED if it is
+     * dead. A POST is always unrepeated. */
     bool once, unrepeated;
 };
 

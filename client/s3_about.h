@@ -16,7 +16,7 @@
 #define S3_ABOUT_MORE 8
 
 struct s3_about {
-    /* The last ones: tags, and what s3_about_add gave. */
+    /* Tags and the headers from s3_about_add come last. */
     struct http_header headers[HTTP_HEADERS_MAX + S3_ABOUT_MORE];
     size_t count;
 };
@@ -27,7 +27,7 @@ void s3_about_take(const struct http_response *r, struct s3_about *out);
 /* Also collects retention and legal hold, for a target bucket with Object Lock.
  */
 void s3_about_take_lock(const struct http_response *r, struct s3_about *out);
-/* Add a header; at most S3_ABOUT_MORE - 4 times. */
+/* Adds a header. Call it at most S3_ABOUT_MORE - 4 times. */
 void s3_about_add(struct s3_about *a, const char *name, const char *value);
 void s3_about_free(struct s3_about *a);
 

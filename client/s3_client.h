@@ -31,7 +31,7 @@ struct s3_client;
 #define S3_CLIENT_KEY_MAX 1024
 #define S3_CLIENT_DELETE_MAX 1000 /* keys of one DeleteObjects */
 #define S3_CLIENT_PARTS_MAX 10000
-#define S3_CLIENT_PART_MIN ((uint64_t)5 << 20) /* but the last */
+#define S3_CLIENT_PART_MIN ((uint64_t)5 << 20) /* except for the last part */
 #define S3_CLIENT_PART_MAX ((uint64_t)5 << 30)
 
 struct s3_client_options {
@@ -39,13 +39,13 @@ struct s3_client_options {
     const char *region; /* NULL: us-east-1 */
     const char *access_key;
     const char *secret_key;
-    const char *session_token; /* NULL: the keys are a user's */
+    const char *session_token; /* NULL unless the keys are temporary */
     const char *ca_file;       /* or NULL */
     bool insecure;
-    bool direct;                 /* as http_client.h's */
+    bool direct;                 /* ignore the proxy variables */
     unsigned attempts_max;       /* 0: 4; 1: no write is ever sent twice */
-    uint64_t connect_timeout_ms; /* 0: http_client.h's */
-    uint64_t stall_timeout_ms;   /* 0: http_client.h's */
+    uint64_t connect_timeout_ms; /* 0: the default of http_client.h */
+    uint64_t stall_timeout_ms;   /* 0: the default of http_client.h */
 };
 
 /* Creates a client and copies the option strings. Returns ERR_BAD_INPUT if the
@@ -116,7 +116,7 @@ void s3_page_free(struct s3_page *p);
 struct s3_version {
     char *key;
     char *version; /* its id */
-    char *etag;    /* with its quotes; NULL of a marker */
+    char *etag;    /* with its quotes; NULL for a delete marker */
     uint64_t size;
     uint64_t time_ms;
     bool is_marker;
@@ -125,7 +125,7 @@ struct s3_version {
 struct s3_versions {
     struct s3_version *items;
     size_t count;
-    char *next_key; /* of the next page; NULL: this was the last */
+    char *next_key; /* start of the next page; NULL on the last */
     char *next_version;
 };
 struct s3_list_versions {
@@ -145,15 +145,17 @@ void s3_versions_free(struct s3_versions *v);
 /* A request body of @size bytes. They come from @data, from the callback @read,
  * or from the file @fd at @offset. */
 struct s3_body {
-    const void *data; /* NULL: from @fd */
+    const void *data; /* NULL: use @read or @fd */
     int fd;
     uint64_t offset;
     uint64_t size;
-    /* Up to @max bytes from @at on, which may be before what was read last. */
+    /* Reads up to @max bytes at offset @at. A retry goes back to an earlier
+     * offset. */
     int (*read)(void *arg, uint64_t at, void *p, size_t max, size_t *len,
                 struct err *err);
     void *read_arg;
-    /* @bytes more went out (negative: an attempt failed); may be NULL. */
+    /* Reports @bytes more as sent; negative after a failed attempt. May be
+     * NULL. */
     void (*progress)(void *arg, int64_t bytes);
     void *progress_arg;
 };
@@ -162,7 +164,7 @@ struct s3_put {
     const char *bucket;
     const char *key;
     const char *content_type;          /* or NULL */
-    const struct http_header *headers; /* more that it gets, in lower case */
+    const struct http_header *headers; /* further headers, in lower case */
     size_t header_count;
     const char *if_match;      /* or NULL */
     const char *if_none_match; /* or NULL; "*" */
@@ -203,7 +205,7 @@ struct s3_get {
     uint64_t length;      /* 0: to the end */
     /* Called once before the first byte; may be NULL. */
     int (*begin)(void *arg, const struct s3_info *info, struct err *err);
-    /* Bytes in order. */
+    /* Receives the bytes in order. */
     int (*sink)(void *arg, const void *p, size_t len, struct err *err);
     void *arg;
 };
@@ -260,8 +262,8 @@ struct s3_client_upload {
     const char *bucket;
     const char *key;
     const char *id;
-    bool no_clobber;       /* completed only where no object is */
-    const char *crc64nvme; /* that the whole must have, in base64; or NULL */
+    bool no_clobber;       /* fail if the object exists */
+    const char *crc64nvme; /* expected checksum in base64, or NULL */
     const struct http_header *header; /* for the completion; or NULL */
 };
 
@@ -272,7 +274,7 @@ int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
                           unsigned number, const struct s3_body *body,
                           char **etag, struct err *err);
-/* All parts, in order of their numbers. */
+/* Lists all parts of an upload, ordered by number. */
 int s3_client_list_parts(struct s3_client *c, const struct s3_client_upload *u,
                          struct s3_parts *out, struct err *err);
 int s3_client_complete_upload(struct s3_client *c,

@@ -15,7 +15,7 @@
 #include "crypto/pki.h"
 
 struct ca_cert {
-    struct buf pem; /* behind its end stands a NUL */
+    struct buf pem; /* followed by a NUL */
     struct pki_cert info;
     struct ca_cert *older;
 };

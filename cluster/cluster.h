@@ -2,19 +2,20 @@
  *
  * It loads the server's identity, founding or joining a cluster if needed,
  * opens the cluster port, and keeps peer addresses in step with the catalogue.
- * On the leader it makes up to CLUSTER_VOTERS servers with the meta role
- * voters, one change at a time (cluster/members.h). Call it in this order:
+ * On the leader it also chooses the voters: up to CLUSTER_VOTERS servers with
+ * the role meta (cluster/members.h). Call it in this order:
  *
- *     cluster_open      identity and net, not started
+ *     cluster_open      loads the identity and opens the net
  *     meta_open         with cluster_net, cluster_server
- *     cluster_start     serves joins, starts net and keeper
+ *     cluster_start     starts the net and the keeper thread
  *     ...
- *     cluster_stop      nothing comes or goes any more
- *     (the workers)     end: one may be at a join
+ *     cluster_stop      stops all traffic
+ *     (the workers)     are ended; one may still be handling a join
  *     meta_close
  *     cluster_close
  *
- * Threads: these at start and end; a keeper thread of its own.
+ * Threads: call these from one thread, at startup and shutdown. The cluster
+ * runs a thread of its own, the keeper.
  */
 #ifndef GODWIT_CLUSTER_CLUSTER_H
 #define GODWIT_CLUSTER_CLUSTER_H
@@ -49,8 +50,8 @@ enum cluster_role {
 };
 #define CLUSTER_ROLES_ALL 7u
 
-/* A pair of keys of the root user. There are two pairs while the keys are being
- * changed, the new one first; the texts of a missing pair are NULL. */
+/* An access key and secret of the root user. While they are being replaced
+ * there are two pairs, the new one first. A missing pair has NULL strings. */
 struct cluster_keys {
     char *access_key, *secret_key;
 };
@@ -61,26 +62,29 @@ int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
 struct cluster_options {
     const char *data;
-    const char *listen;    /* of the cluster port */
-    const char *advertise; /* where others reach it; NULL: at listen */
-    const char *join;      /* a member's cluster port; NULL: found, or go on */
+    const char *listen;    /* address of the cluster port */
+    const char *advertise; /* address for other servers; NULL: same as listen */
+    const char *join;      /* a member's address, or NULL to not join */
     const char *token;     /* for the first join */
     const char *name;      /* of this server; NULL: the host's */
     const char *zone;
     uint32_t roles;
     size_t drive_count;
     uint32_t weights[CLUSTER_DRIVES_MAX]; /* MiB */
-    uint8_t cluster_id[16];               /* to found */
-    unsigned partitions;     /* of the catalogue; 0: as the cluster has them */
-    struct ec_policy policy; /* to found */
-    const char *master_key_path; /* of one that comes with a join, or NULL */
-    uint64_t repair_after_ms;    /* a drive that is silent so long is gone */
-    /* Keep the root credentials that come with a join. Called before it counts
-     * as done: who fails behind it does not join again. May be NULL. */
+    uint8_t cluster_id[16];               /* used when founding a cluster */
+    unsigned partitions;     /* of the catalogue; 0: use the cluster's */
+    struct ec_policy policy; /* used when founding a cluster */
+    /* Where to store a root key received at the join, or NULL. */
+    const char *master_key_path;
+    uint64_t repair_after_ms; /* a drive absent for this long counts as lost */
+    /* Stores the root credentials received at a join. It is called before the
+     * join is recorded as complete, because a completed join is never repeated.
+     * May be NULL. */
     int (*keep_credentials)(void *arg,
                             const struct cluster_keys keys[CLUSTER_KEYS],
                             struct err *err);
-    /* Give those of this server, for who joins; free() them. */
+    /* Returns this server's root credentials for a joining server. The caller
+     * frees them. */
     void (*give_credentials)(void *arg, struct cluster_keys out[CLUSTER_KEYS]);
     void *arg;
 };
@@ -123,10 +127,10 @@ void cluster_use_objects(struct cluster *c, struct object_store *s);
  * them. */
 struct cluster_root_keys {
     void *arg;
-    /* Append all that this server has, for who joins. */
+    /* Appends all root keys of this server, for a joining server. */
     void (*give)(void *arg, struct buf *out);
-    /* See that it has a new one, and the present behind it, also after a new
-     * start. */
+    /* Makes sure that this server has both @keys, the new one and the current
+     * one, even after a restart. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
 /* Installs the callbacks. Call it before cluster_start. */
@@ -160,7 +164,7 @@ uint32_t cluster_epoch(struct cluster *c);
  * than the request. Can return ERR_UNAVAILABLE. */
 int cluster_follow_now(struct cluster *c, struct err *err);
 
-/* Has @server answered within the last seconds? */
+/* Returns true if @server has answered within the last few seconds. */
 bool cluster_hears(struct cluster *c, uint32_t server);
 
 /* Returns true if this server started so recently that it may not have heard
@@ -171,17 +175,18 @@ bool cluster_is_starting(const struct cluster *c);
  * server has just started. */
 bool cluster_awaits(struct cluster *c, uint32_t server);
 
-/* The version of @server's program; "" when it has not answered yet. */
+/* Gets the Godwit version that @server runs, or "" if it has not answered yet.
+ */
 void cluster_version(struct cluster *c, uint32_t server,
                      char out[CLUSTER_VERSION_MAX + 1]);
 
-/* Counts the other servers, and in @silent those that do not answer although
- * they should (not cluster_awaits). */
+/* Counts the other servers. @silent counts those that do not answer, except if
+ * that is only because of a recent start (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 
-/* Returns true if another server is still writing this run, or may be because
- * it does not answer. The run's id is a chunk id with the low 24 bits of @lo
- * clear. Blocks. */
+/* Returns true if another server is still writing this run. It also returns
+ * true if a server does not answer, because that one might be. The run's id is
+ * a chunk id with the low 24 bits of @lo clear. Blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
 /* Lists the slots that are being copied to drives that the layout does not name
@@ -198,7 +203,7 @@ bool cluster_removed(const struct cluster *c);
 struct cluster_progress {
     uint64_t since_ms; /* clock_mono_ms at the plan's start */
     uint64_t moves_made, moves_left, bytes;
-    uint64_t homeless; /* slots that should move and have nowhere to go */
+    uint64_t homeless; /* slots that must move but have no drive to go to */
 };
 void cluster_progress(struct cluster *c, struct cluster_progress *out);
 

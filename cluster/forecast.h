@@ -1,9 +1,10 @@
 /* forecast.h: what the stored data would survive without a server or a drive.
  *
- * A forecast changes nothing. It goes by the layout, so it does not see shards
- * that are still being rebuilt; cluster_remove_server checks those itself.
+ * A forecast changes nothing. It uses only the layout, so it does not see
+ * shards that are still being rebuilt; cluster_remove_server checks those
+ * itself.
  *
- * Threads: any but the cluster's own; calls block.
+ * Threads: any except the cluster's own; calls block.
  */
 #ifndef GODWIT_CLUSTER_FORECAST_H
 #define GODWIT_CLUSTER_FORECAST_H

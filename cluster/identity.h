@@ -1,14 +1,14 @@
-/* identity.h: who this server is in its cluster, on disk.
+/* identity.h: this server's keys and certificates, on disk.
  *
  *     DATA/identity/ca.crt       the cluster's certificate authority
  *     DATA/identity/ca.key       its key; servers that keep the catalogue only
- *     DATA/identity/ca-first.crt what ca.crt was at the join, if another took
- *                                its place: the token of the join names it
+ *     DATA/identity/ca-first.crt the CA certificate that the join token pins,
+ *                                if ca.crt has since been replaced
  *     DATA/identity/server.key   this server's key; never leaves it
  *     DATA/identity/server.csr   the request made with it, to join
  *     DATA/identity/server.crt   its certificate, which names cluster and id
- *     DATA/identity/https.key    of the port that S3 is served on, when the
- *     DATA/identity/https.crt    cluster's CA certifies that (--tls auto)
+ *     DATA/identity/https.key    key of the S3 port, with --tls auto
+ *     DATA/identity/https.crt    its certificate
  *
  * A standalone server also creates a CA when it needs one. If it later founds a
  * cluster, that CA becomes the cluster's.
@@ -42,9 +42,9 @@ struct tls_context;
 struct identity {
     char *dir;
     uint8_t cluster[PKI_CLUSTER_ID];
-    uint32_t server; /* 0: has yet to join */
+    uint32_t server; /* 0: not joined yet */
     struct buf ca_cert, ca_first, ca_key, key, request, cert;
-    uint64_t from_s, until_s; /* the certificate is good */
+    uint64_t from_s, until_s; /* validity of the certificate */
     struct buf https_key, https_cert;
 };
 

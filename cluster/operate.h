@@ -38,11 +38,11 @@ int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
                         char warning[CLUSTER_WARNING_MAX], struct err *err);
 
 enum cluster_remove {
-    CLUSTER_REMOVE_EMPTY,  /* only when it was drained, and nothing is on it */
-    CLUSTER_REMOVE_GONE,   /* what was on it is rebuilt from the other shards;
-                              not when they are too few, or when it is heard and
-                              well and not being drained */
-    CLUSTER_REMOVE_LOSING, /* also when they are too few */
+    CLUSTER_REMOVE_EMPTY, /* only if it is drained and empty */
+    /* Rebuild its shards from the others. Refused if too few are left, or if it
+     * is healthy and not being drained. */
+    CLUSTER_REMOVE_GONE,
+    CLUSTER_REMOVE_LOSING, /* even if too few shards are left */
 };
 
 /* Remove a server or drive permanently. After ERR_PRECONDITION nothing has
@@ -86,12 +86,12 @@ struct map_list;
  * empty if there is none yet. */
 struct cluster_drive {
     const struct meta_drive *row;
-    uint32_t slots; /* of the layout, on it */
+    uint32_t slots; /* number of slots assigned to it */
     bool reached;
-    bool awaited; /* not reached, but its server or this one is new */
+    bool awaited; /* no answer yet, because a server has just started */
     bool up, failed;
     char reason[160]; /* why it is not up */
-    char holds[96];   /* why it cannot be removed without force; "": it can */
+    char holds[96];   /* why removal needs --force, or "" */
     uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
 };
 void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
@@ -103,7 +103,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
-    uint64_t moves_left; /* that a plan made now has */
+    uint64_t moves_left; /* moves that a new plan would have */
     char survives[160];
 };
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,

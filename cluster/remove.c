@@ -1,7 +1,11 @@
-/* Servers and drives are emptied and let go of.
+/* Drains and removes servers and drives.
  *
- * Everything is judged before anything is proposed, and each command to the
- * catalogue is done whole or not at all: a refusal has changed nothing.
+ * All checks run before anything is proposed, and each catalogue command is
+ * atomic, so a refused request changes nothing.
+ *
+ * The layout looks complete as soon as its slots have moved off a lost drive,
+ * but their shards may not be rebuilt yet. So before a forced removal, each
+ * server is asked which slots it has not finished rebuilding.
  */
 #include <stdio.h>
 #include <stdlib.h>

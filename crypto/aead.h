@@ -23,7 +23,7 @@ struct err;
 #define AEAD_NONCE 12
 #define AEAD_TAG 16
 #define AEAD_PREFIX 7
-#define AEAD_SEGMENT ((size_t)65536) /* plain bytes of a segment */
+#define AEAD_SEGMENT ((size_t)65536) /* plaintext bytes per segment */
 
 /* Encrypts @len bytes into @len + AEAD_TAG bytes at @out. In all functions
  * here, @out must either equal @in or not overlap it. */
@@ -35,7 +35,7 @@ int aead_open(const uint8_t key[AEAD_KEY], const uint8_t nonce[AEAD_NONCE],
               const void *ad, size_t ad_len, const void *in, size_t len,
               void *out, struct err *err);
 
-struct aead_stream; /* a key, schedule kept */
+struct aead_stream; /* a key with its cached schedule */
 struct aead_stream *aead_stream_new(const uint8_t key[AEAD_KEY],
                                     const uint8_t prefix[AEAD_PREFIX]);
 void aead_stream_free(struct aead_stream *s); /* wipes */

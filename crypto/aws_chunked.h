@@ -1,24 +1,23 @@
-/* aws_chunked.h: the aws-chunked content coding, decoded as bytes come.
+/* aws_chunked.h: a streaming decoder for the aws-chunked content coding.
  *
  *     hex-size[;chunk-signature=64 hex]\r\n bytes \r\n ... 0[;...]\r\n
  *     [name:value\r\n]... [x-amz-trailer-signature:64 hex\r\n] \r\n
  *
- * A state machine that takes any split of the input. Framing is judged
- * strictly: CRLF only, at most 16 hex digits, lines of at most
- * AWS_CHUNKED_LINE_MAX bytes, chunks of at most AWS_CHUNKED_CHUNK_MAX bytes,
- * signatures checked at the end of each chunk (data is handed out before: the
- * caller commits nothing until the end). Only declared trailers are allowed,
- * each once; of what was declared the caller asks what must be there.
+ * The input may be split anywhere. Framing is checked strictly: lines end in
+ * CRLF and have at most AWS_CHUNKED_LINE_MAX bytes, and a size has at most 16
+ * hex digits and is at most AWS_CHUNKED_CHUNK_MAX. A chunk's data is returned
+ * before its signature is checked, so the caller must commit nothing until the
+ * body is complete. Only declared trailers are accepted, each once. The caller
+ * checks that the trailers it needs have arrived.
  *
- * One exception to CRLF, in the trailers alone: AWS's own example and minio-go
- * (mc) write
+ * Trailers are the one exception to CRLF. AWS's own example and minio-go (mc)
+ * end them with a bare LF:
  *
  *     name:value\n ... \r\n x-amz-trailer-signature:64 hex\r\n \r\n
- *     name:value\n ... \r\n \r\n      (unsigned)
+ *     name:value\n ... \r\n \r\n                                  (unsigned)
  *
- * so a line with a trailer may end in LF alone when, behind the last such, a
- * CRLF follows that is not the end. The empty line at the end is never left
- * out: awscli, boto3, the SDKs, rclone and mc all send it.
+ * This is accepted if an extra CRLF follows the last such line. The final empty
+ * line is always required; awscli, boto3, the SDKs, rclone and mc all send it.
  *
  * Source: as crypto/sigv4.h; AWS "Signature calculations for trailing headers".
  * Threads: a decoder belongs to its caller.

@@ -5,13 +5,15 @@
  * Nothing is allocated for a usual request: the text goes through a small
  * buffer into SHA-256 and is never held whole.
  *
- * Source: AWS "Create a signed AWS API request", step 1. S3 rules: the path is
- * decoded once and encoded once; a part with a bad escape stays as it is. A '+'
- * is a blank in the query, as forms write it, and itself in the path.
- * Parameters are ordered by encoded name, then encoded value; X-Amz-Signature
- * is left out; one without '=' has an empty value; empty ones ("&&") are
- * skipped. Values of headers lose outer blanks, inner runs of blanks become one
- * space, and headers of one name are joined by commas in the order sent.
+ * The rules for S3 are these. The path is decoded once and encoded once; a part
+ * with an invalid escape is left unchanged. A '+' means a space in the query,
+ * but not in the path. Parameters are sorted by encoded name, then by encoded
+ * value. X-Amz-Signature and empty parameters ("&&") are skipped, and a
+ * parameter without '=' has an empty value. Header values are trimmed, and runs
+ * of spaces become one. Headers of the same name are joined by commas, in the
+ * order sent.
+ *
+ * Source: AWS "Create a signed AWS API request", step 1.
  * Threads: any.
  */
 #ifndef GODWIT_CRYPTO_CANONICAL_H

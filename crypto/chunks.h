@@ -5,8 +5,9 @@
  * that is 1 for the last chunk. With a zero prefix this is age's payload format
  * (crypto/age.c); otherwise it is Tink's streaming format (crypto/seal.c).
  *
- * The writer holds back what may be the last chunk, the reader, too; nothing is
- * allocated for a chunk. In all functions @out does not overlap @in.
+ * Writer and reader both buffer the latest chunk until they know whether it is
+ * the last. They allocate no memory per chunk. In all functions @out does not
+ * overlap @in.
  *
  * Threads: a writer and a reader belong to their caller.
  */

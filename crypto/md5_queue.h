@@ -9,10 +9,10 @@
  * arrivals. It returns when its own bytes are done, and the owner of the next
  * entry takes over. So a single stream is as fast as without the queue.
  *
- * INVARIANT: while bytes are queued and another thread could hash, an owner of
- * such bytes is on the way to md5_end, or was woken there.
+ * INVARIANT: queued bytes are never left waiting. If another thread could hash
+ * them, one of their owners is about to call md5_end or has been woken in it.
  *
- * Threads: md5_begin, md5_cancel and md5_update_each any; md5_end blocks.
+ * Threads: any; only md5_end blocks.
  */
 #ifndef GODWIT_CRYPTO_MD5_QUEUE_H
 #define GODWIT_CRYPTO_MD5_QUEUE_H
@@ -30,9 +30,11 @@ struct digest;
  * the bytes between md5_begin and md5_end or md5_cancel. */
 struct md5_bytes {
     struct digest *digest;
-    const uint8_t *data; /* what is left of them */
+    const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    bool queued; /* the owner's, as above; below: of who holds the lock */
+    /* Only the owner uses this and the fields above. The fields below are
+     * guarded by the queue's lock. */
+    bool queued;
     bool done, unwanted, asleep;
     struct list_node node;
     pthread_cond_t cond;

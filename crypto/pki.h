@@ -2,13 +2,14 @@
  *
  * A cluster has one CA (ECDSA P-256, 20 years), made at its first start; each
  * server has a key that never leaves it and a certificate (90 days, renewed by
- * cluster/renew.c) that names cluster and server. Another certificate for the
- * CA's key takes the place of the first in time (cluster/ca.c).
+ * cluster/renew.c) that names cluster and server. Before the CA's certificate
+ * expires, it is replaced by a new one for the same key (cluster/ca.c).
  *
  * Clocks may be wrong when a certificate is issued or checked. So the CA is
  * valid from 2000, other certificates from 90 days before their issue, and
  * lifetimes never count from before PKI_FLOOR_S. Servers and devices of this
- * version ignore all start dates, and the CA's end date (x509_dates.h).
+ * version ignore all start dates, which add no security with only one trusted
+ * CA, and the CA's end date (x509_dates.h).
  *
  *     of        subject                               good for
  *     a server  O = <cluster id, 32 hex>, CN = server-<id>   both ends of TLS
@@ -19,15 +20,14 @@
  * checked. A device is identified by its number and key; the catalogue says
  * whether it has been revoked.
  *
- * Join tokens pin the CA, so a server that joins needs no trust in the network;
- * a device's enrolment code alike, with gwe1:
+ * Join tokens pin the CA, so a joining server need not trust the network. A
+ * device's enrolment code has the same form, with the prefix gwe1:
  *
  *     gwj1.<43 base64url: SHA-256 of the CA's certificate in DER>
  *         .<22 base64url: 16 bytes of secret>
  *
- * The catalogue keeps the SHA-256 of the secret only.
- * Keys and certificates are PEM in struct buf, without a NUL at the end; wipe
- * keys with buf_wipe.
+ * The catalogue keeps only the SHA-256 of the secret. Keys and certificates are
+ * PEM in struct buf, without a NUL at the end; wipe keys with buf_wipe.
  * Source: RFC 5280, RFC 2986 (requests). Threads: any; no state.
  */
 #ifndef GODWIT_CRYPTO_PKI_H
@@ -97,16 +97,17 @@ int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
 int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
                       const void *signature, size_t signature_len,
                       struct err *err);
-/* Is @name an address or a name that an https certificate can hold? */
+/* Returns true if @name is an IP address or host name that an HTTPS certificate
+ * can contain. */
 bool pki_name_ok(const char *name);
 
 struct pki_cert {
     uint8_t cluster[PKI_CLUSTER_ID];
-    uint32_t server; /* 0: none's */
+    uint32_t server; /* 0 unless it is a server's */
     uint64_t not_before_s, not_after_s;
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
-    uint64_t device;                      /* 0: none's */
-    bool ca, https;               /* the CA's itself; of an https port */
+    uint64_t device;                      /* 0 unless it is a device's */
+    bool ca, https;               /* whether it is the CA's, or for HTTPS */
     uint8_t key[PKI_FINGERPRINT]; /* as pki_key_fingerprint */
 };
 /* Parses a certificate. Returns ERR_BAD_INPUT unless it is of a kind listed

@@ -24,7 +24,7 @@ struct err;
 #define PRIM_SHA256 32
 #define PRIM_MD5 16
 #define PRIM_HASH_MAX 32
-#define PRIM_X25519 32 /* private, public and shared alike */
+#define PRIM_X25519 32 /* size of any key or shared secret */
 #define PRIM_KEY 32    /* of both AEADs */
 #define PRIM_NONCE 12
 #define PRIM_TAG 16
@@ -55,13 +55,15 @@ void prim_hmac(const void *key, size_t key_len, const void *p, size_t len,
                uint8_t out[PRIM_SHA256]);
 void prim_hkdf_extract(const void *salt, size_t salt_len, const void *ikm,
                        size_t ikm_len, uint8_t prk[PRIM_SHA256]);
-/* @info_len is at most 256, @out_len at most PRIM_EXPAND_MAX. */
+/* Computes HKDF-Expand. @info_len is at most 256, and @out_len at most
+ * PRIM_EXPAND_MAX. */
 void prim_hkdf_expand(const uint8_t prk[PRIM_SHA256], const void *info,
                       size_t info_len, void *out, size_t out_len);
 
 /* ---- X25519 ---- */
 
-/* Any 32 bytes are a private key (RFC 7748 clamps them). */
+/* Generates a key pair. Any 32 bytes are a valid private key, because RFC 7748
+ * clamps them. */
 void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
 void prim_x25519_public(const uint8_t private_key[PRIM_X25519],

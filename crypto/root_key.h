@@ -23,9 +23,9 @@ struct err;
 #define ROOT_KEYS_MAX 8
 #define ROOT_SALT 16
 #define ROOT_MARK 8
-#define ROOT_PASSPHRASE_MIN 12 /* bytes: what guessing reaches is refused */
+#define ROOT_PASSPHRASE_MIN 12 /* bytes; shorter ones can be guessed */
 
-/* The caller wipes it. */
+/* A list of root keys, the newest first. The caller wipes it. */
 struct root_keys {
     size_t count;
     uint8_t key[ROOT_KEYS_MAX][ROOT_KEY];

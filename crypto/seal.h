@@ -1,4 +1,4 @@
-/* seal.h: objects sealed so that only their recipients open them.
+/* seal.h: encrypts objects so that only their recipients can decrypt them.
  *
  * The plaintext is cut into segments of SEAL_CHUNK bytes, each encrypted with
  * its own nonce (the construction of Tink's AES-GCM-HKDF streaming). So a range
@@ -23,8 +23,8 @@
  * segment can share one stored header: joining head, header and body later
  * gives the same envelope.
  *
- * Not sealed: length (but for compression), recipients' ids, and the name that
- * an object is stored under.
+ * An envelope does not hide the plaintext's length (unless it is compressed),
+ * the recipients' ids, or the object's name.
  *
  * Threads: a writer and a reader belong to their caller.
  */
@@ -47,7 +47,7 @@ struct err;
 #define SEAL_OPENING_MAX (SEAL_HEAD + SEAL_HEADER_MAX + SEAL_SALT)
 #define SEAL_CHUNKS_MAX CHUNKS_MAX
 
-#define SEAL_FLAG_ZSTD 1u /* the text is a zstd frame */
+#define SEAL_FLAG_ZSTD 1u /* the plaintext is a zstd frame */
 #define SEAL_FLAGS_KNOWN SEAL_FLAG_ZSTD
 
 /* Returns the size of the body, including the salt, for @size bytes of
@@ -92,9 +92,9 @@ void seal_writer_final(struct seal_writer *w, uint8_t *out, size_t *out_len);
 struct seal_head {
     uint8_t flags;
     uint32_t link;
-    const uint8_t *header; /* in the input */
+    const uint8_t *header; /* points into the input */
     size_t header_len;
-    size_t size; /* of head and header: the body follows */
+    size_t size; /* offset of the body */
 };
 /* Returns true if the bytes begin like an envelope. It needs 4 bytes. */
 bool seal_is_envelope(const void *p, size_t len);
@@ -108,7 +108,7 @@ int seal_head_parse(const void *p, size_t len, struct seal_head *out,
 struct seal_reader;
 struct seal_reader *seal_reader_new(void);
 void seal_reader_free(struct seal_reader *r); /* wipes; accepts NULL */
-/* Begin a body with @salt, its first SEAL_SALT bytes; wipes @key. */
+/* Starts a body, whose first SEAL_SALT bytes are @salt. Wipes @key. */
 void seal_reader_init(struct seal_reader *r, struct seal_key *key,
                       uint8_t flags, const uint8_t salt[SEAL_SALT]);
 /* Restricts the reader to @len > 0 bytes of plaintext at @offset. The caller

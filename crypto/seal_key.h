@@ -20,8 +20,10 @@
  *     8  n times: 8 bytes of SHA-256(public key), 32 HPKE enc,
  *        48 root sealed with info "godwit seal 1 segment", ad = bytes 0-7
  *
- * docs/SEAL.md says it byte by byte, with vectors. Recipients and identities
- * are X25519 keys in the text form of age ("age1...", "AGE-SECRET-KEY-1...").
+ * docs/SEAL.md has the exact format and test vectors. Devices use
+ * ChaCha20-Poly1305 by default, because in mbedtls it is faster than AES (346
+ * against 234 MB/s). Recipients and identities are X25519 keys in the text form
+ * of age ("age1...", "AGE-SECRET-KEY-1...").
  *
  * Threads: any; a segment, a root and a key belong to their caller.
  */
@@ -52,7 +54,7 @@ struct seal_recipient {
     uint8_t public_key[PRIM_X25519];
 };
 
-/* Secret: the caller wipes it. */
+/* A recipient's private key. The caller wipes it. */
 struct seal_identity {
     uint8_t private_key[PRIM_X25519];
     uint8_t public_key[PRIM_X25519];
@@ -95,7 +97,8 @@ void seal_segment_free(struct seal_segment *s); /* wipes; accepts NULL */
 /* Returns the segment's header, at most SEAL_HEADER_MAX bytes. It is valid
  * until seal_segment_free. */
 const uint8_t *seal_segment_header(const struct seal_segment *s, size_t *len);
-uint32_t seal_segment_links(const struct seal_segment *s); /* that are used */
+/* Number of links used. */
+uint32_t seal_segment_links(const struct seal_segment *s);
 /* Returns the next link's key and wipes the link. After SEAL_LINKS_MAX keys it
  * returns ERR_LIMIT, and the caller must create a new segment. */
 int seal_segment_next(struct seal_segment *s, struct seal_key *out,
@@ -122,8 +125,8 @@ bool seal_header_names(const struct seal_header *h,
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    uint8_t at[PRIM_SHA256];    /* the link last asked for: keys in order cost
-                                 * one step each */
+    /* The last link used, so the next key takes one step. */
+    uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };
 

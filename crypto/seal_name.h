@@ -15,8 +15,9 @@
  * decrypt. Empty components stay empty. A component of n bytes becomes
  * SEAL_NAME_LEN(n).
  *
- * The key is symmetric, so a device that seals names can also read them. Sealed
- * names reveal lengths, depth and equality. They do not keep their sort order.
+ * The scheme uses only HMAC, so the agent needs no further cipher. The key is
+ * symmetric, so a device that seals names can also read them. Sealed names
+ * reveal lengths, depth and equality. They do not keep their sort order.
  *
  * Threads: any.
  */
@@ -36,9 +37,9 @@ struct seal_identity;
 #define SEAL_NAMES_KEY 32
 #define SEAL_NAME_TAG 16
 #define SEAL_NAME_LEN(n) (((SEAL_NAME_TAG + (n)) * 4 + 2) / 3)
-#define SEAL_NAME_MAX 1024 /* of a whole sealed name: S3's limit of a key */
+#define SEAL_NAME_MAX 1024 /* S3's limit for a whole key */
 
-/* Secret: the caller wipes it. */
+/* The keys that seal and open names. The caller wipes them. */
 struct seal_names {
     uint8_t mac[PRIM_SHA256];
     uint8_t stream[PRIM_SHA256];

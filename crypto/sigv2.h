@@ -23,9 +23,9 @@
 struct sigv2_auth {
     bool presigned;
     char access_key[SIGV4_ACCESS_KEY_MAX + 1];
-    char signature[SIGV2_SIGNATURE + 1]; /* "" for what can be none */
+    char signature[SIGV2_SIGNATURE + 1]; /* "" if malformed */
     char date[TEXT_TIME_MAX];            /* as it is signed */
-    uint64_t time_ms;                    /* made at; presigned: good until */
+    uint64_t time_ms; /* time of signing; if presigned, of expiry */
 };
 
 /* Returns true if @r has a version 2 signature, valid or not. */

@@ -5,11 +5,11 @@
  *
  * Source: AWS "Authenticating Requests (AWS Signature Version 4)": header,
  * query string, "Signature calculations for the authorization header:
- * transferring payload in multiple chunks", and its trailer variant.
- * Another service's name and body hash may be given (STS).
- * S3 rules: the path is used as sent, decoded once and encoded once; no
- * normalisation of "//" or "..".
- * Threads: any; sigv4_keys has a lock of its own.
+ * transferring payload in multiple chunks", and its trailer variant. For other
+ * services, such as STS, the caller gives the service's name and the body's
+ * hash. As S3 requires, the path is decoded once and encoded once, and "//" and
+ * ".." are not normalized.
+ * Threads: any; sigv4_keys has its own lock.
  */
 #ifndef GODWIT_CRYPTO_SIGV4_H
 #define GODWIT_CRYPTO_SIGV4_H
@@ -40,9 +40,9 @@ struct sigv4_request {
     const char *query; /* raw, without '?'; "" for none */
     const struct sigv4_header *headers;
     size_t header_count;
-    const char *service; /* that the scope names; NULL: s3 */
-    /* SHA-256 of the body in hex, of services that do not have it said in
-     * x-amz-content-sha256; NULL: it must be. */
+    const char *service; /* expected in the scope; NULL: s3 */
+    /* The body's SHA-256 in hex, for services without the header
+     * x-amz-content-sha256. NULL makes that header required. */
     const char *body_sha256;
 };
 
@@ -60,7 +60,7 @@ enum sigv4_status {
     SIGV4_ANONYMOUS,       /* no signature at all */
     SIGV4_MALFORMED,       /* AuthorizationHeaderMalformed,
                               AuthorizationQueryParametersError */
-    SIGV4_BAD_SCHEME,      /* InvalidArgument: signed by something else */
+    SIGV4_BAD_SCHEME,      /* InvalidArgument: another signature scheme */
     SIGV4_BAD_DATE,        /* AccessDenied: no or invalid date */
     SIGV4_BAD_REGION,      /* AuthorizationHeaderMalformed: names the region */
     SIGV4_UNSIGNED_HEADER, /* AccessDenied: host or an x-amz-* not signed */
@@ -78,16 +78,17 @@ struct sigv4_auth {
     char region[64];
     char service[16];
     uint64_t time_ms;
-    uint64_t expires_ms; /* presigned: from time_ms */
+    uint64_t expires_ms; /* if presigned: validity from time_ms */
     char signature[SIGV4_SIGNATURE_HEX + 1];
     enum sigv4_payload payload;
     char payload_text[72]; /* x-amz-content-sha256 as sent */
     uint8_t payload_sha256[32];
-    bool payload_not_signed; /* UNSIGNED-PAYLOAD was, not payload_text */
+    /* The signature covers UNSIGNED-PAYLOAD instead of payload_text. */
+    bool payload_not_signed;
     char signed_headers[SIGV4_SIGNED_HEADERS_MAX + 1]; /* last: it is long */
 };
 
-/* Is the body aws-chunked (crypto/aws_chunked.h)? */
+/* Returns true if the body is aws-chunked (crypto/aws_chunked.h). */
 static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
 {
     return a->payload == SIGV4_PAYLOAD_CHUNKED ||
@@ -117,8 +118,8 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
 void sigv4_signing_key(const char *secret, const char *date, const char *region,
                        const char *service, uint8_t out[32]);
 
-/* A small cache of signing keys: 4 HMACs saved for each request. An entry is
- * used only for the secret that it was made from. */
+/* A small cache of signing keys, which saves four HMACs per request. An entry
+ * is used only for the secret that it was derived from. */
 struct sigv4_keys;
 struct sigv4_keys *sigv4_keys_new(void);
 void sigv4_keys_free(struct sigv4_keys *k); /* wipes */
@@ -132,7 +133,8 @@ void sigv4_chunk_signature(const struct sigv4_auth *auth,
                            const uint8_t signing_key[32],
                            char previous[SIGV4_SIGNATURE_HEX + 1],
                            const uint8_t chunk_sha256[32]);
-/* @trailer is "name:value\n" for each trailing header, in order sent. */
+/* Computes the signature of the trailers. @trailer has "name:value\n" for each,
+ * in the order sent. */
 void sigv4_trailer_signature(const struct sigv4_auth *auth,
                              const uint8_t signing_key[32],
                              char previous[SIGV4_SIGNATURE_HEX + 1],

@@ -1,13 +1,13 @@
 /* codec.h: k+m Reed-Solomon and local reconstruction over GF(2^8) by isa-l.
  *
- * Cauchy matrices (gf_gen_cauchy1_matrix): every square submatrix is
- * invertible, so any k of k+m shards give the rest; gf_gen_rs_matrix is not
- * always invertible. Work goes slice by slice (at most 256 KiB of input at a
- * time), so that inputs stay in cache. A codec is immutable once made.
+ * It uses Cauchy matrices (gf_gen_cauchy1_matrix), so that any k of the k+m
+ * shards are enough to compute the rest. gf_gen_rs_matrix does not guarantee
+ * that. Work goes slice by slice (at most 256 KiB of input at a time), so that
+ * inputs stay in cache. A codec is immutable once made.
  *
- * With local groups (lrc.h) the first l parity shards are the XOR of a group
- * each and the others global; there not just any k shards give the rest, and a
- * single loss in a group is the XOR of the others in it.
+ * With local groups (lrc.h), each of the first l parity shards is the XOR of
+ * one group, and the others are global. Then not every set of k shards is
+ * enough, but a single lost shard is simply the XOR of the others in its group.
  *
  * Source: J. Bloemer et al., "An XOR-Based Erasure-Resilient Coding Scheme",
  * ICSI TR-95-048 (Cauchy matrices).
@@ -40,8 +40,9 @@ const struct codec *codec_of(const struct chunk_shape *shape);
 int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
                uint32_t *read, struct err *err);
 
-/* Make @m parity shards of @len bytes each from @pieces data shards. Buffers
- * need no alignment; 64 bytes is fastest. With one piece: copies. */
+/* Computes @m parity shards of @len bytes each from @pieces data shards. With
+ * one piece, they are copies of it. Buffers need no alignment, but 64 bytes is
+ * fastest. */
 void codec_encode(const struct codec *c, size_t len, const uint8_t *const *data,
                   uint8_t *const *parity);
 

@@ -2,7 +2,9 @@
  *
  * Drives and nodes fail permanently at random, at given rates. Godwit's real
  * planner (map_plan.h) decides what is rebuilt where, most endangered groups
- * first and at a given speed. Later, new hardware replaces the old.
+ * first and at a given speed. Later, new hardware replaces the old. A formula
+ * based on mean times to failure and repair would not do, because the speed of
+ * a rebuild depends on the layout.
  *
  * Losses are too rare to count: eleven nines mean one group in 10^11 years. So
  * the simulation adds up the time in which one more lost slot would lose data,
@@ -28,31 +30,34 @@ struct err;
 struct durability_input {
     struct ec_policy policy;
     uint32_t groups;
-    unsigned zones, nodes, drives; /* nodes of a zone, drives of a node */
+    unsigned zones, nodes, drives; /* nodes per zone, drives per node */
     uint64_t drive_bytes;          /* stored on each */
-    double drive_rate, node_rate;  /* of one, lost in a year: 0.015 */
-    double rebuild_bytes_s;        /* that a drive writes */
-    double repair_after_s;         /* a drive that is silent so long is lost */
+    double drive_rate, node_rate;  /* annual failure rates, such as 0.015 */
+    double rebuild_bytes_s;        /* write speed of one drive */
+    double repair_after_s; /* a drive absent for this long counts as lost */
     double replace_after_s;
     double years;
     uint64_t seed;
-    /* Now and then, with the share of the years that are over; false ends it:
-     * ERR_CLOSED. May be NULL. */
+    /* Called periodically with the fraction that has been simulated. Returning
+     * false ends the simulation with ERR_CLOSED. May be NULL. */
     bool (*go_on)(void *arg, double share);
     void *arg;
 };
 
 struct durability {
-    struct map_survival survival; /* of the layout when all is well */
+    struct map_survival survival; /* with all drives up */
     uint64_t drives_lost, nodes_lost;
-    uint64_t groups_lost; /* each was given back, to go on */
-    /* Expected losses of one group in a year; 0: too little was seen. */
+    /* Each is restored, so that the simulation can continue. */
+    uint64_t groups_lost;
+    /* Expected losses per group and year; 0 if there were too few failures to
+     * estimate it. */
     double loss_rate;
-    unsigned calculated; /* so many steps of it were not seen */
+    unsigned calculated; /* number of failures that were extrapolated */
     double rebuilt_bytes, read_bytes, copied_bytes;
-    double missing_mean_s, missing_max_s; /* a slot, until it was rebuilt */
-    /* When one node more comes: the share of all slots that moves, and how many
-     * times as much as must. */
+    /* Time until a lost slot was rebuilt. */
+    double missing_mean_s, missing_max_s;
+    /* The fraction of all slots that moves when a node is added, and its ratio
+     * to the necessary minimum. */
     double growth, growth_excess;
 };
 

@@ -1,7 +1,7 @@
 /* geometry.h: how a chunk is cut into pieces.
  *
- * An object is a run of chunks; a chunk is coded by itself. A chunk of n bytes
- * under a policy of k data and m parity shards has
+ * An object is a run of chunks, and each chunk is erasure-coded separately. A
+ * chunk of n bytes under a policy of k data and m parity shards has
  *
  *     pieces  = min(k, ceil(n / GEOMETRY_CELL)), at least 1
  *     piece_bytes s = n when pieces is 1, else ceil(n / pieces) rounded up to
@@ -47,7 +47,7 @@ struct err;
 struct ec_policy {
     uint8_t k; /* 1..GEOMETRY_K_MAX */
     uint8_t m; /* 0..GEOMETRY_M_MAX, all parity shards */
-    uint8_t l; /* so many of m are local; 0: plain Reed-Solomon */
+    uint8_t l; /* local parity shards among m; 0: Reed-Solomon */
 };
 
 struct chunk_shape {
@@ -55,7 +55,7 @@ struct chunk_shape {
     uint32_t piece_bytes; /* s */
     uint8_t pieces;       /* 1..k */
     uint8_t k, m;
-    uint8_t l; /* that of the policy when pieces is k, else 0 */
+    uint8_t l; /* the policy's l if pieces is k, else 0 */
 };
 
 /* Parses a code such as "4+2" or "6+2+2". ERR_BAD_INPUT gives the reason. */
@@ -79,16 +79,19 @@ unsigned ec_policy_tolerates(struct ec_policy policy);
  * For Reed-Solomon that is pieces + ceil(m / 2) shards. With local groups it is
  * k + m - 1, which survives g more losses, g being the number of global parity
  * shards. With two shards missing, some patterns of g more losses could not be
- * decoded. */
+ * decoded. The price: with exactly as many drives as shards, 6+2+2 stops
+ * accepting writes when two drives are gone, where 6+4 would go on. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,
                                   uint32_t chunk_bytes);
 
-/* Bytes of the shard in @slot; 0 for a slot that the chunk leaves empty. */
+/* Returns the size of the shard in @slot, or 0 if the chunk leaves that slot
+ * empty. */
 uint32_t geometry_shard_bytes(const struct chunk_shape *shape, unsigned slot);
 
-/* Bytes of a buffer that holds pieces * s data bytes and then m * s parity. */
+/* Returns the size of a buffer for all data pieces, followed by all parity
+ * shards. */
 size_t geometry_buffer_bytes(const struct chunk_shape *shape);
 
 #endif

@@ -1,23 +1,26 @@
 /* lrc.h: local reconstruction codes: the matrix, and which shards to read.
  *
- * k data shards in l local groups of k/l, then l local parity shards, the XOR
- * of each group, then g = 1 or 2 global ones. With c(i, j) = 2^(j + 17 i) for
- * the data shard i of group j, global row r has c^r (r = 1, 2), in GF(2^8)
- * modulo x^8 + x^4 + x^3 + x^2 + 1.
+ * The k data shards form l local groups of k/l. They are followed by l local
+ * parity shards, each the XOR of one group, and by g = 1 or 2 global parity
+ * shards. With c(i, j) = 2^(j + 17 i) for the data shard i of group j, global
+ * row r has c^r (r = 1, 2), in GF(2^8) modulo x^8 + x^4 + x^3 + x^2 + 1.
  *
  * The powers of 2^17 are GF(16) without 0, so the coefficients of each group
  * lie in one of the 17 multiples of GF(16), which have only 0 in common. That
  * makes the code maximally recoverable: what any code of this shape could
- * decode, it decodes. For, when each group has mended one loss by its parity,
- * at most g are left, and
- * - within a group the columns (1, c, c^2) are Vandermonde's, and so is any
- *   choice of rows, as squaring is one to one;
- * - in two groups one is left in each: columns (s, s^2) and (t, t^2), s being
- *   the c of a lone loss or the sum of two in one group: neither is 0, and they
- *   differ as their groups meet only in 0.
- * So: the shards at hand suffice exactly when the sum over groups of
- * min(at hand, k/l), and the global ones at hand, is k or more; and a shard can
- * be had from fewer than k others only within its own local group.
+ * decode, it decodes. Proof: after each group has repaired one loss with its
+ * own parity, at most g losses remain.
+ * - If they are in one group, their columns (1, c, c^2) form a Vandermonde
+ *   matrix, and so does any choice of rows, because squaring is one to one.
+ * - If they are in two groups, their columns are (s, s^2) and (t, t^2). Here s
+ *   is the c of a single loss, or the sum of two in one group. Neither s nor t
+ *   is 0, and they differ, because the groups' sets share only 0.
+ *
+ * So a chunk can be decoded exactly when its available shards add up to k,
+ * counting at most k/l for each group, plus the global ones. Only within its
+ * local group can a shard be rebuilt from fewer than k others. Such a repair
+ * reads only that group, so it checks each shard's own checksums, but not that
+ * of the whole chunk.
  *
  * Sources: C. Huang et al., "Erasure Coding in Windows Azure Storage", USENIX
  * ATC 2012 (the codes, and coefficients from two subfields); P. Gopalan et al.,

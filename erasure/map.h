@@ -11,22 +11,23 @@
  *     u8 version (2), u8 k, u8 m, u8 l, u32 epoch, u32 groups,
  *     then for each group, by id: u32 id, u32 epoch, n x u16 drive id
  *
- * Version 4 is of a map that keeps to some zones: between groups and the first
- * group stand u32 realm, u16 count and count x u16 zone, rising.
+ * Version 4 is for a map that is restricted to some zones. After the field
+ * groups it also has u32 realm, u16 count, and count x u16 zone in ascending
+ * order.
  *
- * Version 1 is what a store on one machine wrote; its drives are 0..drives-1
- * and its epoch is taken to be that of its newest group:
+ * Version 1 was written by stores of a single server. Its drives are
+ * 0..drives-1 and its epoch is taken to be that of its newest group:
  *
  *     u8 version (1), u8 k, u8 m, u16 drives, u32 groups,
  *     then for each group, by id: u32 id, u32 epoch, n x u16 drive id
  *
- * They are valid when
+ * A map is valid if:
  * 1. k, m and l are a policy (geometry.h) and groups is 1 to
  *    PLACEMENT_GROUPS_MAX;
- * 2. the length is exactly that of so many groups;
+ * 2. the length is exactly right for that number of groups;
  * 3. group i has id i;
  * 4. no epoch is 0, and no group is newer than the map;
- * 5. no slot is PLACEMENT_NO_DRIVE, in version 1 none is drives or more;
+ * 5. no slot is PLACEMENT_NO_DRIVE or, in version 1, >= drives;
  * 6. in version 4 the realm is not 0, and there are 1 to MAP_ZONES_MAX zones.
  *
  * Pure functions. Threads: any; a map belongs to its caller.
@@ -52,12 +53,12 @@ enum map_drive_state {
 
 /* A drive's current state. The pair of zone and node identifies a node. */
 struct map_drive {
-    uint16_t id; /* unique, never used again, not PLACEMENT_NO_DRIVE */
+    uint16_t id; /* unique and never reused; not PLACEMENT_NO_DRIVE */
     uint16_t node;
     uint16_t zone;
     uint8_t state;       /* enum map_drive_state */
-    uint32_t weight;     /* in proportion to capacity; 0: as draining */
-    uint64_t free_bytes; /* 0: takes no more, and keeps what it has */
+    uint32_t weight;     /* proportional to capacity; 0 drains it */
+    uint64_t free_bytes; /* 0: keeps its slots but gets no more */
 };
 
 #define MAP_ZONES_MAX 16
@@ -90,8 +91,8 @@ struct map_move {
  * in the worst group. Slots on lost or unknown drives count as already lost. */
 struct map_survival {
     unsigned zones, nodes, drives;
-    uint32_t groups_degraded; /* miss a slot, and can be read */
-    uint32_t groups_lost;     /* miss too much to be read */
+    uint32_t groups_degraded; /* readable, but missing a slot */
+    uint32_t groups_lost;     /* unreadable */
 };
 
 void map_free(struct placement_map *map); /* make it empty */

@@ -6,16 +6,18 @@
  * groups. Maps are never removed or extended, because manifests refer to their
  * groups. Within a map, groups count from 0; everywhere else they are numbered
  * through the whole list, so group i of a map is map_list_first() + i. Each map
- * is balanced separately (map_plan.h), which also balances their sum.
+ * is balanced separately (map_plan.h), which also balances their sum. Codes
+ * with few shards do not use the first slots of larger groups instead, because
+ * those slots need not be in different zones, and drives would fill unevenly.
  *
- * As bytes a list of one map is that map (map.h, version 2, or 1 to be read),
- * and a longer one is version 3:
+ * A list of one map is encoded as that map (map.h). A longer list has version
+ * 3:
  *
  *     u8 version (3), u8 maps, u16 0,
- *     then for each map: u32 bytes, and so many of version 2 or 4
+ *     then for each map: u32 length, and the map in version 2 or 4
  *
- * Valid when there are 2 to MAP_LIST_MAX maps, each is valid, the groups of all
- * are at most PLACEMENT_GROUPS_MAX, and no byte is left over.
+ * A list is valid if it has 2 to MAP_LIST_MAX valid maps, with at most
+ * PLACEMENT_GROUPS_MAX groups in total, and no bytes follow them.
  *
  * Pure functions. Threads: any; a list belongs to its caller.
  */
@@ -25,7 +27,7 @@
 #include "erasure/map.h"
 
 #define MAP_LIST_MAX 32
-#define MAP_GROUPS_FOUNDED 256 /* with which a cluster begins */
+#define MAP_GROUPS_FOUNDED 256 /* groups of a new cluster */
 
 struct map_list {
     unsigned count; /* 0: empty */

@@ -5,13 +5,13 @@
  * 2. every group keeps to the caps of map_shares.h, so its failure domains are
  *    as distinct as they can be;
  * 3. the load of each drive is near its share: within MAP_SLACK_PERCENT of it,
- *    at least one slot, after rounding;
- * and moves only what must move for that. The caps of zones, nodes and drives
- * lie within each other, so they form a laminar matroid: of a group's slots any
- * maximal set that keeps to the caps has the same size, and can always be
- * completed. That gives the fewest moves for 1 and 2. For 3, slots go straight
- * from a drive above its share to one below; where the caps leave no straight
- * way, over a third drive.
+ *    at least one slot, after rounding.
+ *
+ * It moves only what is necessary. The caps of zones, nodes and drives are
+ * nested, so they form a laminar matroid: all maximal sets of a group's slots
+ * that obey the caps have the same size, and can be completed. That gives the
+ * fewest moves for 1 and 2. For 3, a slot moves directly from a drive above its
+ * share to one below it, or through a third drive if the caps forbid that.
  *
  * Each group makes at most one move per wave, and the mover must finish a
  * group's moves in wave order. Then at most one slot of a group is in transit.
@@ -39,10 +39,10 @@ struct map_plan {
     struct map_move *moves; /* by wave, urgency, group, slot */
     size_t count;
     uint32_t waves;
-    size_t evacuated; /* moves that leave drives draining, gone or unknown */
-    /* Slots that should move and have nowhere to go (all others full), and
-     * slots by which drives stay above or below their shares beyond the
-     * slack. */
+    size_t evacuated; /* moves off draining, lost or unknown drives */
+    /* @homeless counts slots that must move but cannot, because all other
+     * drives are full. @uneven counts slots by which drives still miss their
+     * share, beyond MAP_SLACK_PERCENT. */
     size_t homeless, uneven;
 };
 

@@ -1,10 +1,10 @@
 /* placement.h: which drives hold a placement group.
  *
- * A placement group is k+m slots on drives in distinct failure domains.
- * Rendezvous hashing: each (group, drive) pair gets a score from a 64-bit mix
- * of both and the drive's weight; the drives with the highest scores win,
- * distinct zones first, then distinct nodes, then distinct drives. Adding a
- * drive moves to it only what it wins; removing one moves only what it had.
+ * A placement group is k+m slots on drives in distinct failure domains. They
+ * are chosen by rendezvous hashing. Each pair of group and drive gets a score,
+ * from a 64-bit hash of both and the drive's weight. The highest scores win,
+ * preferring distinct zones, then distinct nodes, then distinct drives. Adding
+ * a drive moves to it only what it wins; removing one moves only what it had.
  * Slot order follows the scores, so data and parity are spread over all drives.
  *
  * Source: D. Thaler, C. Ravishankar, "Using Name-Based Mappings to Increase
@@ -26,7 +26,7 @@ struct err;
 #define PLACEMENT_GROUPS_MAX (1u << 20)
 
 struct placement_drive {
-    uint16_t drive; /* id, unique in the cluster, never used again */
+    uint16_t drive; /* id, unique in the cluster and never reused */
     uint16_t node;
     uint16_t zone;
     uint32_t weight; /* > 0, in proportion to capacity */

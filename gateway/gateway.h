@@ -1,6 +1,6 @@
-/* gateway.h: a whole server: a store (store/store.h), and HTTP that serves it.
+/* gateway.h: a whole server: a store (store/store.h) and its HTTP interface.
  *
- * Threads: start and stop from one thread; the rest any.
+ * Threads: one thread starts and stops it; any may call the rest.
  */
 #ifndef GODWIT_GATEWAY_GATEWAY_H
 #define GODWIT_GATEWAY_GATEWAY_H

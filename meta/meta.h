@@ -7,6 +7,10 @@
  * before it began (read-after-write and list-after-write consistency: promise
  * P2 in docs/ARCHITECTURE.md).
  *
+ * The bytes of small objects and older versions have tables of their own. So a
+ * listing or a GET reads only short rows, even for a key with a thousand
+ * versions; the price is that an overwrite moves the old row.
+ *
  * Threads: any may call meta_propose and the reads. done() runs on the
  * catalogue's apply thread and must not block. A read takes a connection from a
  * small SQLite pool and may wait for the disk.
@@ -132,16 +136,17 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
  * confirms a leader in time. */
 int meta_barrier(struct meta *m, struct err *err);
 
-/* Gets the log position of one partition (or of the first). Every version
- * acknowledged there before has a lower order (struct meta_list_entry), and no
- * later version has. */
+/* Gets the current log position of partition @m (for a whole catalogue, that of
+ * its first). Versions acknowledged earlier have a lower order (struct
+ * meta_list_entry) than this position, and later versions do not. */
 int meta_position(struct meta *m, uint64_t *out, struct err *err);
 
 /* ---- members: the servers that replicate the catalogue ---- */
 
 enum meta_role { META_SPARE, META_STANDBY, META_VOTER };
 
-/* Every active server is a member, and one just removed may still be. */
+/* Every active server is a member, and so may be servers that were just
+ * removed. */
 #define META_MEMBERS_MAX 512
 
 struct meta_member {
@@ -179,7 +184,7 @@ struct meta_bucket {
     char *owner;
     uint64_t created_ms;
     /* Listings of buckets do not fill in these fields: */
-    uint64_t due; /* the rules behind its due times (command_due_rules) */
+    uint64_t due; /* identifies the expiry rules in use (command_due_rules) */
     struct meta_config config[META_CONFIG_END]; /* by enum meta_config_kind */
 };
 int meta_bucket_get(struct meta *m, const char *bucket, struct meta_bucket *out,
@@ -211,13 +216,14 @@ struct meta_object {
     bool is_marker;  /* a delete marker has only a version and a time */
     bool is_replica; /* another site made it (command_link.h) */
     bool hold;
-    bool hold_said; /* OBJECT_HOLD has set @hold, to on or off */
+    bool hold_said; /* @hold was set explicitly, to on or off */
     enum meta_lock_mode lock;
     uint64_t retain_ms;
     uint8_t *tags; /* as passed to OBJECT_TAGS; NULL if none */
     size_t tags_len;
 };
-/* With @with_content it also reads the inline bytes and the manifest. */
+/* Gets the current version of an object. With @with_content it also reads the
+ * inline bytes and the manifest. */
 int meta_object_get(struct meta *m, const char *bucket, const char *key,
                     bool with_content, struct meta_object *out,
                     struct err *err);
@@ -258,7 +264,8 @@ struct meta_upload {
     uint8_t *attrs;
     size_t attrs_len;
 };
-/* Also returns ERR_NO_UPLOAD if the upload has another bucket or key. */
+/* Gets an unfinished upload. Returns ERR_NO_UPLOAD if it does not exist or has
+ * another bucket or key. */
 int meta_upload_get(struct meta *m, const char *bucket, const char *key,
                     const uint8_t id[META_UPLOAD_ID], struct meta_upload *out,
                     struct err *err);
@@ -382,7 +389,7 @@ struct meta_stats {
     uint64_t commands;                           /* applied since start */
     uint64_t entries;                            /* log entries since start */
     uint64_t log_bytes, database_bytes;
-    uint64_t database_free_bytes; /* left by deleted rows; seconds old */
+    uint64_t database_free_bytes; /* space left by deleted rows; may lag */
     bool shrinking;    /* free pages are being released: meta_shrink.h */
     uint64_t clock_ms; /* the cluster time; 0 if not yet set */
     /* The highest cluster time so far. It exceeds clock_ms if clocks were set

@@ -19,10 +19,10 @@
  *     112   12  zero
  *     124    4  CRC32C of bytes 0..123
  *
- * then the n bytes of an SQLite database, in version 2 sealed in chunks
- * (crypto/chunks.h) by AES-256-GCM with HKDF-SHA256(root key; the salt; info:
- * "godwit catalogue backup 1") and a prefix of zeros; then the trailer (48
- * bytes):
+ * The n bytes of an SQLite database follow. In version 2 they are encrypted in
+ * chunks (crypto/chunks.h) with AES-256-GCM and a nonce prefix of zeros. The
+ * key is HKDF-SHA256(root key, salt, "godwit catalogue backup 1"). Then comes
+ * the trailer (48 bytes):
  *
  *       0    8  "GWCATEND"
  *       8   32  SHA-256 of all bytes before the trailer

@@ -4,9 +4,10 @@
  * demands.
  *
  * A change is made in the first partition and then told to the others, as the
- * whole state of the bucket at a revision (the first one's applied index). Who
- * comes late with an older one is refused and reads anew, so whoever tells, and
- * however often, the shadows end up as the truth is. Only then it is answered.
+ * whole state of the bucket at a revision (the first one's applied index). A
+ * message with an older revision is refused, and its sender reads the state
+ * again. So messages may be late, repeated or out of order. The change is
+ * acknowledged only when all shadows have it.
  *
  * To delete a bucket:
  *

@@ -1,8 +1,9 @@
 /* meta_shrink.h: a database gives back the space that it no longer needs.
  *
- * SQLite keeps the pages of deleted rows for later ones: the file never gets
- * smaller by itself, and VACUUM would hold up all writes for as long as it
- * copies. So when most of the file is free:
+ * SQLite reuses the pages of deleted rows, but never shrinks the file. VACUUM
+ * would block all writes while it copies (1.8 s for 129 MB), and an existing
+ * database can get auto_vacuum only through a VACUUM. So when most of the file
+ * is free, the database is copied, which needs temporary disk space:
  *
  *     keeper        copies all rows into a new database beside the old one
  *                   (VACUUM INTO: one read transaction)

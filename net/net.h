@@ -1,10 +1,10 @@
 /* net.h: calls between the servers of a cluster, over one port.
  *
- * Each server listens on one cluster port and keeps up to NET_LINKS
- * connections to every other that it talks to, each TLS 1.3 with both ends
- * proven (crypto/tls.h). Calls are frames (net/frame.h), many in flight on a
- * connection, answered in any order; every call has a deadline, which travels
- * with it. Messages are frames without an answer, which may be lost.
+ * Each server listens on one cluster port, and keeps up to NET_LINKS
+ * connections to each other server, using TLS 1.3 with mutual authentication
+ * (crypto/tls.h). A call is a frame (net/frame.h) that carries its deadline.
+ * Many calls share a connection, and replies may come in any order. A message
+ * is a frame without a reply, and may be lost.
  *
  * A connection without a certificate may make only NET_JOIN calls. A removed
  * server is refused by its id, even with a valid certificate (net_forbid).
@@ -14,9 +14,9 @@
  * queued bytes per server, beyond which calls get ERR_BUSY and messages are
  * dropped.
  *
- * Threads: net_open and net_close at start and end; net_serve before net_start;
- * the rest any. Callbacks run on the net's own thread and must not block: they
- * post elsewhere.
+ * Threads: call net_open and net_close from one thread, and net_serve before
+ * net_start; any thread may call the rest. Callbacks run on the net's own
+ * thread and must not block.
  */
 #ifndef GODWIT_NET_NET_H
 #define GODWIT_NET_NET_H
@@ -40,7 +40,7 @@ struct tls_context;
 
 /* The service that handles a frame. */
 enum net_service {
-    NET_JOIN = 1,    /* the only one that strangers may call */
+    NET_JOIN = 1,    /* the only one allowed without a certificate */
     NET_RAFT = 2,    /* messages of the catalogue's groups */
     NET_META = 3,    /* proposals and reads for the leader */
     NET_SHARD = 4,   /* the shard protocol */
@@ -50,11 +50,13 @@ enum net_service {
 };
 
 struct net_options {
-    const char *listen;      /* "ADDR:PORT"; NULL: call only (one that joins) */
-    struct tls_context *tls; /* taken; NULL: net_become comes */
-    uint32_t server;         /* own id; 0: a stranger */
-    /* Names of others' addresses; gives text for free(). Blocks, on a thread
-     * made for it, or on that of net_call_address. NULL: the system's. */
+    const char *listen; /* "ADDR:PORT"; NULL: only make calls */
+    /* The net takes ownership; NULL until net_become. */
+    struct tls_context *tls;
+    uint32_t server; /* own id; 0 before the join */
+    /* Resolves a host name to a numeric address, which the caller frees. It may
+     * block: it runs on its own thread, or on the caller of net_call_address.
+     * NULL means the system's resolver. */
     int (*resolve)(const char *address, char **numeric, struct err *err);
 };
 
@@ -67,7 +69,7 @@ int net_open(const struct net_options *options, struct net **out,
 void net_become(struct net *n, uint32_t server, struct tls_context *tls);
 /* Closes the net. Every incoming request must have been answered. */
 void net_close(struct net *n);
-void net_start(struct net *n); /* the thread */
+void net_start(struct net *n); /* starts the thread */
 /* Stops the thread. Current and future calls fail with ERR_CLOSED, and replies
  * are discarded. net_close also does this. */
 void net_stop(struct net *n);
@@ -88,27 +90,27 @@ void net_forbid(struct net *n, uint32_t server);
 /* ---- calls ---- */
 
 struct net_call {
-    /* The question; all borrowed until done. */
+    /* The request. Its buffers must stay valid until done() is called. */
     uint8_t service, type;
-    const void *head; /* what the service says of it */
+    const void *head; /* the service's own header */
     size_t head_len;
-    const void *body; /* bytes in bulk; or NULL */
+    const void *body; /* bulk data, or NULL */
     size_t body_len;
     uint64_t timeout_ms;
-    /* Where an answer's body goes: @into, if it fits in @into_max, else a
-     * fresh one in reply_body. */
+    /* The reply's body goes to @into if it fits in @into_max bytes, and
+     * otherwise to reply_body. */
     void *into;
     size_t into_max;
     void (*done)(struct net_call *c);
-    /* The answer, valid in and after done(). */
-    int status;            /* 0, what the handler said, ERR_TIMEOUT, ERR_BUSY,
-                              ERR_UNAVAILABLE (never reached it), ERR_UNKNOWN (sent,
-                              and the connection broke), ERR_DENIED, ERR_CLOSED */
+    /* The answer, valid in and after done(). @status is 0, the handler's error,
+     * ERR_TIMEOUT, ERR_BUSY, ERR_DENIED, ERR_CLOSED, ERR_UNAVAILABLE (never
+     * sent) or ERR_UNKNOWN (the connection broke after it was sent). */
+    int status;
     struct err err;        /* names the server */
     struct buf reply_head; /* the caller frees */
     struct buf reply_body; /* the caller frees; empty when in @into */
     size_t body_got;
-    struct net_call *next; /* the net's */
+    struct net_call *next; /* private */
 };
 
 void net_call(struct net *n, uint32_t server, struct net_call *c);
@@ -127,11 +129,10 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
 /* ---- serving ---- */
 
 struct net_request {
-    uint32_t server; /* who asks, proven; 0: a stranger */
+    uint32_t server; /* the authenticated sender, or 0 */
     uint8_t service, type;
-    bool
-        wants_reply; /* false: a message; free it with net_reply all the same */
-    uint64_t deadline_ms; /* clock_mono_ms; an answer after it is thrown away */
+    bool wants_reply;     /* false for a message, which net_reply still frees */
+    uint64_t deadline_ms; /* clock_mono_ms; a later reply is discarded */
     const uint8_t *head;
     size_t head_len;
     const uint8_t *body; /* page-aligned */
@@ -152,7 +153,7 @@ void net_reply(struct net *n, struct net_request *r, int status,
                void *arg);
 
 struct net_stats {
-    uint64_t links, strangers; /* open now */
+    uint64_t links, strangers; /* open connections; unauthenticated ones */
     uint64_t calls, calls_failed, served, refused;
     uint64_t bytes_in, bytes_out; /* plain */
 };

@@ -9,9 +9,11 @@
  * server that does not answer counts as lost until it does; meanwhile requests
  * to its drives fail at once.
  *
- * At the end: close the object store, then peers_stop, net_close, peers_free.
+ * To shut down, close the object store, then call peers_stop, net_close,
+ * peers_free.
  *
- * Threads: peers_add, peers_use_net, peers_stop at start and end; the rest any.
+ * Threads: call peers_add, peers_use_net and peers_stop only at startup or
+ * shutdown; any thread may call the rest.
  */
 #ifndef GODWIT_NODE_PEERS_H
 #define GODWIT_NODE_PEERS_H
@@ -24,7 +26,8 @@ struct shard_page;
 
 #define PEERS_TIMEOUT_MS 20000
 #define PEERS_REFRESH_MS 1000
-/* This must exceed the time that a frame may wait on a busy connection. */
+/* A server counts as lost after this long without an answer. It must exceed the
+ * time that a frame may wait on a busy connection. */
 #define PEERS_LOST_MS 5000
 
 struct peers *peers_new(void);
@@ -38,7 +41,7 @@ void peers_free(struct peers *p);
 void peers_add(struct peers *p, struct shard_store *s, uint16_t drive);
 
 struct peers_net_options {
-    uint64_t timeout_ms; /* of each verb; 0: PEERS_TIMEOUT_MS */
+    uint64_t timeout_ms; /* per request; 0: PEERS_TIMEOUT_MS */
     uint64_t refresh_ms; /* between STATS; 0: PEERS_REFRESH_MS */
     uint64_t lost_ms;    /* for an answer to STATS; 0: PEERS_LOST_MS */
 };
@@ -55,7 +58,7 @@ void peers_renumber(struct peers *p, uint16_t from, uint16_t to);
 /* Records that @drive is in @server (not 0), replacing any earlier location.
  * The drive must not be local. */
 void peers_add_remote(struct peers *p, uint16_t drive, uint32_t server);
-/* Forget a drive of another server; nothing when it is not known. */
+/* Forgets a remote drive. Does nothing if the drive is unknown. */
 void peers_remove(struct peers *p, uint16_t drive);
 
 /* Returns the store of a local drive, or NULL for any other. */

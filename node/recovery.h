@@ -1,10 +1,13 @@
-/* recovery.h: from what is on a disk to a volume.
+/* recovery.h: rebuilds a drive's state in memory from its segment files.
  *
- * Segments are read in the order of their sequences: by their footer, or,
- * when they have none, record by record. What is found at the end of one
- * without a footer is written again before it is trusted: it may be in the
- * system's cache only, and if a sync of it failed no later one writes it. Such
- * a segment is never appended to again.
+ * Segments are read in sequence order, from their footers. A segment without a
+ * footer is scanned record by record, and is never appended to again. Its last
+ * records are rewritten before they are trusted, because they may be only in
+ * the page cache, and after a failed sync no later sync would write them.
+ *
+ * A scan does not end at the first damaged record, but looks up to 8 MiB
+ * further, so that one bad sector does not hide what follows. Records carry
+ * their segment's random salt, so a user's bytes are never mistaken for one.
  *
  * Threads: none of its own.
  */

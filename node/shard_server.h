@@ -12,9 +12,9 @@
  * (wrong body), ERR_DENIED, ERR_TIMEOUT, ERR_BUSY (see the limits below) or
  * ERR_CLOSED.
  *
- * At the end: shard_server_stop, net_close, shard_server_free.
+ * To shut down, call shard_server_stop, net_close, shard_server_free.
  *
- * Threads: open, stop and free at start and end.
+ * Threads: call new, stop and free from one thread.
  */
 #ifndef GODWIT_NODE_SHARD_SERVER_H
 #define GODWIT_NODE_SHARD_SERVER_H
@@ -32,7 +32,7 @@ struct shard_server;
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20) /* of puts for one drive */
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_VERIFIERS 2
-#define SHARD_SERVER_VERIFIES_MAX 64 /* that wait */
+#define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies */
 
 /* Serves the local drives of @p. @n and @p must stay valid, and @n must not be
  * started yet. */
@@ -44,9 +44,9 @@ void shard_server_stop(struct shard_server *s);
 void shard_server_free(struct shard_server *s);
 
 struct shard_server_stats {
-    uint64_t served;  /* with success */
-    uint64_t failed;  /* with an error of the drive */
-    uint64_t refused; /* without asking it */
+    uint64_t served;  /* succeeded */
+    uint64_t failed;  /* the drive returned an error */
+    uint64_t refused; /* rejected before reaching the drive */
 };
 void shard_server_stats(struct shard_server *s, struct shard_server_stats *out);
 

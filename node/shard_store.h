@@ -1,28 +1,33 @@
-/* shard_store.h: the shards of one drive.
+/* shard_store.h: stores the shards of one drive.
  *
- * A drive is a folder with log-structured segments (docs/DISK.md gives each
- * format by offset). Puts and deletes are queued; one writer thread takes all
- * that wait, writes them with one pwritev and one fdatasync, and calls each
- * request's done(). Reads run on the drive's reader threads and check every
- * 64 KiB block that they touch. The requests are structs of the caller, which
- * stay until done() is called; done() runs on a thread of the drive and must
- * not block.
+ * A drive is a folder of log-structured segments (docs/DISK.md). Puts and
+ * deletes are queued. One writer thread writes all waiting requests with one
+ * pwritev and one fdatasync, and then calls their done(). Reads run on the
+ * drive's reader threads, and check every 64 KiB block that they touch. The
+ * caller owns a request, and must keep it valid until done() is called. done()
+ * runs on a thread of the drive and must not block.
  *
- * States: a drive is UP, FULL (below its reserve, or read-only: refuses puts
- * with ERR_FULL, still reads and deletes, recovers by itself when it takes
- * writes again), or FAILED
- * (its folder is gone or gives I/O errors: everything fails with ERR_IO and the
- * reason; it is probed and comes back when it answers again with the same
- * identity).
+ * A drive is in one of three states:
+ *   UP      It works normally.
+ *   FULL    It is below its reserve, or read-only. Puts get ERR_FULL, but reads
+ *           and deletes work. It recovers when it can be written again.
+ *   FAILED  Its folder is missing or gives I/O errors. All requests get ERR_IO
+ *           with the reason. It recovers when the same drive answers again.
  *
- * Invariants: (1) done(0) of a put means the record is on stable media. (2) A
- * block that holds an acknowledged record never gets other bytes before the
- * record is dead. (3) A get never gives bytes whose checksum does not match.
- * (4) A shard whose delete was acknowledged may reappear after a crash (it is
- * then an orphan and is collected again). A delete that failed may take effect
- * at a later start, unless the key was put again. Else a put never disappears.
+ * Invariants:
+ *   1. When a put gets done(0), its record is on stable media.
+ *   2. A block is never overwritten while it holds a live, acknowledged record.
+ *   3. A get never returns bytes whose checksum does not match.
+ *   4. A shard disappears only through a delete. A delete that failed may still
+ *      take effect at a later start, unless the key was put again.
+ *   5. A crash may undo an acknowledged delete. The shard is then an orphan,
+ *      and is collected again.
  *
- * Threads: all functions any, but close, which comes last.
+ * New segments are filled with zeros while batches are small, because
+ * overwriting zeros needs no update of the file system's journal. For large
+ * batches they are not, which makes those writes about a third faster.
+ *
+ * Threads: any; shard_store_close must be the last call.
  */
 #ifndef GODWIT_NODE_SHARD_STORE_H
 #define GODWIT_NODE_SHARD_STORE_H
@@ -37,7 +42,8 @@
 struct drive_ops;
 struct shard_store;
 
-/* A chunk id is 128 bits, given by object/; see object/manifest.h. */
+/* Identifies a shard by its 128-bit chunk id (object/manifest.h) and its slot.
+ */
 struct shard_key {
     uint64_t hi;
     uint64_t lo;
@@ -50,20 +56,22 @@ struct shard_key {
 enum drive_state { DRIVE_UP, DRIVE_FULL, DRIVE_FAILED };
 
 struct shard_store_options {
-    const char *path;        /* the drive's folder; made when missing */
+    const char *path;        /* the drive's folder; created if missing */
     uint16_t drive;          /* id; kept in the folder, checked at open */
-    uint8_t cluster[16];     /* id; a drive of another one is refused */
+    uint8_t cluster[16];     /* id; a drive of another cluster is refused */
     uint64_t segment_bytes;  /* size of new segments; 0: by the disk's size */
     uint64_t reserve_bytes;  /* free space below which puts are refused */
     unsigned reader_threads; /* 0: 2 */
-    uint64_t scrub_interval_ms;   /* read all once in this time; 0: never */
-    uint64_t compact_bytes_per_s; /* pace; 0: 64 MiB/s */
-    uint64_t bulk_bytes; /* batches this large want no zeros; 0: 256 KiB */
-    const struct drive_ops *ops; /* node/drive.h; kept; NULL: the system's */
-    /* Asked, with @arg and the path, before an empty folder is made this drive:
-     * on an error, which is then the reason, the drive is FAILED until it has a
-     * drive or may be made one. It may change *@drive, and the store is that
-     * drive from then on. NULL: it may. Any thread of the drive. */
+    uint64_t scrub_interval_ms;   /* period of a full scrub; 0: never */
+    uint64_t compact_bytes_per_s; /* rate limit; 0: 64 MiB/s */
+    /* With batches of this size, new segments are not filled with zeros; 0
+     * means 256 KiB. */
+    uint64_t bulk_bytes;
+    const struct drive_ops *ops; /* must stay valid; NULL: the system's */
+    /* Called, on any of the drive's threads, before an empty folder is
+     * initialized as this drive. While it returns an error, the drive is FAILED
+     * with that reason. It may change the drive's id in *@drive. NULL always
+     * allows it. */
     int (*may_make)(void *arg, const char *path, uint16_t *drive,
                     struct err *err);
     void *arg;
@@ -84,18 +92,19 @@ struct shard_put {
     uint32_t group;   /* placement group */
     const void *data; /* borrowed until done; page-aligned is fastest */
     uint32_t length;  /* 1..SHARD_BYTES_MAX */
-    bool frees;       /* more than it takes, and may use the reserve for that */
+    bool frees;       /* the put frees space, so it may use the reserve */
     void (*done)(struct shard_put *p, int status, const struct err *err);
-    struct list_node node; /* the store's */
-    uint64_t turn;         /* the store's */
+    struct list_node node; /* private */
+    uint64_t turn;         /* private */
 };
 
 struct shard_get {
     struct shard_key key;
     uint32_t offset; /* within the shard */
     uint32_t length;
-    void *out;      /* filled before done(0) */
-    bool unchecked; /* of shard_store_get_now: the caller has a checksum */
+    void *out; /* filled before done(0) */
+    /* For shard_store_get_now: the caller verifies the bytes itself. */
+    bool unchecked;
     void (*done)(struct shard_get *g, int status, const struct err *err);
     struct list_node node;
 };
@@ -104,7 +113,7 @@ struct shard_delete {
     struct shard_key key;
     void (*done)(struct shard_delete *d, int status, const struct err *err);
     struct list_node node;
-    uint64_t turn; /* the store's */
+    uint64_t turn; /* private */
 };
 
 /* Queues a put, which replaces any shard with the same key. done() can get
@@ -134,17 +143,17 @@ struct shard_info {
  * may include others. */
 size_t shard_store_list(struct shard_store *s, const struct shard_key *after,
                         struct shard_info *out, size_t max);
-/* False when the drive has no such shard. */
+/* Looks up a shard. Returns false if the drive does not have it. */
 bool shard_store_stat(struct shard_store *s, const struct shard_key *key,
                       struct shard_info *out);
-/* Read a shard whole and check every block: 0, ERR_NOT_FOUND, ERR_CORRUPT,
- * ERR_IO. Blocks. */
+/* Reads a whole shard and checks every block. Returns 0, ERR_NOT_FOUND,
+ * ERR_CORRUPT or ERR_IO. Blocks. */
 int shard_store_verify(struct shard_store *s, const struct shard_key *key,
                        struct err *err);
 
 struct shard_store_stats {
     enum drive_state state;
-    char reason[ERR_TEXT_SIZE]; /* of FULL and FAILED */
+    char reason[ERR_TEXT_SIZE]; /* why it is FULL or FAILED */
     uint16_t drive;
     uint64_t shards;
     uint64_t live_bytes; /* of shards that can be read */
@@ -156,10 +165,11 @@ struct shard_store_stats {
     uint64_t corrupt; /* blocks found bad since start */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
-    /* Of drives of this server only: */
-    uint64_t waiting;      /* puts, gets and deletes */
-    uint64_t scrub_age_ms; /* since the last pass over all shards began; since
-                              the store was opened when there was none */
+    /* Only for local drives: */
+    uint64_t waiting; /* puts, gets and deletes */
+    /* Time since the last complete scrub began, or else since the drive was
+     * opened. */
+    uint64_t scrub_age_ms;
 };
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);

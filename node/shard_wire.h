@@ -3,7 +3,8 @@
  * A request is a NET_SHARD frame whose type is the verb. Only PUT requests and
  * GET replies have a body. docs/WIRE.md, "Shard protocol", gives the layout.
  * Each head ends in its CRC32C and contains that of the body, which is computed
- * at the source and checked at the destination.
+ * at the source and checked at the destination. Unlike TLS, this also detects
+ * bits that flip in memory.
  *
  * Decoders bound each field and say which one is wrong: ERR_VERSION,
  * ERR_CORRUPT (the head's checksum), ERR_BAD_INPUT (all else).
@@ -31,7 +32,7 @@ enum shard_verb {
     SHARD_STAT = 4,
     SHARD_LIST = 5,
     SHARD_STATS = 6,  /* of all drives of the server */
-    SHARD_VERIFY = 7, /* read one whole and check it */
+    SHARD_VERIFY = 7, /* read a whole shard and check it */
 };
 #define SHARD_VERBS 8
 
@@ -45,9 +46,9 @@ enum shard_verb {
 
 struct shard_ask {
     enum shard_verb verb;
-    uint16_t drive;       /* not of STATS */
-    struct shard_key key; /* LIST: what to begin after */
-    bool from_start;      /* LIST: with the first of all, no key */
+    uint16_t drive;       /* unused by STATS */
+    struct shard_key key; /* LIST: start after this key */
+    bool from_start;      /* LIST: start at the first key instead */
     uint32_t group;       /* PUT; LIST: only its shards, or SHARD_ANY_GROUP */
     uint32_t offset;      /* GET */
     uint32_t length;      /* PUT, GET */
@@ -94,9 +95,9 @@ int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
  * starts after @last. */
 struct shard_page {
     bool end;
-    struct shard_key last; /* looked at; of no meaning at the end */
+    struct shard_key last; /* the last key examined; undefined at the end */
     uint16_t count;
-    struct shard_info *shards; /* count of them */
+    struct shard_info *shards; /* @count elements */
 };
 void shard_page_encode(const struct shard_page *l, struct buf *out);
 /* Decodes a page into @shards, which has room for @max entries. */

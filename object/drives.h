@@ -1,6 +1,6 @@
 /* drives.h: the drives of this server, opened together.
  *
- * Threads: open and close at start and end; the rest any.
+ * Threads: open and close from one thread; any may call the rest.
  */
 #ifndef GODWIT_OBJECT_DRIVES_H
 #define GODWIT_OBJECT_DRIVES_H
@@ -19,12 +19,15 @@ struct peers;
 #define DRIVES_MAX 64
 
 /* Opens @count drives, possibly none. The drive at @paths[i] has the id
- * @ids[i], or i if @ids is NULL; those with PLACEMENT_NO_DRIVE are left for
- * drives_add. In a cluster, an empty folder that replaces a drive is used only
- * after drives_permit; with @ask, this also applies to a folder that is empty
- * at the start. @shared has the options common to all drives; its path and
- * drive are ignored. Returns ERR_BAD_INPUT for too many drives, or an error of
- * shard_store_open with the path in front. */
+ * @ids[i], or i if @ids is NULL. Drives with the id PLACEMENT_NO_DRIVE are
+ * skipped; open them later with drives_add. @shared has the options for all
+ * drives, except path and drive.
+ *
+ * In a cluster, an empty folder that replaces a running drive is used only
+ * after drives_permit. With @ask, so is a folder that is empty at the start.
+ *
+ * Returns ERR_BAD_INPUT for too many drives, or an error of shard_store_open.
+ */
 int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
                 bool ask, const struct shard_store_options *shared,
                 struct drives **out, struct err *err);

@@ -1,13 +1,13 @@
 /* manifest.h: records where the bytes of one put are stored.
  *
- * A put (of an object or a part) makes one run of chunks: ids that follow each
- * other, one placement group, and for each chunk its length and checksum.
+ * A put (of an object or a part) writes one run: chunks with consecutive ids in
+ * one placement group. The manifest records each chunk's length and checksum.
  *
  *     off  len  field
  *       0    1  version, 1; 2 when a chunk is compressed
  *       1    1  k
  *       2    1  m, all parity shards
- *       3    1  l, so many of m are of local groups; 0: Reed-Solomon
+ *       3    1  l, the local parity shards among m; 0: Reed-Solomon
  *       4    4  placement group
  *       8    8  chunk id hi: 48 bits of ms since 1970, then 16 random bits
  *      16    8  chunk id lo of the first chunk: 40 random bits, then 24 zero
@@ -17,34 +17,38 @@
  *
  * Version 2 from offset 28 on:
  *
- *      28    1  shift: blocks are of 1 << shift plain bytes, 16..20
+ *      28    1  shift: a block has 1 << shift uncompressed bytes, 16..20
  *      29   ..  for each chunk: u32 bytes, u64 CRC64NVME of the bytes, u32
- *               plain bytes; 0: as it is, else it is packed (pack.h), and
- *               follow, for each of its blocks, u32 bytes of the block
+ *               uncompressed bytes, or 0 if it is not compressed; if it is
+ *               (pack.h), the u32 stored size of each block follows
  *
- * Version 3 is of a body that shares a chunk with others (a bundle), and is
- * found in it by a slice. Who knows no more of it than bytes 0 to 43 can name
- * another slice of the same chunk. From offset 28 on:
+ * Version 3 is for a body that shares a chunk (a bundle) with others, and
+ * occupies a slice of it. Changing only bytes 28 to 43 gives the manifest of
+ * another slice. From offset 28 on:
  *
- *      28    4  where the slice begins in what the chunk gives
- *      32    4  its bytes
+ *      28    4  offset of the slice in the uncompressed chunk
+ *      32    4  its length
  *      36    8  CRC64NVME of them
- *      44    1  shift as in version 2, or 0: the chunk is as it is
+ *      44    1  shift as in version 2, or 0: the chunk is not compressed
  *      45   ..  the chunk, as in version 2; with shift 0 as in version 1
  *
- * The bytes and the checksum of a chunk are those that are coded and stored,
- * so who moves and rebuilds shards need not know that they are packed.
+ * A chunk's length and checksum describe the stored bytes, so the code that
+ * moves and rebuilds shards need not know about compression.
  *
- * Valid when: (1) the version is known; (2) k is 1..16 and m 0..6, and l is 0
- * or makes a policy of them (geometry.h); (3) the count is in bounds and the
- * length that of so many chunks exactly; (4) each chunk has
- * 1..GEOMETRY_CHUNK_MAX bytes; (5) the low 24 bits of lo are zero; (6) in
- * version 2 the blocks of each packed chunk keep their bounds and add up
- * (pack_judge), and there is such a chunk; (7) in version 3 the count is 1 and
- * the slice is not empty and within the chunk. Before there were local groups
- * byte 3 was zero, which says the same. How a chunk is cut and coded follows
- * from k, m, l and its bytes (geometry.h). The catalogue keeps it as bytes and
- * checksums it with its own records.
+ * A manifest is valid if:
+ *   1. the version is known;
+ *   2. k is 1..16, m is 0..6, and l is 0 or forms a valid code (geometry.h);
+ *   3. the count is within its bounds, and matches the manifest's length;
+ *   4. each chunk has 1..GEOMETRY_CHUNK_MAX bytes;
+ *   5. the low 24 bits of lo are zero;
+ *   6. in version 2, at least one chunk is compressed, and the block sizes of
+ *      each such chunk are valid (pack_judge);
+ *   7. in version 3, the count is 1, and the slice is not empty and lies within
+ *      the chunk.
+ *
+ * How a chunk is split and coded follows from k, m, l and its length
+ * (geometry.h). The catalogue stores a manifest as opaque bytes, protected by
+ * its own checksums.
  *
  * Threads: any.
  */
@@ -67,12 +71,12 @@ struct err;
 struct manifest_chunk {
     uint32_t bytes; /* stored */
     uint64_t crc64;
-    uint32_t plain; /* bytes that it gives; 0: it is not packed */
-    uint32_t block; /* where its blocks begin in those of the manifest */
+    uint32_t plain; /* uncompressed size; 0 if not compressed */
+    uint32_t block; /* index of its first block in the manifest's blocks */
 };
 
 struct manifest_slice {
-    uint32_t at, bytes; /* of what the chunk gives; no bytes: there is none */
+    uint32_t at, bytes; /* range in the uncompressed chunk; 0 bytes: no slice */
     uint64_t crc64;
 };
 
@@ -82,11 +86,11 @@ struct manifest {
     uint64_t id_hi;
     uint64_t id_lo;
     uint32_t count;
-    struct manifest_chunk *chunks; /* count of them */
-    uint8_t shift;                 /* of blocks; 0: no chunk is packed */
+    struct manifest_chunk *chunks; /* @count elements */
+    uint8_t shift; /* log2 of the block size; 0: no compression */
     uint32_t block_count;
-    uint32_t *blocks;            /* of all packed chunks, in their order */
-    struct manifest_slice slice; /* of a bundle: all that the body has of it */
+    uint32_t *blocks; /* block sizes of all compressed chunks, in order */
+    struct manifest_slice slice; /* the body's part of a shared chunk */
 };
 
 /* Append the encoding to @out. */
@@ -96,7 +100,7 @@ void manifest_encode(const struct manifest *m, struct buf *out);
 int manifest_decode(const void *p, size_t len, struct manifest *out,
                     struct err *err);
 void manifest_free(struct manifest *m);
-uint64_t manifest_bytes(const struct manifest *m); /* that it gives */
+uint64_t manifest_bytes(const struct manifest *m); /* uncompressed size */
 
 /* Returns the size of a chunk after decompression. */
 static inline uint32_t manifest_plain(const struct manifest *m, uint32_t chunk)

@@ -16,7 +16,7 @@ struct object_store;
 
 struct object_bytes {
     uint8_t *p; /* page-aligned; NULL: none */
-    size_t len; /* that count */
+    size_t len; /* number of valid bytes */
     size_t room;
     bool pooled;
 };

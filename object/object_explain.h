@@ -16,23 +16,23 @@ struct object_store;
 
 enum object_shard_state {
     OBJECT_SHARD_HERE,
-    OBJECT_SHARD_LOST,   /* the drive answers and has it not */
+    OBJECT_SHARD_LOST,   /* the drive answers but lacks it */
     OBJECT_SHARD_SILENT, /* the drive does not answer */
 };
 
 struct object_shard {
-    uint32_t chunk; /* of the run */
+    uint32_t chunk; /* index within the run */
     uint32_t chunks;
     uint32_t chunk_bytes; /* stored */
     uint32_t plain_bytes; /* 0: it is not compressed */
     uint32_t slice_at,
-        slice_bytes; /* of a bundle, what is the object's; or 0 */
+        slice_bytes; /* the object's part of a shared chunk, or 0 */
     uint32_t group;
     struct ec_policy policy;
     uint64_t id_hi, id_lo;
     uint8_t slot;
     bool parity;
-    uint16_t drive; /* by the layout */
+    uint16_t drive; /* according to the layout */
     uint32_t bytes;
     enum object_shard_state state;
 };

@@ -1,29 +1,27 @@
 /* object_gc.h: delete runs of chunks, collect orphans, verify.
  *
- * An orphan is a shard that no manifest in the catalogue names: a crash leaves
- * it when it comes after the shard was written and before the manifest was
- * committed. Each server collects the orphans on its own drives:
+ * An orphan is a shard that no manifest in the catalogue refers to. It is left
+ * by a crash between writing the shard and committing the manifest. Each server
+ * collects the orphans on its own drives:
  *
  *     1. it lists the shards of a drive;
  *     2. it skips those younger than orphan-age;
- *     3. it skips those whose put is in flight, here or, as the other servers
- *        answer (cluster/flight.c), there. If one does not answer, nothing is
- *        deleted;
- *     4. it asks the catalogue for the rest, and deletes what that does not
- *        name.
+ *     3. it skips those whose put is still in flight on any server
+ *        (cluster/flight.c); if a server does not answer, nothing is deleted;
+ *     4. it deletes those of the rest that the catalogue does not refer to.
  *
  * ASSUMPTION: chunk ids are never used twice (48 bits of milliseconds, 56
  * random bits).
  * INVARIANT (in flight): a put is listed as in flight from before its first
  * shard is sent until after the catalogue has answered for its manifest.
  *
- * So no named shard is deleted. Take a shard that was listed in step 1 and is
- * named later. If its put is still in flight at step 3, the shard is skipped.
- * If not, the catalogue had answered before, and step 4 finds the name. This
- * holds however long a put lasts and however clocks differ. One case depends on
- * orphan-age: a server that dies just after it has handed its manifest to the
- * leader. So orphan-age must be longer than a proposal can take, which is a few
- * seconds.
+ * So no referenced shard is deleted. Consider a shard that is listed in step 1
+ * and gets its manifest later. If its put is still in flight at step 3, it is
+ * skipped. Otherwise the catalogue has already answered, so step 4 finds the
+ * manifest. This holds however long a put lasts and however clocks differ. One
+ * case depends on orphan-age: a server that dies just after it has handed its
+ * manifest to the leader. So orphan-age must be longer than a proposal can
+ * take, which is a few seconds.
  *
  * Threads: any; calls block, with deadlines.
  */
@@ -60,7 +58,7 @@ enum object_defect {
     OBJECT_SHARD_MISSING,
     OBJECT_SHARD_CORRUPT,
     OBJECT_SHARD_UNREADABLE, /* the drive does not answer */
-    OBJECT_CHUNK_LOST,       /* what is good does not give the rest */
+    OBJECT_CHUNK_LOST,       /* too few good shards are left */
     OBJECT_MANIFEST_BAD,
 };
 

@@ -1,7 +1,7 @@
 /* object_mend.h: automatically rebuilds shards that drives have lost (P3, P5).
  *
  * A drive may come up empty or miss recent writes, and a scrub may find damage.
- * Only the manifests say which shards should exist. So their owner polls
+ * Only the manifests say which shards should exist. So the job mender polls
  * object_mend_wanted and, when that returns true, passes every manifest to
  * object_mend and then calls object_mend_ended.
  *
@@ -44,7 +44,7 @@ struct object_owed {
     uint32_t count;  /* of groups */
     uint32_t *slots; /* a bit mask for each group; free() */
     uint64_t chunks_lost;
-    bool idle; /* nobody has asked what is wanted for seconds */
+    bool idle; /* object_mend_wanted has not been called for seconds */
 };
 
 /* Reports the local slots that were moved from a lost drive, or whose drive has

@@ -10,21 +10,21 @@
  *        the layout has changed since the move was planned;
  *     3. each server follows the new layout as soon as its copy of the
  *        catalogue has it;
- *     4. what the old drive still has, or still gets from a put by the old
- *        layout, is a stray. Its server has the new drive read its copy whole,
- *        sends the shard if that copy is missing or bad, and deletes the stray
- *        only once the copy was found good (object_settle).
+ *     4. shards left on the old drive, or written there by a late put, are
+ *        strays. Their server asks the new drive to verify its copy, sends the
+ *        shard if that copy is missing or bad, and deletes the stray only once
+ *        the copy is good (object_settle).
  *
- * A put whose drive does not answer gives the shard to another drive, where it
- * is a stray from the start and comes home by step 4.
+ * If a drive does not answer, a put stores its shard on another drive. That
+ * shard is a stray too, and step 4 later moves it to its proper drive.
  *
- * One race remains. A server that follows a layout late and one that follows it
- * early may each take its own shard for a stray of the other's, and delete it
- * at the same moment. Then the shard is missing until the next mending or read
- * rebuilds it. The job "strays" asks for the newest layout before each walk, to
- * keep that moment short.
+ * One race remains. Two servers with different layouts may each regard their
+ * own copy of a shard as a stray, and delete it at the same moment. Then the
+ * shard is missing until the mender or a read rebuilds it. The job "strays"
+ * asks for the newest layout before each walk, to keep that moment short.
  *
- * Threads: any, settle one at a time; calls block, with deadlines.
+ * Threads: any, but only one at a time in object_settle. Calls block until a
+ * deadline.
  */
 #ifndef GODWIT_OBJECT_OBJECT_MOVE_H
 #define GODWIT_OBJECT_OBJECT_MOVE_H
@@ -38,7 +38,7 @@ struct object_store;
 
 struct object_copied {
     uint64_t shards, bytes;
-    uint64_t missed; /* the source had them, and could not give them */
+    uint64_t missed; /* shards that the source drive could not read */
 };
 
 /* Copies every shard of @slot in @group from drive @from to drive @to. After
@@ -58,12 +58,14 @@ struct object_arrival {
 };
 #define OBJECT_ARRIVALS_MAX 4096
 
-/* Sends each stray shard on the local drives to its proper drive, and returns
+/* Moves each stray shard on the local drives to its proper drive, and returns
  * their number. Call it only when the local layout is at least as new as that
- * of other servers. Before strays are deleted, @ask must list all moves in
- * progress, at most OBJECT_ARRIVALS_MAX, and the layout must then include all
- * completed moves. If @ask returns false, the strays are kept. A NULL @ask
- * means that there are no moves. */
+ * of the other servers.
+ *
+ * Before it deletes strays, it calls @ask. That must list the moves in progress
+ * (at most OBJECT_ARRIVALS_MAX), and bring the layout up to date with completed
+ * moves. If @ask returns false, the strays are kept. Pass NULL if there are no
+ * moves. */
 uint64_t object_settle(struct object_store *s,
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),

@@ -1,7 +1,8 @@
 /* object_put.h: write one run of chunks.
  *
- * open, write (any number of times), commit | abort. All may block, with
- * deadlines: they are for workers. One thread at a time uses a put.
+ * Call open, then write any number of times, then commit or abort. These calls
+ * may block until a deadline, so use them on workers. One thread at a time uses
+ * a put.
  *
  *     opened -> writing -> committed -> closed
  *                      \-> aborted

@@ -4,7 +4,7 @@
  * drives (peers), the placement map, the buffer pool, and the puts in flight.
  * It knows nothing of HTTP or SQL.
  *
- * Threads: open and close at start and end; the rest any.
+ * Threads: open and close from one thread; any may call the rest.
  */
 #ifndef GODWIT_OBJECT_OBJECT_STORE_H
 #define GODWIT_OBJECT_OBJECT_STORE_H
@@ -22,35 +22,36 @@ struct pool;
 
 struct object_store_options {
     struct peers *peers;     /* kept */
-    struct pool *pool;       /* kept; chunk buffers come from here */
+    struct pool *pool;       /* source of chunk buffers; must stay valid */
     struct ec_policy policy; /* for puts that name no other */
-    /* Copied; ids 0..group_count-1; those of a policy stand together, the ones
-     * of @policy first. */
+    /* The array is copied. Ids are 0..group_count-1. Groups with the same code
+     * must be adjacent, and those of @policy come first. */
     const struct placement_group *groups;
     uint32_t group_count;
     uint64_t put_timeout_ms; /* for a drive to make a shard durable */
-    uint64_t get_timeout_ms; /* for a read to succeed by any means */
-    uint64_t hedge_ms;       /* before one more shard is asked for */
+    uint64_t get_timeout_ms; /* for a read, including its retries */
+    uint64_t hedge_ms;       /* delay before asking for a further shard */
     uint64_t orphan_age_ms;  /* before an unknown shard is collected */
-    uint64_t repair_rate; /* bytes of shards a second that this server rebuilds
-                             and moves; 0: unbounded */
-    uint64_t repair_within_ms; /* rebuilding that lasts longer goes unbounded;
-                                  0: never */
-    uint64_t retry_ms; /* before what could not be rebuilt is tried again; twice
-                          as long each time, up to a minute; 0: 1 s */
-    /* Does anybody still want the run of these ids (the low 24 bits of @lo are
-     * clear)? Asked when a chunk of it cannot be read: one that was deleted is
-     * neither rebuilt nor lost. NULL: it is rebuilt if it can be, and is not
-     * called lost. */
+    /* Limit for rebuilding and moving, in bytes per second; 0: none. */
+    uint64_t repair_rate;
+    /* A rebuild that lasts longer ignores the limit; 0: never. */
+    uint64_t repair_within_ms;
+    /* Delay before a failed repair is retried; 0 means 1 s. It doubles each
+     * time, up to a minute. */
+    uint64_t retry_ms;
+    /* Returns true if the run with this id is still needed. It is called when a
+     * chunk is unreadable, so that a deleted run is neither rebuilt nor
+     * reported as lost. If NULL, chunks are rebuilt where possible and never
+     * reported as lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
-    /* For object_verify: a drive that is not known here is another server's,
-     * and is not looked at. */
+    /* For object_verify: skip unknown drives, because they belong to other
+     * servers. */
     bool only_own;
 };
 
-/* Returns ERR_BAD_INPUT if there are no groups, or they break the rules above.
- */
+/* Opens the store. Returns ERR_BAD_INPUT if the placement groups in @options
+ * are missing or not in the required order. */
 int object_store_open(const struct object_store_options *options,
                       struct object_store **out, struct err *err);
 /* Waits for shards that are still being written, and closes the store. No put
@@ -83,16 +84,16 @@ void object_store_leave(struct object_store *s);
 
 struct object_store_stats {
     uint64_t chunks_written;
-    uint64_t shards_missed;  /* of chunks written with a quorum, not all */
+    uint64_t shards_missed; /* not stored when their chunk reached its quorum */
     uint64_t reads_degraded; /* chunks that had to be decoded */
     uint64_t reads_hedged;
     uint64_t shards_repaired; /* written again after a bad read */
     uint64_t orphans_collected;
-    uint64_t repairs_waiting; /* and the one that is worked on */
-    uint64_t repairs_dropped; /* for want of room in the queue */
-    uint64_t chunks_lost; /* that drives here miss a shard of, that cannot be
-                             read, as too much is gone or silent, and that
-                             somebody wants; at most LOST_MAX */
+    uint64_t repairs_waiting; /* including the one in progress */
+    uint64_t repairs_dropped; /* because the queue was full */
+    /* Unreadable chunks that are still needed and lack a shard on a local
+     * drive. At most LOST_MAX are counted. */
+    uint64_t chunks_lost;
 };
 
 void object_store_stats(struct object_store *s, struct object_store_stats *out);

@@ -4,14 +4,15 @@
  * to one grantee. Users are identified by name; the gateway converts canonical
  * ids. The owner always has all permissions.
  *
- * Coding, of text: lines that end in '\n': "1" (version), the owner, then one
- * for each grant: a letter for the permission (r READ, w WRITE, g READ_ACP,
- * p WRITE_ACP, f FULL_CONTROL), a letter for the grantee (u user, a AllUsers,
- * s AuthenticatedUsers, l LogDelivery), and the name of a user.
+ * A list is encoded as lines of text: the version "1", the owner, and one line
+ * for each grant. A grant's line has a letter for the permission (r READ, w
+ * WRITE, g READ_ACP, p WRITE_ACP, f FULL_CONTROL), a letter for the grantee (u
+ * user, a AllUsers, s AuthenticatedUsers, l LogDelivery), and the name of a
+ * user.
  *
  * Source: AWS S3 User Guide, "Access control list (ACL) overview".
- * Threads: any; a list belongs to its caller, and any may judge by one that is
- * not changed.
+ * Threads: a list belongs to its caller; any thread may read it while it is not
+ * being changed.
  */
 #ifndef GODWIT_POLICY_ACL_H
 #define GODWIT_POLICY_ACL_H
@@ -22,7 +23,7 @@
 struct buf;
 struct err;
 
-#define ACL_GRANTS_MAX 100 /* AWS: of one list */
+#define ACL_GRANTS_MAX 100 /* AWS's limit per list */
 #define ACL_NAME_MAX 128   /* bytes of a user's name */
 
 /* Permissions as bits. A grant has one of the values in ACL_PERMISSIONS_TABLE.
@@ -45,7 +46,7 @@ enum acl_grantee {
 struct acl_grant {
     unsigned permission; /* of enum acl_permission */
     enum acl_grantee grantee;
-    char name[ACL_NAME_MAX + 1]; /* of ACL_USER, else "" */
+    char name[ACL_NAME_MAX + 1]; /* only for ACL_USER, else "" */
 };
 
 /* An access control list. One that is all zeros is empty and need not be freed.
@@ -56,7 +57,7 @@ struct acl {
     struct acl_grant *grants;
 };
 
-void acl_free(struct acl *a); /* and make empty */
+void acl_free(struct acl *a); /* leaves it empty */
 
 /* Initializes the empty list @a with an owner. A name longer than ACL_NAME_MAX
  * is truncated. */

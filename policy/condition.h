@@ -1,7 +1,7 @@
-/* condition.h: one operator over one key of a policy's Condition.
+/* condition.h: one test in a policy's Condition: an operator and a key.
  *
  * Source: AWS IAM User Guide, "IAM JSON policy elements: Condition operators".
- * Threads: never changed once made; any may judge.
+ * Threads: any may evaluate a condition, which is immutable.
  */
 #ifndef GODWIT_POLICY_CONDITION_H
 #define GODWIT_POLICY_CONDITION_H
@@ -32,10 +32,10 @@ bool condition_ip_within(const struct condition_ip *net,
 
 /* A cache shared by the conditions of one decision. It must start zeroed. */
 struct condition_cache {
-    const char *ip_text; /* NULL: none was read */
+    const char *ip_text; /* the last address parsed, or NULL */
     bool ip_good;
     struct condition_ip ip;
-    const char *key; /* the last that was looked up, and what was found */
+    const char *key; /* the last key looked up, and its result */
     const struct iam_key *found;
 };
 
@@ -44,7 +44,8 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Returns another name for the context value @value, or NULL if it has none. */
+/* Returns an alias of the context value @value, such as a second ARN of the
+ * same principal, or NULL if it has none. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as

@@ -5,24 +5,23 @@
  * with values. One policy yields ALLOW, DENY or nothing; the caller combines
  * several policies and ACLs. An explicit deny overrides every allow.
  *
- * Read as AWS does:
+ * Policies are interpreted as on AWS:
  *   - names of elements, Effect and operators are case-sensitive; actions and
  *     condition keys are not; resources and values are, unless the operator
  *     says otherwise;
- *   - '*' and '?' cross '/' and ':' in actions and resources; the six parts of
- *     an ARN are matched one by one in Arn* operators;
- *   - a key that is absent fails a condition, but holds under a negated
- *     operator (StringNot..., NumericNotEquals, DateNotEquals, NotIpAddress,
- *     ArnNot...), under ...IfExists and under ForAllValues;
- *   - ${key}, ${key, 'default'}, ${*}, ${?} and ${$} stand in Resource and in
- *     values of String* and Arn* when Version is 2012-10-17; what a variable
- *     gives never acts as a wildcard. A variable without value matches
- *     nothing; in a negated place its statement fails closed: an allow does
- *     not apply, a deny does.
+ *   - in actions and resources, '*' and '?' also match '/' and ':'; Arn*
+ *     operators match the six parts of an ARN separately;
+ *   - a condition on a missing key is false, except with a negated operator
+ *     (StringNot..., NumericNotEquals, DateNotEquals, NotIpAddress, ArnNot...),
+ *     ...IfExists or ForAllValues;
+ *   - with Version 2012-10-17, Resource and the values of String* and Arn* may
+ *     contain ${key}, ${key, 'default'}, ${*}, ${?} and ${$}. A variable's
+ *     value never acts as a wildcard. A variable without a value matches
+ *     nothing; if it is negated, an Allow does not apply but a Deny does.
  *
  * Source: AWS IAM User Guide, "IAM JSON policy elements reference" and "Policy
  * evaluation logic"; S3 User Guide, "The meaning of public".
- * Threads: a policy is never changed once read; any may judge by it.
+ * Threads: any may evaluate a policy, which is immutable.
  */
 #ifndef GODWIT_POLICY_IAM_H
 #define GODWIT_POLICY_IAM_H
@@ -37,18 +36,18 @@ struct iam_policy;
 #define IAM_RESOURCE_BYTES_MAX                    \
     20480 /* a bucket policy: S3's limit of 20 KB \
            */
-#define IAM_IDENTITY_BYTES_MAX (1 << 20) /* ours; IAM allows 6,144 */
+#define IAM_IDENTITY_BYTES_MAX (1 << 20) /* more than IAM's 6,144 */
 #define IAM_PATTERN_MAX 2048             /* bytes of one pattern */
 
 enum iam_kind {
     IAM_IDENTITY, /* of a user or group: no Principal */
     IAM_RESOURCE, /* of a bucket: Principal in each statement */
-    IAM_TRUST,    /* of a role, who may be it: Principal and no Resource */
+    IAM_TRUST,    /* of a role: has Principal but no Resource */
 };
 
 enum iam_effect { IAM_NOTHING, IAM_ALLOW, IAM_DENY };
 
-/* A key of the context. Values are text, as in a policy. */
+/* A key of the request's context. Its values are text, as in a policy. */
 struct iam_key {
     const char *name; /* in lower case */
     const char *const *values;
@@ -56,7 +55,7 @@ struct iam_key {
 };
 
 struct iam_request {
-    /* Who. All "" or NULL: anonymous. */
+    /* The caller. If these are all "" or NULL, the request is anonymous. */
     const char *principal; /* arn:aws:iam::<account>:user/<name> */
     const char *account;   /* 12 digits */
     const char *canonical; /* canonical user id, 64 hex digits */
@@ -65,18 +64,19 @@ struct iam_request {
     const char *resource; /* arn:aws:s3:::bucket/key */
     const struct iam_key *keys;
     size_t key_count;
-    /* What the principal is called, too: without its account, as some write it,
-     * arn:aws:iam:::user/<name>, or by its session. May be NULL. */
+    /* Another ARN that also matches the principal, or NULL: the form without an
+     * account (arn:aws:iam:::user/<name>), or that of its session. */
     const char *other_principal;
-    /* Root as a user of its account, arn:aws:iam::<account>:user/<name>:
-     * policies may call it so in a Principal and in aws:PrincipalArn, too.
-     * NULL: who asks is not root. */
+    /* If the caller is root, its ARN as a user,
+     * arn:aws:iam::<account>:user/<name>. This also matches in Principal and
+     * aws:PrincipalArn. NULL for other callers. */
     const char *root_as_user;
-    /* The ARN of the identity provider that vouches for who asks, by no
-     * signature: an Allow must name it. NULL: none does. */
+    /* For an unsigned request with an identity token, the ARN of the provider;
+     * an Allow must name it. NULL for other requests. */
     const char *federated;
-    /* Who asks is only of the account, and no policy of its own allows it: what
-     * is allowed to the account is not for it. What is denied is. */
+    /* The caller belongs to an account, but its own policies do not allow the
+     * request. Then an Allow for the whole account does not apply to it, but a
+     * Deny does. */
     bool unbacked;
 };
 
@@ -96,9 +96,8 @@ int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
 /* Compiles @text as a replacement for the bucket's current policy @there.
- * Unlike iam_read, it refuses actions without wildcards and kinds of principal
- * that S3 does not know, unless @text equals @there. Where these are accepted,
- * they match nothing. */
+ * Unlike iam_read, it refuses misspelt actions and unknown kinds of principal,
+ * which would match nothing. That check is skipped if @text equals @there. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);
@@ -107,8 +106,8 @@ void iam_free(struct iam_policy *p);
 enum iam_effect iam_judge(const struct iam_policy *p,
                           const struct iam_request *q);
 
-/* Does any statement name s3:ExistingObjectTag/KEY, in a condition or as a
- * variable? @p may be NULL. */
+/* Returns true if any condition or variable uses s3:ExistingObjectTag/KEY. @p
+ * may be NULL. */
 bool iam_asks_for_tags(const struct iam_policy *p);
 
 /* Returns true if a statement allows everyone, without a condition that limits

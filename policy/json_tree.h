@@ -1,11 +1,11 @@
-/* json_tree.h: a JSON document as a tree, strictly read.
+/* json_tree.h: a strict parser that turns a JSON document into a tree.
  *
  * It is meant for untrusted input. It follows RFC 8259 exactly, accepts only
  * UTF-8, and refuses duplicate names, NULs in strings and trailing data. Limits
  * on depth, count and size keep a tree within a few hundred times the size of
  * its document.
  *
- * Threads: a tree is never changed once read; any may read it.
+ * Threads: any may read a tree, which is immutable.
  */
 #ifndef GODWIT_POLICY_JSON_TREE_H
 #define GODWIT_POLICY_JSON_TREE_H
@@ -24,7 +24,7 @@ enum json_kind {
     JSON_FALSE,
     JSON_TRUE,
     JSON_NUMBER, /* text: as written */
-    JSON_STRING, /* text: escapes undone */
+    JSON_STRING, /* text: unescaped */
     JSON_ARRAY,
     JSON_OBJECT,
 };
@@ -35,7 +35,7 @@ struct json_node {
     const char *text; /* of numbers and strings, else "" */
     size_t count;     /* items of an array or an object */
     const struct json_node *first;
-    const struct json_node *next; /* behind this one in its parent */
+    const struct json_node *next; /* the next sibling */
 };
 
 struct json_tree;

@@ -3,7 +3,7 @@
  * Most mismatches occur in a pattern's literal prefix, so that is compared
  * first, as plain bytes.
  *
- * Threads: never changed once made; any may match.
+ * Threads: any may use a pattern, which is immutable.
  */
 #ifndef GODWIT_POLICY_PATTERN_H
 #define GODWIT_POLICY_PATTERN_H
@@ -16,18 +16,18 @@ struct err;
 
 #define PATTERN_WILD 1 /* '*' and '?' are wildcards */
 #define PATTERN_VARS 2 /* ${...} is a variable */
-#define PATTERN_FOLD 4 /* ASCII case does not count; given in lower case */
+#define PATTERN_FOLD 4 /* ignore ASCII case; pass lower case */
 
 struct pattern {
     char *literal; /* up to the first wildcard or variable */
     size_t literal_len;
-    uint16_t *rest; /* bytes, or a code from 256; NULL: none */
+    uint16_t *rest; /* the remainder: bytes, and codes from 256 up; or NULL */
     size_t rest_len;
     char **vars;     /* keys, in lower case */
     char **defaults; /* NULL: none */
     size_t var_count;
     int flags;
-    size_t tail_len; /* literal bytes behind the last wildcard or variable */
+    size_t tail_len; /* length of the literal suffix */
 };
 
 /* Returns the value of a variable, or NULL if it has none. */
@@ -48,10 +48,10 @@ struct pattern_part {
     uint32_t hash;
     uint16_t len;
 };
-/* pattern_head returns the literal prefix, and pattern_tail the literal suffix,
- * which a fully literal pattern lacks. If a variable follows the prefix,
- * pattern_behind sets *@key to its name and returns the literal after it;
- * otherwise *@key is NULL. */
+/* pattern_head returns the literal prefix. pattern_tail returns the literal
+ * suffix, which is empty if the whole pattern is literal. pattern_behind
+ * returns the literal after a variable that follows the prefix, and sets *@key
+ * to the variable's name, or to NULL if there is none. */
 struct pattern_part pattern_head(const struct pattern *p);
 struct pattern_part pattern_tail(const struct pattern *p);
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);

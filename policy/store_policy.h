@@ -1,6 +1,7 @@
-/* store_policy.h: what a bucket's owner demands of the store, as a document.
+/* store_policy.h: a bucket's rules for retention, privacy and residency.
  *
- * One JSON document for each bucket, kept as its configuration STORE_POLICY:
+ * Each bucket can have one JSON document, stored as its configuration
+ * STORE_POLICY:
  *
  *     {"version":1, "bucket":"clinic", "rules":[
  *         {"name":"records", "prefix":"records/",
@@ -38,25 +39,25 @@ struct err;
 #define STORE_POLICY_WORDS_MAX 64 /* users, or purposes */
 #define STORE_POLICY_WORD_MAX 128
 #define STORE_POLICY_REDACT_MAX 32     /* names of each kind */
-#define STORE_POLICY_REDACT_BYTES 1024 /* of them all, as JSON */
-#define STORE_POLICY_RECIPIENTS_MAX 8  /* as an envelope has at most */
+#define STORE_POLICY_REDACT_BYTES 1024 /* total, as JSON */
+#define STORE_POLICY_RECIPIENTS_MAX 8  /* the limit of an envelope */
 
 enum store_mode {
     STORE_MODE_NONE,
-    STORE_MODE_GOVERNANCE, /* who may bypass governance may shorten it */
-    STORE_MODE_COMPLIANCE, /* nobody may, nor weaken the rule */
+    STORE_MODE_GOVERNANCE, /* can be bypassed with permission */
+    STORE_MODE_COMPLIANCE, /* cannot be bypassed or weakened */
 };
 
 enum store_end {
     STORE_END_DELETE,
-    STORE_END_ERASE, /* with a request and a receipt of its own */
+    STORE_END_ERASE, /* erased, with a receipt */
 };
 
 enum store_sealing {
     STORE_SEALING_NONE,
-    STORE_SEALING_AT_REST,    /* in whichever way */
-    STORE_SEALING_CLUSTER,    /* by a key that the cluster has */
-    STORE_SEALING_END_TO_END, /* before it came */
+    STORE_SEALING_AT_REST,    /* any encryption */
+    STORE_SEALING_CLUSTER,    /* with a key of the cluster */
+    STORE_SEALING_END_TO_END, /* by the client, before upload */
 };
 
 /* Which access decisions are audited, regardless of the store's own level. The
@@ -64,7 +65,7 @@ enum store_sealing {
 enum store_telling {
     STORE_TELLING_UNSAID,
     STORE_TELLING_DENIED,
-    STORE_TELLING_WRITES, /* and what was denied */
+    STORE_TELLING_WRITES, /* writes and denied requests */
     STORE_TELLING_ALL,
 };
 
@@ -75,25 +76,27 @@ struct store_words {
 
 struct store_rule {
     char *name, *prefix;
-    /* Retention; 0: not said. */
+    /* Retention; 0 means not set. */
     uint64_t minimum_ms, maximum_ms;
-    enum store_mode mode; /* with a minimum */
+    enum store_mode mode; /* applies to the minimum */
     bool hold;
     bool versions_said;
-    uint32_t versions; /* noncurrent ones of a key that are kept */
+    uint32_t versions; /* noncurrent versions to keep per key */
     enum store_end at_end;
     /* Privacy. */
     enum store_sealing sealing;
     char *key; /* CLUSTER: the master key; NULL: any */
-    /* END_TO_END: who may be able to open it; none: whoever it is sealed to. */
+    /* END_TO_END: the only allowed recipients; empty allows any. */
     uint8_t recipients[STORE_POLICY_RECIPIENTS_MAX][OBJECT_RECIPIENT];
     size_t recipient_count;
-    /* CLUSTER: users for whom the store opens it; none: all that may read. */
+    /* CLUSTER: the only users who may decrypt; empty allows all who may read.
+     */
     struct store_words openers;
-    struct store_words purposes; /* one of them must be said; none: any */
-    bool names_sealed;           /* what is behind the prefix of a key */
+    struct store_words purposes; /* uploads must name one; empty: no check */
+    bool names_sealed;           /* the key after the prefix must be sealed */
     enum store_telling telling;
-    /* What is so old is stored by this code; 0: not said. */
+    /* Versions of this age are rewritten with the code below; 0 means not set.
+     */
     uint64_t recode_ms;
     struct ec_policy recode;
 };
@@ -107,21 +110,22 @@ struct store_zones {
 
 struct store_policy {
     char *bucket;
-    /* Residency: where data and parity must stand; none: anywhere. The realm is
-     * a hash of the names, 0 for none (erasure/map.h). */
+    /* Residency: the zones in which shards must be stored; empty means
+     * anywhere. The realm is a hash of the names, or 0 if there are none
+     * (erasure/map.h). */
     struct store_zones data;
     uint32_t realm;
-    /* ... and every server, since each keeps the names, the metadata and the
-     * wrapped keys of all buckets, and may carry what is rebuilt: the zones
-     * that catalogue, keys and repair all name; none: anywhere. */
+    /* The zones in which every server must be; empty means anywhere. It is the
+     * intersection of the lists catalogue, keys and repair, because every
+     * server has the whole catalogue and may take part in repairs. */
     struct store_zones servers;
-    char *subject; /* metadata that names whose data it is; NULL: none */
-    /* What devices leave out before they seal: {"metadata":[...],"json":[...]},
-     * one text for one meaning; NULL: nothing. */
+    char *subject; /* metadata field that names the data's subject, or NULL */
+    /* What devices remove before sealing, as canonical JSON:
+     * {"metadata":[...],"json":[...]}. NULL if nothing. */
     char *redact;
     struct store_rule *rules;
     size_t count;
-    uint32_t recodes; /* a hash of what they say of recoding; 0: nothing */
+    uint32_t recodes; /* a hash of all recode rules; 0 if there are none */
 };
 
 /* Parses a policy. ERR_BAD_INPUT names the field by its path, as in
@@ -157,25 +161,25 @@ struct store_version {
     const char *key;
     uint64_t modified_ms;
     bool is_marker, hold;
-    enum store_mode mode; /* its own retention, */
-    uint64_t retain_ms;   /* until when */
+    enum store_mode mode; /* of its own retention */
+    uint64_t retain_ms;   /* end of its own retention */
     bool is_latest;
-    size_t newer;      /* else: so many noncurrent ones of the key are newer, */
-    uint64_t since_ms; /* and another took its place then */
+    size_t newer; /* if noncurrent: the number of newer noncurrent versions */
+    uint64_t since_ms; /* if noncurrent: when it was replaced */
 };
 enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 /* What happens to a version. A hold overrides retention; retention overrides
  * expiry and erasure requests. */
 struct store_verdict {
     enum store_kept kept;
-    uint64_t until_ms;                /* of a retention */
-    enum store_mode mode;             /* of the one that lasts longest */
-    const struct store_rule *kept_by; /* NULL: what was said of it itself */
-    uint64_t ends_ms;                 /* 0: no rule ends it */
+    uint64_t until_ms;                /* end of the retention */
+    enum store_mode mode;             /* of the longest retention */
+    const struct store_rule *kept_by; /* NULL: the version's own lock */
+    uint64_t ends_ms;                 /* when it expires; 0: never */
     enum store_end at_end;
     const struct store_rule *ended_by;
-    uint64_t recode_ms; /* from then on it is stored by that rule's code */
-    const struct store_rule *recoded_by; /* NULL: by none but the bucket's */
+    uint64_t recode_ms;                  /* when recoded_by starts to apply */
+    const struct store_rule *recoded_by; /* NULL: the bucket's code applies */
 };
 /* Decides what happens to @v. @now_ms is the cluster's time. */
 void store_policy_judge(const struct store_policy *p,

@@ -1,6 +1,21 @@
 /* http.h: the listening sockets, and a request from its first byte to its last.
  *
- * Threads: http_start and http_stop by who starts the gateway; the rest any.
+ * Transfer-Encoding: chunked is accepted only for the data of objects and
+ * parts, which SDKs and `curl -T -` send without a length. Other operations get
+ * 501. A request that also has a Content-Length gets 400, which prevents
+ * request smuggling. One gap remains: libmicrohttpd accepts a bare LF after a
+ * chunk's length, and its caller cannot see that. The library also joins folded
+ * headers (RFC 9112, section 5.2), so the signature is checked over the joined
+ * line.
+ *
+ * The library zeroes a connection's memory between requests. So a connection
+ * has only 44 KiB, which is enough for the longest accepted headers, and the
+ * server parses the query string itself. A PUT that waits for the catalogue
+ * suspends its connection. That costs three system calls, but the library would
+ * otherwise call the handler in a busy loop.
+ *
+ * Threads: the thread that starts the gateway calls http_start and http_stop;
+ * any may call the rest.
  */
 #ifndef GODWIT_GATEWAY_HTTP_H
 #define GODWIT_GATEWAY_HTTP_H

@@ -48,15 +48,17 @@ enum meta_limit_kind {
 };
 /* The names of the limits in the admin API and the audit log. */
 extern const char *const meta_limit_names[META_LIMIT_KINDS];
-/* Apply enforces the first two limits against the first two counts. */
+/* The number of limits that are quotas: bytes and objects. They come first in
+ * both enums above. */
 #define META_QUOTAS 2
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */
 
-/* Counts about @rows more rows (1..META_COUNT_ROWS_MAX) of one partition. Apply
- * keeps the counts of all keys up to the last one that was counted. The
- * answer's body is 1 once everything is counted. From the first such command
- * on, programs that do not count refuse to open the database. */
+/* Counts the usage of about @rows more existing rows (1..META_COUNT_ROWS_MAX)
+ * in one partition. From then on, every change to a counted key updates the
+ * counts. The answer's body is 1 once all rows are counted. After the first
+ * such command, older versions that do not count refuse to open the database.
+ */
 void command_usage_count(struct buf *out, uint32_t rows);
 
 /* Changes the limits of @subject. Fails with ERR_NO_BUCKET, or with
@@ -66,10 +68,11 @@ void command_limit_set(struct buf *out, const char *subject,
                        const uint64_t value[META_LIMIT_KINDS],
                        uint64_t time_ms);
 
-/* Begins @turn in one partition: lowers the allowance of @subject to @amount
- * where it is higher. The answer's body and version are the bytes and objects
- * that the partition may now hold, or its usage if that is higher. Fails with
- * ERR_NO_BUCKET, or ERR_PRECONDITION if this turn or a later one has begun. */
+/* Begins @turn (meta/meta_limit.h) in one partition, by lowering the allowance
+ * of @subject to at most @amount. The answer has bytes in its field body and
+ * objects in its field version: the new allowance, or the usage if that is
+ * higher. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if this turn or a
+ * later one has already begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
 /* Ends @turn by setting the allowance to @amount. Fails with ERR_NO_BUCKET, or
@@ -86,9 +89,9 @@ void command_add_upload(struct buf *out, size_t start,
 /* Returns value number @i of a decoded LIMIT_SET or ALLOWANCE_*. */
 uint64_t command_amount(const struct command *c, unsigned i);
 
-/* A command that would exceed an allowance gets ERR_QUOTA. The version of that
- * answer says by how much the command would grow its bucket: bytes, and one
- * object at most. */
+/* A command that would exceed an allowance fails with ERR_QUOTA. The field
+ * version of that answer then encodes how much the command needs: a number of
+ * bytes, and at most one object. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

@@ -8,6 +8,10 @@
  *
  *     partition = crc64nvme(bucket "/" key) mod partitions
  *
+ * Devices are in partition 0 too; the others know only which devices are
+ * revoked. They have no copies of the devices, because a late copy would make
+ * them refuse a delivery, which a device never repeats.
+ *
  * Body and garbage ids hold their partition in bits 54..61, and upload ids in
  * their first byte, so a lookup by id needs no search.
  *

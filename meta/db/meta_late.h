@@ -1,8 +1,10 @@
 /* meta_late.h: pages of a database that its file does not have yet.
  *
- * A WAL starts over only when the database has all of it, and before frames are
- * written over, both must be on the disk. No commit is to wait for that. So the
- * end of a checkpoint takes place in memory, and is brought to the disk later:
+ * SQLite restarts its WAL only after copying all of it into the database file
+ * and syncing both, which would block the apply thread for 30 to 240 ms.
+ * Letting the WAL grow until nobody writes does not work on a busy store, and
+ * two alternating WAL files would both have to be replayed at a start. So a
+ * checkpoint is finished in memory, and written to disk later:
  *
  *     writer   meta_vfs_end_checkpoint: the pages that the database's file
  *              misses come here; from now on the WAL is written to memory

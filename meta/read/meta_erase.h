@@ -1,10 +1,11 @@
 /* meta_erase.h: reads erasure requests and their results.
  *
- * A request scans its bucket in passes (command_erase_some). A version under
- * legal hold or retention blocks the request, and the next pass checks it
- * again. After a pass, each server removes all traces of the erased versions
- * from its log, its database and their spare files. It then reports the log
- * index up to which it is clean (table erase_clean).
+ * A request scans its bucket in passes (command_erase_some), a thousand
+ * versions at a time, so that no command blocks the catalogue for long. A
+ * version under legal hold or retention blocks the request, and the next pass
+ * checks it again. After a pass, each server removes all traces of the erased
+ * versions from its log, its database and their spare files. It then reports
+ * the log index up to which it is clean (table erase_clean).
  *
  * In a partitioned catalogue each partition does its share of a request. These
  * functions return the combined result.
@@ -53,8 +54,9 @@ struct meta_erase {
 };
 void meta_erase_free(struct meta_erase *e);
 
-/* Returns a bound for the versions of @key: those with a lower order existed
- * when @e was requested. If it is 0, compare times instead. */
+/* Returns the log position at which @e was requested, in the partition of @key.
+ * The erasure covers versions with a lower order. If it is 0, compare times
+ * instead. */
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 

@@ -1,4 +1,10 @@
-/* The pool of connections that reads take. */
+/* The pool of SQLite connections for reads.
+ *
+ * A connection keeps its snapshot while nothing changes, because beginning a
+ * read transaction costs several system calls. The apply thread increments a
+ * counter before it acknowledges a commit, so a reader notices when its
+ * snapshot is stale. The database is not memory-mapped: that is faster, but
+ * counts as the server's memory. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #ifndef GODWIT_STORE_OWNER_ID_H
 #define GODWIT_STORE_OWNER_ID_H
 
-/* SHA-256 of the name, in hex: what S3 calls a canonical user id. */
+/* Computes the canonical user id of @name, which is its SHA-256 in hex. */
 void owner_id(const char *name, char out[65]);
 
 #endif

@@ -1,15 +1,15 @@
 /* s3_attrs.h: an object's stored headers and metadata.
  *
- * The headers that are kept with an object and given back with it
- * (kept_headers.h), as the opaque attrs of the catalogue: u8 version (1), then
- * for each a text name (lower case) and a text value (wire.h put_text).
+ * The catalogue stores these headers (kept_headers.h) as an object's opaque
+ * "attrs": u8 version (1), then a lower-case name and a value for each
+ * (put_text in wire.h).
  *
- * Kept: content-type, cache-control, content-disposition, content-encoding
- * (without aws-chunked), content-language, expires,
+ * The stored headers are content-type, cache-control, content-disposition,
+ * content-encoding (without aws-chunked), content-language, expires,
  * x-amz-website-redirect-location, x-amz-storage-class, x-amz-meta-*, and the
  * checksum (x-amz-checksum-<algorithm>, x-amz-checksum-type). Names that begin
- * with "godwit-" are not given back: the data key of SSE-C, and the object's
- * access control list.
+ * with "godwit-" are never returned to clients: they hold the data key of
+ * SSE-C, and the object's access control list.
  *
  * Threads: any.
  */
@@ -24,8 +24,8 @@
 struct acl;
 struct buf;
 
-#define S3_ATTRS_HIDDEN "godwit-" /* attrs that begin so are not given back */
-#define S3_CHECKSUM_TEXT 96       /* of SHA-512 in base64, "-10000" and NUL */
+#define S3_ATTRS_HIDDEN "godwit-" /* prefix of attrs that clients never see */
+#define S3_CHECKSUM_TEXT 96       /* fits SHA-512 in base64, "-10000" and NUL */
 
 /* Start an attribute list, and append one attribute to it. */
 void s3_attrs_begin(struct buf *out);
@@ -60,7 +60,7 @@ void s3_attrs_copy_plain(const void *attrs, size_t len, bool with_checksum,
 void s3_attrs_copy_own(const void *attrs, size_t len, struct buf *out);
 
 #define S3_CLASS_STANDARD "STANDARD"
-/* Does S3 have a storage class of this name? */
+/* Returns true if @name is one of S3's storage classes. */
 bool s3_attrs_is_class(const char *name);
 /* Appends <StorageClass> with the requested class, or STANDARD. */
 void s3_attrs_show_class(const void *attrs, size_t len, struct buf *xml);

@@ -1,4 +1,4 @@
-/* s3_error.h: S3's error codes, and the one map from ours to them.
+/* s3_error.h: S3's error codes, and the mapping from ERR_* codes to them.
  *
  * Source: AWS "Error responses", list of error codes.
  * Threads: any.

@@ -5,7 +5,7 @@
  * which rule. Times are cluster times. As on AWS, they are rounded up to the
  * next midnight (UTC), so nothing expires early.
  *
- * When several rules fit, the earliest time decides.
+ * When several rules match, the earliest time decides.
  *
  * Source: AWS S3 User Guide, "Managing the lifecycle of objects",
  * "Lifecycle configuration elements", "Expiring objects", "Setting lifecycle
@@ -40,22 +40,22 @@ struct s3_transition {
 };
 
 struct s3_lifecycle_rule {
-    char *id; /* made when none was sent */
+    char *id; /* generated if none was sent */
     bool enabled;
     bool old_form; /* <Prefix> in the rule, not in a filter */
 
-    /* which objects */
+    /* The filter: */
     char *prefix; /* NULL: none was sent */
     struct s3_tags tags;
     bool has_greater, has_less;
     uint64_t greater_than, less_than;
 
-    /* what happens; 0 or false: nothing */
+    /* The actions; 0 or false means none. */
     uint32_t days;
     uint64_t date_ms;
     bool has_date, expired_marker, has_expired_marker;
     uint32_t noncurrent_days;
-    uint32_t newer_noncurrent; /* so many noncurrent versions are kept */
+    uint32_t newer_noncurrent; /* noncurrent versions to keep */
     uint32_t abort_days;
     size_t transition_count;
     struct s3_transition *transitions;

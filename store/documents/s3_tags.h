@@ -1,9 +1,9 @@
 /* s3_tags.h: tag sets, of buckets and of objects.
  *
- * Rules: at most S3_TAGS_OBJECT_MAX tags of an object, S3_TAGS_BUCKET_MAX of a
- * bucket; keys differ and have 1 to 128 characters, values 0 to 256, of
- * letters, digits, blanks and + - = . _ : / @ (letters of any script); a key
- * does not begin with "aws:".
+ * An object has at most S3_TAGS_OBJECT_MAX tags, and a bucket
+ * S3_TAGS_BUCKET_MAX. Keys are unique, have 1 to 128 characters, and do not
+ * begin with "aws:". Values have 0 to 256. Both may contain letters of any
+ * script, digits, spaces and + - = . _ : / @.
  *
  * Source: AWS "Categorizing your objects using tags"; "Using cost allocation S3
  * bucket tags"; PutObjectTagging, PutBucketTagging; CreateMultipartUpload,
@@ -63,7 +63,7 @@ void s3_tags_write(const struct s3_tags *t, struct buf *out);
 /* Appends the tags in the form that s3_tags_query reads, which is also how they
  * are stored. */
 void s3_tags_write_query(const struct s3_tags *t, struct buf *out);
-/* The value of @key; NULL for none. */
+/* Returns the value of @key, or NULL if there is no such tag. */
 const char *s3_tags_value(const struct s3_tags *t, const char *key);
 /* Returns true if @t has every tag of @wanted with the same value. A NULL @t is
  * an empty set. */

@@ -1,4 +1,4 @@
-/* s3_tree.h: a small document of S3, read as a tree.
+/* s3_tree.h: parses a small S3 XML document into a tree.
  *
  * It is used for configuration documents, which AWS checks against a schema. An
  * unknown element is an error, because skipping it would ignore what the sender
@@ -24,7 +24,7 @@ struct err;
 #define S3_TREE_NODES_MAX 40000 /* 1,000 rules of 40 elements */
 
 struct s3_node {
-    char *name; /* without its prefix */
+    char *name; /* without its namespace prefix */
     char *text; /* of a leaf, as sent; "" for none */
     struct s3_node *first, *last, *next;
     size_t children;
@@ -39,9 +39,9 @@ void s3_tree_free(struct s3_node *n);
 /* Appends the tree as XML in S3's namespace, without the XML declaration. */
 void s3_tree_write(const struct s3_node *root, struct buf *out);
 
-/* The first child of that name; NULL for none. */
+/* Returns the first child called @name, or NULL. */
 const struct s3_node *s3_node_child(const struct s3_node *n, const char *name);
-/* The next sibling after @n of the same name; NULL for none. */
+/* Returns the next sibling of @n with the same name, or NULL. */
 const struct s3_node *s3_node_again(const struct s3_node *n);
 
 /* Checks that all children are in the NULL-terminated list @names. A name with

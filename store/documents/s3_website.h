@@ -11,7 +11,7 @@
  * Source: AWS S3 API Reference, PutBucketWebsite; S3 User Guide, "Configuring
  * an index document", "Configuring a webpage redirect".
  *
- * Threads: any; what is read is not changed.
+ * Threads: any; a parsed configuration is immutable.
  */
 #ifndef GODWIT_STORE_S3_WEBSITE_H
 #define GODWIT_STORE_S3_WEBSITE_H
@@ -21,20 +21,20 @@
 
 struct buf;
 
-#define S3_WEBSITE_RULES_MAX 50 /* as AWS has it */
+#define S3_WEBSITE_RULES_MAX 50 /* AWS's limit */
 
 struct s3_website_rule {
     char *prefix;          /* of the key; NULL: any */
     unsigned error;        /* the status to be redirected; 0: all requests */
     unsigned status;       /* of the redirect */
-    char *protocol, *host; /* of the location; NULL: as it was asked */
-    char *with; /* takes the place of the prefix; NULL: nothing does */
-    bool whole; /* ... and of all that follows */
+    char *protocol, *host; /* for the redirect; NULL: as in the request */
+    char *with;            /* replaces the prefix; NULL: keep the key */
+    bool whole;            /* @with replaces the whole key */
 };
 
 struct s3_website {
-    char *index; /* of a folder; NULL: all requests are redirected */
-    char *error; /* the key of what is shown with an error; NULL: none is */
+    char *index; /* index document; NULL: redirect all requests */
+    char *error; /* key of the error document, or NULL */
     size_t count;
     struct s3_website_rule *rules;
 };

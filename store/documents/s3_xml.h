@@ -1,4 +1,4 @@
-/* s3_xml.h: S3's documents, read and written.
+/* s3_xml.h: reads and writes S3's XML documents.
  *
  * Parsing uses expat. It refuses external entities and DOCTYPEs, allows
  * S3_XML_DEPTH_MAX levels and S3_XML_TEXT_MAX bytes of text per element, and
@@ -28,8 +28,8 @@ struct err;
 
 void xml_open(struct buf *b, const char *name);
 void xml_close(struct buf *b, const char *name);
-/* <name>escaped text</name>; control bytes that XML 1.0 forbids are written as
- * character references, as S3 does. */
+/* Appends <name>text</name>, with the text escaped. Control bytes that XML 1.0
+ * forbids become character references, as on S3. */
 void xml_text(struct buf *b, const char *name, const char *text);
 void xml_u64(struct buf *b, const char *name, uint64_t v);
 void xml_bool(struct buf *b, const char *name, bool v);
@@ -42,7 +42,8 @@ void xml_etag(struct buf *b, const char *name, const char *etag);
 /* Appends an element @name with the <ID> and <DisplayName> of the owner of
  * @access_key. The ID is a canonical user id of 64 hex digits. */
 void xml_owner(struct buf *b, const char *name, const char *access_key);
-void xml_owner_fields(struct buf *b, const char *access_key); /* just inside */
+/* Without the outer element. */
+void xml_owner_fields(struct buf *b, const char *access_key);
 
 /* Appends an element such as <ChecksumCRC32C>value</ChecksumCRC32C>. */
 void xml_checksum(struct buf *b, enum digest_kind kind, const char *value);

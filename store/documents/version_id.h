@@ -1,5 +1,5 @@
-/* version_id.h: version ids of S3: 16 hex digits of the catalogue's number of a
- * version, or "null".
+/* version_id.h: S3's version ids. An id is the catalogue's version number as 16
+ * hex digits, or "null".
  *
  * Threads: any.
  */

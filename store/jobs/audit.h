@@ -4,15 +4,16 @@
  * at 64 KiB. Responses do not wait for that, so a crash loses the last 200 ms
  * and the proposal in progress. Entries that do not fit are counted, and the
  * count is logged. Denials without a valid key beyond 10 per second are only
- * counted, so that strangers cannot fill the disk. Configuration changes are
- * logged by apply_audit.c instead.
+ * counted, so that strangers cannot fill the disk; even 10 per second take 350
+ * MB a day. Configuration changes are logged by apply_audit.c instead.
  *
- * The leader signs a checkpoint every minute or thousand entries. The key is
- * derived from the root key (crypto/root_key.h), so all servers have it:
+ * The leader signs a checkpoint every minute or thousand entries. It does so
+ * here because the code that applies commands has no access to secrets. The key
+ * is derived from the root key (crypto/root_key.h), so all servers have it:
  *
  *     HKDF-SHA256(root key, "godwit audit key 1"), an Ed25519 private key
  *
- * Threads: any; one of its own proposes.
+ * Threads: any; the job's own thread proposes the entries.
  */
 #ifndef GODWIT_STORE_AUDIT_H
 #define GODWIT_STORE_AUDIT_H
@@ -26,7 +27,7 @@ struct audit;
 struct err;
 struct store;
 
-#define AUDIT_ROOM_BYTES ((size_t)1 << 20) /* of entries not proposed */
+#define AUDIT_ROOM_BYTES ((size_t)1 << 20) /* buffer for waiting entries */
 
 struct audit *audit_new(struct store *store);
 void audit_free(struct audit *a); /* accepts NULL */
@@ -48,7 +49,8 @@ void audit_obey(struct audit *a, const struct audit_settings *set);
 int audit_sign(struct store *store, uint64_t *number, struct err *err);
 /* Gets the public signing key. Returns false if this server has no root key. */
 bool audit_public(struct store *store, uint8_t key[AUDIT_KEY]);
-/* Decisions that this server dropped since it started. */
+/* Returns the number of decisions that this server has dropped since it
+ * started. */
 uint64_t audit_lost(struct store *store);
 
 #endif

@@ -2,7 +2,7 @@
  * that is, keys that were erased or were wrapped by an older root key
  * (meta/meta_wipe.c).
  *
- * Threads: those that may wait for the catalogue.
+ * Threads: any that may block on the catalogue.
  */
 #ifndef GODWIT_STORE_CLEANNESS_H
 #define GODWIT_STORE_CLEANNESS_H
@@ -22,11 +22,11 @@ struct cleanness {
     uint32_t *servers; /* that keep the catalogue */
     size_t server_count;
     uint32_t own; /* this server */
-    char *aside;  /* a catalogue from before that it still has, which keeps
-                     it from being clean; or NULL */
+    /* An old catalogue folder here that still has traces, or NULL. */
+    char *aside;
     unsigned partitions;
-    uint64_t root_entry; /* where the root key last changed: backups from before
-                            open to nobody any more */
+    /* Log index of the last root key change. Earlier backups are unreadable. */
+    uint64_t root_entry;
 };
 
 /* Reads the state of all servers. Call cleanness_free even after a failure. */

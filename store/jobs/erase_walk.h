@@ -2,13 +2,14 @@
  *
  * An erasure selects by key, prefix, metadata field or delivering device. It
  * covers the versions that existed when it was requested, as decided by the
- * order of each partition's log. Only requests made by older releases, which
+ * order of each partition's log. Deciding by time would let an object escape
+ * that was dated by a fast clock. Only requests made by older releases, which
  * have no log position, go by the time.
  *
  * Unfinished uploads are aborted before that position is taken, because they
  * would count as new objects if completed later.
  *
- * Threads: those that may wait for the catalogue.
+ * Threads: any that may block on the catalogue.
  */
 #ifndef GODWIT_STORE_ERASE_WALK_H
 #define GODWIT_STORE_ERASE_WALK_H
@@ -26,11 +27,11 @@ struct erase_walk {
     struct store *store;
     const struct meta_erase *erase;
     bool (*stopping)(void *arg);
-    /* Not 0 ends the walk. @how its bytes would become unreadable. NULL: of no
-     * matter, as the next. */
+    /* Called for each version; @how says how its bytes would become unreadable.
+     * A non-zero result ends the walk. This and @upload may be NULL. */
     int (*version)(void *arg, const struct meta_list_entry *e,
                    enum meta_erased_how how, struct err *err);
-    /* An upload that is not complete. */
+    /* Called for each unfinished upload. */
     int (*upload)(const struct erase_walk *w, const struct meta_list_entry *e,
                   struct err *err);
     void *arg;

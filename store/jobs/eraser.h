@@ -16,8 +16,8 @@ struct store;
 /* The job starts once the catalogue is readable. */
 /* Wakes the job for a new request. @e may be NULL. */
 void eraser_wake(struct eraser *e);
-/* Requests the erasure of versions that a bucket's policy has expired with a
- * receipt, unless such a request exists. */
+/* Requests the erasure of the versions that have expired under a policy rule
+ * with "at_end": "erase". Does nothing if such a request already exists. */
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err);
 
 #endif

@@ -9,7 +9,8 @@
  *                 |-> paused, by an operator
  *                 \-> elsewhere: another server leads
  *
- * Threads: open, round and close run on one thread at a time; all else any.
+ * Threads: open, round and close run on one thread at a time; any thread may
+ * call the rest.
  */
 #ifndef GODWIT_STORE_JOB_H
 #define GODWIT_STORE_JOB_H
@@ -18,14 +19,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JOB_NAME_MAX 15 /* Linux: the name of a thread */
+#define JOB_NAME_MAX 15 /* Linux's limit for thread names */
 #define JOB_TASK_MAX 96
 
 /* Which servers run a job. */
 enum job_place {
     JOB_EVERY_SERVER,
-    JOB_LEADER,         /* where the catalogue is led */
-    JOB_EACH_PARTITION, /* the round looks for partitions that are led here */
+    JOB_LEADER,         /* only on the catalogue's leader */
+    JOB_EACH_PARTITION, /* each round handles the partitions led here */
 };
 
 struct job;
@@ -38,17 +39,17 @@ struct job_kind {
     const char *purpose;       /* a sentence for operators */
     enum job_place place;
     bool always; /* it cannot be paused: requests rely on it */
-    /* Make what the rounds work on, before the thread starts. @store is whose
-     * jobs these are. */
+    /* Creates the job's state, before its thread starts. @store is the owning
+     * store. */
     void *(*open)(void *store, struct job *job);
     /* One round. Returns the milliseconds until the next one. */
     uint64_t (*round)(void *state);
-    /* The job was told to end: break off what the round waits for elsewhere
-     * than in job_rest. May be NULL. */
+    /* Called when the job must stop. It interrupts any wait other than
+     * job_rest. May be NULL. */
     void (*leave)(void *state);
     void (*close)(void *state); /* after the thread has ended */
-    /* It ends first, while the catalogue still takes what requests have left.
-     */
+    /* The job flushes buffered entries, so it is stopped first, while the
+     * catalogue still accepts them. */
     bool delivers;
 };
 
@@ -84,10 +85,10 @@ enum job_state { JOB_IDLE, JOB_RUNNING, JOB_PAUSED, JOB_ELSEWHERE };
 
 struct job_progress {
     enum job_state state;
-    char task[JOB_TASK_MAX]; /* "": nothing that takes long */
+    char task[JOB_TASK_MAX]; /* "" if no long task is running */
     uint64_t done, total;
-    uint64_t left_ms; /* by the pace so far; UINT64_MAX: nobody knows */
-    uint64_t rounds;  /* that ended since the start */
+    uint64_t left_ms; /* estimate; UINT64_MAX if unknown */
+    uint64_t rounds;  /* completed since the start */
 };
 void job_look(struct job *job, struct job_progress *out);
 const struct job_kind *job_kind(const struct job *job);

@@ -1,9 +1,9 @@
 /* jobs.h: all background jobs of a server.
  *
- * A job is a file that defines its struct job_kind (job.h) as NAME_job, and a
- * line here.
+ * To add a job, define its struct job_kind (job.h) as NAME_job in a file of its
+ * own, and add a line here.
  *
- * Threads: start and stop from one thread; the rest any.
+ * Threads: one thread starts and stops the jobs; any may call the rest.
  */
 #ifndef GODWIT_STORE_JOBS_H
 #define GODWIT_STORE_JOBS_H
@@ -46,7 +46,7 @@ void jobs_stop(struct jobs *jobs);
 
 /* Returns job number @i, counted from 0, or NULL past the last. */
 struct job *jobs_at(const struct jobs *jobs, size_t i);
-/* The job of that name; NULL for none. */
+/* Returns the job called @name, or NULL. */
 struct job *jobs_find(const struct jobs *jobs, const char *name);
 
 #endif

@@ -2,7 +2,7 @@
  *
  * The policy is the bucket's own or, for a dry run, a proposed one.
  *
- * Threads: those that may wait for the catalogue.
+ * Threads: any that may block on the catalogue.
  */
 #ifndef GODWIT_STORE_POLICY_WALK_H
 #define GODWIT_STORE_POLICY_WALK_H
@@ -19,10 +19,10 @@ struct meta_list_entry;
 
 struct policy_seen {
     const struct meta_list_entry *entry;
-    const struct store_version *version; /* as it was judged */
+    const struct store_version *version; /* the input of the verdict */
     bool alone;                          /* a marker that hides nothing */
     struct store_verdict verdict;
-    /* The rule that its sealing breaks, or else its name. */
+    /* The rule that its sealing or its name violates, or NULL. */
     const struct store_rule *unsealed_by;
     bool elsewhere; /* some of its bytes are outside the policy's zones */
 };
@@ -30,10 +30,10 @@ struct policy_seen {
 /* The position at which a walk resumes, with what it must remember of the key's
  * newer versions. */
 struct policy_place {
-    char *key; /* the last one that was seen; NULL: none; free() */
+    char *key; /* the last key seen, or NULL; free() it */
     uint64_t version;
-    size_t newer;      /* noncurrent ones of the key so far */
-    uint64_t since_ms; /* when the last one was made */
+    size_t newer;      /* its noncurrent versions seen so far */
+    uint64_t since_ms; /* creation time of the last version seen */
 };
 
 struct policy_walk {
@@ -41,17 +41,17 @@ struct policy_walk {
     const char *bucket, *prefix;
     const struct store_policy *policy; /* NULL: none */
     uint64_t now_ms;                   /* the cluster's time */
-    /* NULL: all versions; else those of one partition, in the background: what
-     * they hold or retain themselves (policy_see_lock), how they are sealed and
-     * where they are is left out, so that no row is read. */
+    /* If set, walk only this partition, and read only listings, for speed. The
+     * versions' own locks (policy_see_lock), sealing and zones are then
+     * ignored. */
     struct meta *part;
-    bool due; /* ... only of keys that meta_due_list gives: */
+    bool due; /* walk only the keys from meta_due_list */
     enum meta_due_by by;
     uint64_t until;
-    struct policy_place *place;  /* where it begins, and where it was stopped;
-                                    NULL: at the beginning */
+    /* Where to resume, updated on return; NULL: from the start. */
+    struct policy_place *place;
     bool (*stopping)(void *arg); /* asked before each page; may be NULL */
-    /* Not 0 ends the walk. */
+    /* Called for each version. A non-zero result ends the walk. */
     int (*see)(void *arg, const struct policy_seen *seen, struct err *err);
     void *arg;
 };

@@ -13,11 +13,11 @@
  * lifecycle-interval, a further walk looks for objects that have reached that
  * age since the last one; a new leader checks all.
  *
- * INVARIANT (recoding): at each moment the catalogue names one whole run of the
- * object, whose shards were all found good when it was named.
+ * INVARIANT (recoding): the catalogue always refers to one complete run of the
+ * object, whose shards were all verified before it was committed.
  *
- * Uploads that began before the bucket was told and end after it was gone
- * through stay as they are; so do parts of uploads that are not complete.
+ * The walk misses the parts of unfinished uploads, and uploads that began
+ * before the change but finished after the walk.
  *
  * Threads: any.
  */
@@ -42,9 +42,9 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
 struct recode_progress {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t objects_done, objects;
-    uint64_t bytes_done, bytes; /* of objects, gone through and in all */
+    uint64_t bytes_done, bytes; /* object bytes checked, and in total */
     uint64_t runs_recoded, runs_failed;
-    uint64_t eta_s; /* by the pace so far; 0: it cannot be told */
+    uint64_t eta_s; /* estimate; 0 if unknown */
 };
 void recode_look(struct recode *r, struct recode_progress *out);
 

@@ -1,19 +1,19 @@
 /* server_log.h: delivers S3's server access logs to their target buckets.
  *
- * A bucket with PutBucketLogging has a line for each request to it that was
- * answered, in the format of AWS (gateway/s3/access_line.h). They are gathered
- * here by bucket and put into the target bucket every --log-interval, or when
- * SERVER_LOG_BYTES are there:
+ * Each request to a bucket with logging enabled produces a line in AWS's format
+ * (gateway/s3/access_line.h). Lines are collected for each bucket, and written
+ * to its target bucket every --log-interval or at SERVER_LOG_BYTES, under these
+ * keys:
  *
  *     PREFIX YYYY-mm-DD-HH-MM-SS-<16 hex digits>
  *     PREFIX owner/region/bucket/YYYY/MM/DD/ ...  (PartitionedPrefix)
  *
- * As on AWS this is no proof: a crash loses what was not delivered, and what
- * finds no room is dropped and counted. The audit log (audit.h) is for that.
- * The owner of both buckets must be one.
+ * As on AWS, delivery is best effort: a crash loses undelivered lines, and
+ * lines are dropped and counted when the buffer is full. Use the audit log
+ * (audit.h) for what must not be lost. Both buckets must have the same owner.
  *
  * Source: AWS S3 User Guide, "Logging requests with server access logging".
- * Threads: any; one of its own delivers.
+ * Threads: any; the job's own thread delivers the logs.
  */
 #ifndef GODWIT_STORE_SERVER_LOG_H
 #define GODWIT_STORE_SERVER_LOG_H
@@ -24,9 +24,11 @@ struct store;
 struct s3_logging;
 struct server_logs;
 
-#define SERVER_LOG_BYTES ((size_t)1 << 20)      /* of one object, about */
-#define SERVER_LOG_ROOM_BYTES ((size_t)8 << 20) /* of all not delivered */
-#define SERVER_LOGS_MAX 256 /* buckets that have some at one time */
+/* Approximate size of a log object. */
+#define SERVER_LOG_BYTES ((size_t)1 << 20)
+/* Buffer for undelivered lines. */
+#define SERVER_LOG_ROOM_BYTES ((size_t)8 << 20)
+#define SERVER_LOGS_MAX 256 /* buckets with undelivered lines */
 
 struct server_logs *server_logs_new(struct store *store);
 void server_logs_free(struct server_logs *l); /* accepts NULL */

@@ -21,16 +21,16 @@ struct store;
 
 enum time_trouble {
     TIME_GOOD,
-    TIME_WAS_AHEAD,  /* the cluster's time has been later than it is */
-    TIME_OWN_AHEAD,  /* this machine's clock, of the cluster's time */
+    TIME_WAS_AHEAD,  /* the cluster's time was once later than now */
+    TIME_OWN_AHEAD,  /* this clock is ahead of the cluster's time */
     TIME_OWN_BEHIND, /* likewise */
 };
 
 struct time_facts {
     uint64_t own_ms;    /* by this machine's clock */
-    uint64_t agreed_ms; /* the cluster's time; 0: not told yet */
-    uint64_t latest_ms; /* that it has been */
-    bool alone;         /* a store that is one machine */
+    uint64_t agreed_ms; /* the cluster's time; 0: not set yet */
+    uint64_t latest_ms; /* the highest cluster time so far */
+    bool alone;         /* not in a cluster */
 };
 enum time_trouble time_judge(const struct time_facts *f);
 
@@ -53,8 +53,9 @@ void timekeeper_begin(struct store *store);
  * cluster's. Use it where overestimating an age would do harm. */
 uint64_t timekeeper_now_ms(struct store *store);
 
-/* On a single server, ensures without waiting that the next command sees a time
- * at most a second old. In a cluster, retention may end some seconds late. */
+/* On a single server, makes sure that the catalogue's time is at most a second
+ * old when the next command is applied. It does not wait. In a cluster it does
+ * nothing, so a retention may end some seconds late. */
 void timekeeper_tell_soon(struct store *store);
 
 #endif

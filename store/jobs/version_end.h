@@ -4,7 +4,7 @@
  * hold or retention. In a versioned bucket, a lifecycle rule only adds a delete
  * marker over the current version, which is always allowed.
  *
- * Threads: those that may wait for the catalogue.
+ * Threads: any that may block on the catalogue.
  */
 #ifndef GODWIT_STORE_VERSION_END_H
 #define GODWIT_STORE_VERSION_END_H
@@ -19,9 +19,9 @@ struct store;
 struct policy_seen;
 
 struct version_end {
-    /* From when on; S3_LIFECYCLE_NEVER. */
+    /* When it expires, or S3_LIFECYCLE_NEVER. */
     uint64_t by_rule_ms, by_policy_ms;
-    const struct s3_lifecycle_rule *rule; /* NULL: none ends it */
+    const struct s3_lifecycle_rule *rule; /* NULL if no rule expires it */
 };
 
 /* Computes the expiry of a version that a policy_walk found in @bucket. @keeps

@@ -14,11 +14,12 @@
  *                        "godwit object key 1"), nonce 0, with name, NUL and
  *                        u32 big-endian number as AD
  *
- * The object id is random and new whenever a key is wrapped, so a derived key
- * seals once and there is no bound on how many a master key wraps.
+ * The object id is random, and new whenever a key is wrapped. So each derived
+ * key is used only once, and a master key can wrap any number of data keys.
  *
- * Read from this server's copy of the catalogue and kept opened until
- * meta_access_revision changes. Threads: any; those that say so may wait.
+ * Master keys are read from the local copy of the catalogue, and cached in
+ * decrypted form until meta_access_revision changes.
+ * Threads: any; functions that block say so.
  */
 #ifndef GODWIT_STORE_MASTER_KEYS_H
 #define GODWIT_STORE_MASTER_KEYS_H
@@ -38,7 +39,7 @@ struct master_keys;
 #define MASTER_KEY 32
 #define MASTER_ID 16
 #define MASTER_WRAPPED (MASTER_ID + MASTER_KEY + 16)
-#define MASTER_S3 "s3" /* the name behind AES256 */
+#define MASTER_S3 "s3" /* the key used for AES256 */
 
 struct master_keys *master_keys_new(void);
 void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */

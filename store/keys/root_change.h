@@ -1,19 +1,26 @@
 /* root_change.h: rotates the root key, in three steps.
  *
- *     1  the new key goes to every server that has root keys, before the
- *        present one; nothing is wrapped by it yet
- *     2  one command wraps all master keys anew (COMMAND_ROOT_KEY): it is
- *        refused when a server came meanwhile, or another change did
- *     3  each server drops the old key from DATA/master.key once its own
- *        catalogue says so, and the catalogue's traces are overwritten, as they
- *        are after an erasure (meta/meta_wipe.c)
+ *   1. The new key is sent to every server that has root keys. Nothing is
+ *      wrapped by it yet. So all servers must be up.
+ *   2. One command (COMMAND_ROOT_KEY) wraps all master keys with the new key.
+ *      It is refused if a server has joined or another rotation has happened
+ *      meanwhile.
+ *   3. Each server removes the old key from DATA/master.key once it has applied
+ *      that command. It also overwrites the old wrapped keys in its catalogue,
+ *      as after an erasure (meta/meta_wipe.c).
  *
  * A server may crash between any two steps: it has both keys, and the catalogue
  * says which is current. A rotation that stopped before step 2 restarts with
- * the same new key. Keys outside DATA/master.key must be added and removed by
- * the operator (store/keys/root_source.h).
+ * the same new key. Each wrapped key names its root key, so the catalogue
+ * refuses a master key from a server that missed the rotation.
  *
- * Threads: any; those that say so wait.
+ * The procedure is the same for every key source (store/keys/root_source.h),
+ * but the operator must add and remove keys outside DATA/master.key. An extra
+ * key that encrypts that file would not help, because replacing it would not
+ * replace the root key itself. The keys for sessions, receipts and the audit
+ * log change too, so that whoever had the old key can no longer sign.
+ *
+ * Threads: any; functions that block say so.
  */
 #ifndef GODWIT_STORE_ROOT_CHANGE_H
 #define GODWIT_STORE_ROOT_CHANGE_H

@@ -1,12 +1,13 @@
-/* root_source.h: where a server has its root keys from (crypto/root_key.h).
+/* root_source.h: reads the root keys (crypto/root_key.h) from the source that
+ * the server's options name.
  *
- *     nothing said              DATA/master.key, which the store makes
- *     --master-key FILE         lines of hex digits
- *     --master-key-passphrase FILE   lines of passphrases
- *     --master-key-command CMD  what it prints: lines of hex digits
- *     --master-key none         there are none; all that is encrypted is shut
+ *   no option                     DATA/master.key, which the store creates
+ *   --master-key FILE             a file with a key in hex on each line
+ *   --master-key-passphrase FILE  a file with a passphrase on each line
+ *   --master-key-command CMD      a command that prints keys in hex
+ *   --master-key none             no keys; encrypted objects cannot be read
  *
- * Threads: any; the command is waited for.
+ * Threads: any; reading blocks until the command has finished.
  */
 #ifndef GODWIT_STORE_ROOT_SOURCE_H
 #define GODWIT_STORE_ROOT_SOURCE_H

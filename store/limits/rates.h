@@ -1,4 +1,4 @@
-/* rates.h: limits of requests and bandwidth that hold for a whole cluster.
+/* rates.h: cluster-wide limits on request rates and bandwidth.
  *
  * Each server has a *meter* for every limited rate: a token bucket that fills
  * at this server's share of the limit and holds one second of it. Once a second
@@ -6,8 +6,8 @@
  * fair division: a server that wants little gets that, and the others share the
  * rest equally. No request waits for another server.
  *
- * It does no I/O and is told the time (clock_mono_us); store/jobs/rates_job.c
- * drives it.
+ * It does no I/O, and the caller passes the time (clock_mono_us);
+ * store/jobs/rates_job.c drives it.
  *
  * Threads: any.
  */
@@ -24,7 +24,7 @@ struct rates;
 
 #define RATES_TICK_MS 1000
 
-/* In the order of enum meta_limit_kind. */
+/* The kinds of rate, in the same order as in enum meta_limit_kind. */
 enum rate_kind { RATE_REQUESTS, RATE_UPLOAD, RATE_DOWNLOAD, RATE_KINDS };
 
 struct rates *rates_new(void);
@@ -32,13 +32,13 @@ void rates_free(struct rates *r);
 
 /* ---- requests ---- */
 
-/* Whose limits a request counts against: a bucket, and the account that owns
- * it. */
+/* The bucket and the account whose limits apply to a request. */
 struct rate_subject {
     const char *bucket, *owner;
 };
 
-/* A transfer's place in the queues of its two meters. */
+/* A transfer's position in the queues of its bucket's and its account's meters.
+ */
 struct rate_ticket {
     double place[2];
 };
@@ -48,7 +48,7 @@ bool rates_any(struct rates *r);
 /* Returns true if this rate of @who is limited. */
 bool rates_apply(struct rates *r, const struct rate_subject *who,
                  enum rate_kind kind);
-/* Counts a request. Returns false if it is one too many. */
+/* Counts a request. Returns false if it exceeds the limit. */
 bool rates_admit(struct rates *r, const struct rate_subject *who,
                  uint64_t now_us);
 /* Queues @bytes behind those of other transfers. */
@@ -63,8 +63,8 @@ uint64_t rates_wait_ms(struct rates *r, const struct rate_subject *who,
 
 /* ---- limits and shares ---- */
 
-/* Replaces all limits; @limits are in the order of their subjects. @servers
- * take requests, this one included. */
+/* Replaces all limits. @limits must be sorted by subject. @servers is the
+ * number of servers that accept requests, including this one. */
 void rates_set(struct rates *r, const struct meta_limit *limits, size_t count,
                size_t servers, uint64_t now_us);
 /* Ends a period: recomputes the shares, and appends this server's demand to

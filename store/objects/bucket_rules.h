@@ -28,9 +28,9 @@ struct object_put;
 struct bucket_rule {
     bool compress;
     struct ec_policy policy;
-    uint32_t realm;                /* of zones (erasure/map.h); 0: any */
-    uint32_t recodes;              /* by age (policy/store_policy.h); 0: not */
-    bool compress_set, policy_set; /* it was said of the bucket */
+    uint32_t realm;                /* allowed zones (erasure/map.h); 0: any */
+    uint32_t recodes;              /* hash of the recode rules; 0: none */
+    bool compress_set, policy_set; /* set explicitly for the bucket */
 };
 
 struct bucket_rules *bucket_rules_new(void);

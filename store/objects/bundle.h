@@ -5,10 +5,11 @@
  * (bundle_fill.h). So a body is never delayed just to fill a chunk, and chunks
  * get fuller as the load grows. No thread blocks on the queue.
  *
- * The row names the run and the body's slice of it, with a checksum, so every
- * part that reads, repairs or moves runs can handle it. Each body is encrypted
- * by its own key before it joins. store/jobs/bundles.c empties chunks when much
- * was deleted.
+ * A body's manifest has the run, its slice of the chunk, and a checksum. So the
+ * code that reads, repairs or moves runs needs no special case. Each body is
+ * encrypted by its own key before it joins. store/jobs/bundles.c compacts
+ * chunks that are largely deleted. Erasing one body means rewriting the others,
+ * which is why a chunk is limited to 1 MiB and 1,000 bodies.
  *
  * The chunk counts as in flight (object_put.h) until the catalogue has accepted
  * or refused each of its bodies. If all other bodies, and with them the chunk,
@@ -16,7 +17,7 @@
  * ERR_BUSY (meta/apply/apply_bundle.c). The gateway still has the bytes, and
  * then stores that body alone.
  *
- * Threads: any, unless it says otherwise.
+ * Threads: any, unless noted otherwise.
  */
 #ifndef GODWIT_STORE_BUNDLE_H
 #define GODWIT_STORE_BUNDLE_H
@@ -50,21 +51,22 @@ struct bundle_body {
     const void *bytes;
     uint32_t len;
     bool always; /* use a chunk even if no other body is in the queue */
-    /* Called once, by a worker. @status 0: the body is durable in @bundle, and
-     * the caller goes on with bundle_manifest and bundle_close. Or @bundle is
-     * NULL: no other body was in the queue, and @done must store this one by
-     * itself before it returns, so that bodies that arrive meanwhile wait in
-     * the queue. ERR_BUSY: there is no memory for a chunk, and the caller
-     * stores the body by itself. Other errors are those of object_put.h. */
+    /* Called once, by a worker, in one of these cases:
+     * - @status is 0 and @bundle is set: the body is durable. Continue with
+     *   bundle_manifest and bundle_close.
+     * - @bundle is NULL: the body was alone in the queue. Store it separately
+     *   before returning, so that new bodies queue up meanwhile.
+     * - ERR_BUSY: there is no memory for a chunk. Store the body separately.
+     * - An error of object_put.h. */
     void (*done)(struct bundle_body *b, int status, const struct err *err);
     struct bundle *bundle;
     struct manifest_slice slice;
     struct list_node node;
 };
 
-/* Queues a body. @works means that the caller is a worker thread, and will
- * write the queue if nobody else is. Returns false, and never calls @done, if a
- * worker is needed and none is free. */
+/* Queues a body. Pass true for @works on a worker thread, which then writes the
+ * queued bodies itself if no other thread is doing so. Returns false, and never
+ * calls @done, if a worker is needed and none is free. */
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 
 /* Append the manifest of the body's slice. */

@@ -25,19 +25,19 @@ struct store_put;
 struct s3_move {
     /* asked */
     struct store *store;
-    const char *bucket;      /* that it is for */
-    struct store_get reader; /* set up, nothing read; closed here */
-    /* NULL, or what gives exactly @len bytes in the reader's place, which then
-     * says only how many there are. */
+    const char *bucket;      /* the target bucket */
+    struct store_get reader; /* set up by the caller, closed by the move */
+    /* If set, this supplies exactly @len bytes instead of @reader, which then
+     * only gives the size. */
     int (*read)(void *arg, uint8_t *out, size_t len, struct err *err);
     void *arg;
-    struct sse *sse;       /* what seals; NULL: nothing. Kept */
+    struct sse *sse;       /* NULL for no encryption; must stay valid */
     enum digest_kind kind; /* of the checksum */
     /* made */
     struct meta_content content;
     char etag[33];
     char value[S3_CHECKSUM_TEXT]; /* the checksum in base64 */
-    /* its own */
+    /* Private: */
     struct digest md5, check;
     struct store_put *put;
 };

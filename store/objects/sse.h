@@ -1,41 +1,42 @@
 /* sse.h: server-side encryption of objects: SSE-C, SSE-S3, SSE-KMS.
  *
- * Each object has a data key of its own, drawn at random. Its bytes are sealed
- * in segments (crypto/aead.h) before they are coded, so that no drive and no
- * catalogue ever has them: segment i of a run stands at i * SSE_SEALED; the
- * last one is marked when it is not full. The data key is wrapped by
+ * Each object has its own random data key. Its bytes are encrypted in segments
+ * (crypto/aead.h) before they are erasure-coded, so plaintext reaches neither
+ * drives nor the catalogue. Segment i of a run begins at i * SSE_SEALED; the
+ * last segment is marked as such if it is not full. The data key is wrapped by:
  *
- *     SSE-C    the client's key, which is never kept; its MD5 is, as AWS does,
- *              to tell it by
+ *     SSE-C    the client's key; only its MD5 is stored, as on AWS
  *     SSE-S3   the master key "s3" (store/keys/master_keys.h)
- *     SSE-KMS  a master key of a name
+ *     SSE-KMS  a named master key
  *
- * An upload in parts has one data key, and each part a key derived from it with
- * a salt of its own, drawn whenever the part is put: HKDF-SHA256(data key,
- * salt, "godwit part key 1"). So no part's nonces meet another's, nor those of
- * the same part put again. The salt stands in front of the part's checksum in
- * the catalogue: "godwit-salt:<32 hex digits>;x-amz-checksum-...".
+ * A multipart upload has one data key. Each part's key is HKDF-SHA256(data key,
+ * salt, "godwit part key 1"), with a new random salt whenever the part is
+ * uploaded. Using the part's number instead would repeat key and nonces when a
+ * part is uploaded again. The catalogue stores the salt in front of the part's
+ * checksum: "godwit-salt:<32 hex digits>;x-amz-checksum-...".
  *
- * The attrs of the object have (s3_attrs.h):
+ * The object's attributes (s3_attrs.h) record the encryption. Clients never see
+ * those that begin with "godwit-". For SSE-S3 and SSE-KMS they are:
  *
  *     x-amz-server-side-encryption                      AES256, aws:kms
  *     x-amz-server-side-encryption-aws-kms-key-id       aws:kms: the key's name
- *     x-amz-server-side-encryption-bucket-key-enabled   true, when it was asked
- *     godwit-sse-key    name, blank, number, blank, base64 of what
- *                       master_keys.h calls a data key; not given back
+ *     x-amz-server-side-encryption-bucket-key-enabled   true, if requested
+ *     godwit-sse-key      the master key's name and version, and the wrapped
+ *                         data key in base64, separated by spaces
+ *
+ * For SSE-C they are:
  *
  *     x-amz-server-side-encryption-customer-algorithm   AES256
  *     x-amz-server-side-encryption-customer-key-MD5     base64
- *     godwit-sse-c-key   base64 of 12 bytes nonce, wrapped key and tag; not
- *                        given back
+ *     godwit-sse-c-key    base64 of a 12-byte nonce, the wrapped key and a tag
  *
  * With SSE-S3 the ETag is the MD5 of the plaintext; with the other modes it
  * reveals nothing about it. Small objects are also encrypted and written to
  * drives, so only empty ones are stored in the catalogue.
  *
  * Source: AWS S3 User Guide, "Protecting data with server-side encryption".
- * Threads: one at a time. Only a thread that may block passes @wait true: then
- * master keys that this server's copy of the catalogue lacks are waited for.
+ * Threads: one at a time. With @wait, a call blocks for master keys that the
+ * local catalogue lacks, so only a thread that may block can pass it.
  */
 #ifndef GODWIT_STORE_SSE_H
 #define GODWIT_STORE_SSE_H
@@ -90,12 +91,12 @@ uint32_t sse_room(uint32_t room);
  * name), ERR_DENIED (it is disabled), ERR_MISMATCH (it does not open the data
  * key), ERR_UNAVAILABLE. */
 
-/* Encrypt as @how says, with the data key @key (NULL: a new one). *@out is NULL
- * when @how is SSE_NONE. */
+/* Prepares to encrypt an object with the settings @how and the data key @key,
+ * or a new one if @key is NULL. *@out is NULL for SSE_NONE. */
 int sse_make(struct store *store, const struct sse_how *how, bool wait,
              const uint8_t *key, struct sse **out, struct err *err);
-/* Encrypt a part, with a key of its own, as the upload with these attrs is
- * encrypted. @client has the client's key if that is needed. */
+/* Prepares to encrypt a part of the upload with the attributes @attrs. The part
+ * gets its own key. For SSE-C, @client has the client's key. */
 int sse_make_part(struct store *store, const void *attrs, size_t len,
                   const struct sse_how *client, bool wait, struct sse **out,
                   struct err *err);

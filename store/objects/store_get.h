@@ -22,21 +22,21 @@ struct object_get;
 
 struct store_get {
     struct store *store;
-    const struct meta_object *object; /* with content; kept */
-    uint64_t offset;                  /* in the object, of the next byte */
-    uint64_t left;                    /* bytes wanted still */
-    const uint8_t *key;               /* s3_sse.h; NULL: not sealed */
-    /* The reader's own: */
-    struct meta_part part;  /* the one at hand */
-    struct object_get *get; /* of the run at hand */
-    const uint8_t *bytes;   /* or its bytes in the row */
+    const struct meta_object *object; /* with its content; must stay valid */
+    uint64_t offset;                  /* of the next byte in the object */
+    uint64_t left;                    /* bytes still to read */
+    const uint8_t *key; /* data key (sse.h); NULL: not encrypted */
+    /* Private: */
+    struct meta_part part;  /* the current part */
+    struct object_get *get; /* reads the current run */
+    const uint8_t *bytes;   /* or the bytes, if they are in the row */
     uint64_t run_left;
-    struct aead_stream *stream; /* of a sealed run */
-    struct object_bytes ahead;  /* its bytes as they lie, not opened yet */
-    size_t ahead_at;            /* the next of them */
-    uint8_t *segment;           /* the opened one; bytes points into it */
+    struct aead_stream *stream; /* decrypts an encrypted run */
+    struct object_bytes ahead;  /* bytes read but not yet decrypted */
+    size_t ahead_at;            /* position in @ahead */
+    uint8_t *segment; /* the decrypted segment; bytes points into it */
     size_t segment_left;
-    uint64_t run_offset, run_size; /* plain ones */
+    uint64_t run_offset, run_size; /* in plaintext bytes */
 };
 
 /* Returns up to @max bytes; none means the end. Release them with

@@ -1,6 +1,6 @@
-/* layout.h: where shards lie: the layout, read from the catalogue or made.
+/* layout.h: loads or creates the layout, which assigns shards to drives.
  *
- * Threads: those that may wait for the catalogue.
+ * Threads: any that may block on the catalogue.
  */
 #ifndef GODWIT_STORE_LAYOUT_H
 #define GODWIT_STORE_LAYOUT_H
@@ -17,7 +17,7 @@ struct store;
 struct store_policy;
 
 #define LAYOUT_GROUPS 64
-#define LAYOUT_POLICY "4+2" /* when nothing is said */
+#define LAYOUT_POLICY "4+2" /* the default of --ec */
 
 /* Reads the layout from the catalogue. In a new store it creates one for this
  * server's drives and proposes it. Free it with map_list_free. */

@@ -1,19 +1,19 @@
-/* open.h: the folder, the drives, the catalogue and the objects of a store,
- * opened and closed.
+/* open.h: opens and closes a store's folder, drives, catalogue and objects.
  *
- * A server of a cluster opens them in this order. Each step needs those before
- * it, and none before the last needs another server, except a first start that
- * joins a cluster:
+ * A server of a cluster starts in the order below. Each step depends on the
+ * earlier ones. Only the last step needs other servers, except at a first start
+ * that joins a cluster.
  *
- *     folder       locked
- *     cluster      who this server is; the cluster port listens
- *     drives       with the ids that the cluster gave them
- *     catalogue    waits for nobody
- *     HTTP         S3 and /-/ready answer 503; /-/live and /-/status work
- *     cluster      the port is served; keeper and mover begin
- *     objects      when the catalogue answers and there is a layout: ready
+ *   1. Lock the data folder.
+ *   2. Load the server's identity, and listen on the cluster port.
+ *   3. Open the drives, with the ids that the cluster gave them.
+ *   4. Open the catalogue, without waiting for a leader.
+ *   5. Start HTTP. /-/live and /-/status work; S3 and /-/ready answer 503.
+ *   6. Serve the cluster port, and start the keeper and mover threads.
+ *   7. Once the catalogue answers and has a layout, open the objects. The
+ *      server is then ready.
  *
- * Threads: start and stop.
+ * Threads: only the one that starts and stops the server.
  */
 #ifndef GODWIT_STORE_OPEN_H
 #define GODWIT_STORE_OPEN_H
