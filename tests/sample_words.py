@@ -16,6 +16,7 @@ import sys
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), ".."))
 FORMATS = ("DISK.md", "WIRE.md", "SEAL.md")
 TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|(?:"(?:\\.|[^"\\\n])*"\s*)+""", re.S)
+COMMENT = re.compile(r"^([^\n]*?)/\* (?!----)(.*?)\*/(?=[^\n]*\n([^\n]*))", re.S | re.M)
 
 
 def read(path):
@@ -45,13 +46,15 @@ def messages():
 
 
 def header_comments():
+    """Comments on lines of their own, and those of five words or more after code."""
     shared = {header for path in sources()
               for header in re.findall(r'#include "(\w+/[\w/]+\.h)"', read(path))
               if header.split("/")[0] != path.split("/")[0]}
     for path in sorted(shared):
-        for comment, code in re.findall(r"^/\* (?!----)(.*?)\*/\n([^\n]*)", read(path),
-                                        re.S | re.M):
-            yield path, " ".join(re.sub(r"\n \*", " ", comment).split()) + "\n    " + code
+        for before, comment, below in COMMENT.findall(read(path)):
+            text = " ".join(re.sub(r"\n +\*", " ", comment).split())
+            if not before.strip() or len(text.split()) >= 5:
+                yield path, text + "\n    " + (before.strip() or below.strip())
 
 
 def paragraphs():
