@@ -262,8 +262,8 @@ struct s3_client_upload {
     const char *bucket;
     const char *key;
     const char *id;
-    bool no_clobber;       /* fail if the object exists */
-    const char *crc64nvme; /* expected checksum in base64, or NULL */
+    bool no_clobber;                  /* fail if the object exists */
+    const char *crc64nvme;            /* expected checksum in base64, or NULL */
     const struct http_header *header; /* for the completion; or NULL */
 };
 
