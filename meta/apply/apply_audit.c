@@ -129,6 +129,7 @@ static bool is_change(const struct command *c)
         case COMMAND_ALLOWANCE_LOWER:
         case COMMAND_ALLOWANCE_SET:
         case COMMAND_ROOT_ACCOUNT:
+        case COMMAND_KEY_USED:
             return false;
         case COMMAND_OBJECT_DELETE:
         case COMMAND_OBJECTS_DELETE:

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_user.h"
 #include "meta/command/values.h"
 
 static int run(struct step *s, enum meta_statement name,
@@ -14,20 +15,23 @@ static int run(struct step *s, enum meta_statement name,
     return step_run(s, name, q);
 }
 
+static bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b)
+{
+    return (size_t)sqlite3_column_bytes(q, at) == b->len &&
+           (b->len == 0 ||
+            memcmp(sqlite3_column_blob(q, at), b->p, b->len) == 0);
+}
+
 /* Is the policy still what was read? */
 static int same_policy(struct step *s, enum meta_statement get, bool *same)
 {
-    const struct command_bytes *read = &s->c->attrs;
     sqlite3_stmt *q = meta_db_stmt(s->db, get);
     bool found;
     int rc;
 
     bind_text(q, 1, s->c->name.p, s->c->name.len);
     rc = step_find(s, q, &found);
-    *same = rc == 0 && found &&
-            (size_t)sqlite3_column_bytes(q, 2) == read->len &&
-            (read->len == 0 ||
-             memcmp(sqlite3_column_blob(q, 2), read->p, read->len) == 0);
+    *same = rc == 0 && found && column_is(q, 2, &s->c->attrs);
     meta_db_done(s->db, get);
     return rc;
 }
@@ -146,7 +150,10 @@ int apply_user_remove(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    rc = run(s, STMT_KEYS_REMOVE, &s->c->name);
+    rc = run(s, STMT_KEYS_TERMS_REMOVE, &s->c->name);
+    if (rc == 0) {
+        rc = run(s, STMT_KEYS_REMOVE, &s->c->name);
+    }
     if (rc == 0) {
         rc = run(s, STMT_GROUPS_LEAVE, &s->c->name);
     }
@@ -159,11 +166,11 @@ int apply_user_remove(struct step *s)
     return rc == 0 ? run(s, STMT_USER_REMOVE, &s->c->name) : rc;
 }
 
-int apply_key_put(struct step *s)
+static int put_key(struct step *s, bool of_root)
 {
     sqlite3_stmt *q;
-    bool found, taken = false;
-    int rc = step_has(s, STMT_USER_GET, &s->c->name, &found);
+    bool found = true, taken = false;
+    int rc = of_root ? 0 : step_has(s, STMT_USER_GET, &s->c->name, &found);
 
     if (rc == 0) {
         rc = step_has(s, STMT_KEY_GET, &s->c->access_key, &taken);
@@ -184,6 +191,80 @@ int apply_key_put(struct step *s)
     return step_run(s, STMT_KEY_PUT, q);
 }
 
+int apply_key_put(struct step *s)
+{
+    return put_key(s, false);
+}
+
+/* Sets the column of the command's key that @name updates. */
+static int set_of_key(struct step *s, enum meta_statement name,
+                      const struct command_bytes *value,
+                      void (*bind)(sqlite3_stmt *, int, const void *, size_t))
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_text(q, 1, s->c->access_key.p, s->c->access_key.len);
+    bind(q, 2, value->p, value->len);
+    return step_run(s, name, q);
+}
+
+static int change_key(struct step *s)
+{
+    const struct command *c = s->c;
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_KEY_GET);
+    bool found;
+    int rc;
+
+    bind_text(q, 1, c->access_key.p, c->access_key.len);
+    rc = step_find(s, q, &found);
+    if (rc == 0) {
+        s->status = !found || !column_is(q, 1, &c->name) ? ERR_NOT_FOUND
+                    : !column_is(q, 4, &c->attrs)        ? ERR_PRECONDITION
+                                                         : 0;
+    }
+    meta_db_done(s->db, STMT_KEY_GET);
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    s->a->access_changes++;
+    return c->secret.len > 0
+               ? set_of_key(s, STMT_KEY_SECRET_SET, &c->secret, bind_text)
+               : 0;
+}
+
+int apply_key_set(struct step *s)
+{
+    const struct command *c = s->c;
+    bool of_root = c->name.len == strlen(META_ROOT_USER) &&
+                   memcmp(c->name.p, META_ROOT_USER, c->name.len) == 0;
+    int rc = c->force ? put_key(s, of_root) : change_key(s);
+
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    /* An older program would let the key do all that its user may. */
+    rc = meta_db_require_format(s->db, META_FORMAT_KEY_TERMS, s->err);
+    return rc == 0 ? set_of_key(s, STMT_KEY_TERMS_SET, &c->content, bind_bytes)
+                   : rc;
+}
+
+int apply_key_used(struct step *s)
+{
+    sqlite3_stmt *q;
+    bool found;
+    int rc = step_has(s, STMT_KEY_GET, &s->c->access_key, &found);
+
+    if (rc != 0 || !found) {
+        s->status = rc == 0 ? ERR_NOT_FOUND : 0;
+        return rc;
+    }
+    q = meta_db_stmt(s->db, STMT_KEY_USED_SET);
+    bind_text(q, 1, s->c->access_key.p, s->c->access_key.len);
+    bind_u64(q, 2, s->c->time_ms);
+    bind_text(q, 3, s->c->field.p, s->c->field.len);
+    return step_run(s, STMT_KEY_USED_SET, q);
+}
+
 int apply_key_remove(struct step *s)
 {
     bool found;
@@ -194,7 +275,8 @@ int apply_key_remove(struct step *s)
         return rc;
     }
     s->a->access_changes++;
-    return run(s, STMT_KEY_REMOVE, &s->c->access_key);
+    rc = run(s, STMT_KEY_TERMS_REMOVE, &s->c->access_key);
+    return rc == 0 ? run(s, STMT_KEY_REMOVE, &s->c->access_key) : rc;
 }
 
 int apply_root_account(struct step *s)

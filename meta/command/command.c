@@ -443,6 +443,7 @@ bool command_adds(int type)
         case COMMAND_UPLOAD_CREATE:
         case COMMAND_PART_PUT:
         case COMMAND_UPLOAD_COMPLETE:
+        case COMMAND_KEY_USED:
             return true;
         default: /* servers and drives are added when space is short */
             return false;

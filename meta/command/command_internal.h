@@ -65,6 +65,7 @@ void decode_bundle(struct decoder *d, struct command *c);
 
 /* The fields of a command of users and keys. */
 void decode_user(struct decoder *d, struct command *c);
+void decode_key(struct decoder *d, struct command *c);
 /* Of USER_PUT and GROUP_PUT, behind the name. */
 void decode_policy(struct decoder *d, struct command *c);
 

@@ -91,7 +91,9 @@
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \
-    X(ALLOWANCE_SET, 113, 6, usage, allowance)
+    X(ALLOWANCE_SET, 113, 6, usage, allowance)                \
+    X(KEY_SET, 130, 7, key, key_set)                          \
+    X(KEY_USED, 131, 7, key, key_used)
 /* clang-format on */
 
 #endif

@@ -1,4 +1,8 @@
 /* Commands of users, their access keys, and master keys, as bytes. */
+#include "meta/command/command_user.h"
+
+#include <string.h>
+
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
@@ -81,6 +85,45 @@ void command_key_remove(struct buf *out, const char *access_key)
     put_text(out, access_key);
 }
 
+static void put_key_set(struct buf *out, const char *user,
+                        const char *access_key, const char *secret_key,
+                        const struct buf *terms, bool create, uint64_t time_ms)
+{
+    CHECK(terms->len <= META_KEY_TERMS_MAX);
+    command_put_head(out, COMMAND_KEY_SET);
+    put_text(out, access_key);
+    put_u64(out, time_ms);
+    put_text(out, user);
+    put_u8(out, create);
+    put_text(out, secret_key != NULL ? secret_key : "");
+    put_blob(out, terms->data, terms->len);
+}
+
+void command_key_create(struct buf *out, const char *user,
+                        const char *access_key, const char *secret_key,
+                        const struct buf *terms, uint64_t time_ms)
+{
+    put_key_set(out, user, access_key, secret_key, terms, true, time_ms);
+}
+
+void command_key_change(struct buf *out, const char *user,
+                        const char *access_key, const char *secret_key,
+                        const struct buf *terms, const char *read,
+                        uint64_t time_ms)
+{
+    put_key_set(out, user, access_key, secret_key, terms, false, time_ms);
+    put_blob(out, read, read != NULL ? strlen(read) : 0);
+}
+
+void command_key_used(struct buf *out, const char *access_key,
+                      const char *service, uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_KEY_USED);
+    put_text(out, access_key);
+    put_u64(out, time_ms);
+    put_text(out, service);
+}
+
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms)
 {
     command_put_head(out, COMMAND_ROOT_ACCOUNT);
@@ -134,6 +177,30 @@ void decode_user(struct decoder *d, struct command *c)
             break;
         default:
             break;
+    }
+}
+
+/* The terms are in @content, those that were read in @attrs, and the service in
+ * @field. */
+void decode_key(struct decoder *d, struct command *c)
+{
+    take_access_key(d, c);
+    decode_time(d, c);
+    if (c->type == COMMAND_KEY_USED) {
+        c->field = decode_text(d, "service", 1, META_SERVICE_MAX, false);
+        return;
+    }
+    c->name = decode_text(d, "user", 1, META_USER_MAX, false);
+    decode_note(d, "create");
+    c->force = get_u8(&d->r) != 0;
+    c->secret = decode_text(d, "secret key", 0, META_SECRET_KEY_MAX, false);
+    if ((c->force || c->secret.len > 0) &&
+        c->secret.len < META_SECRET_KEY_MIN) {
+        wire_fail(&d->r);
+    }
+    c->content = decode_blob(d, "terms", META_KEY_TERMS_MAX);
+    if (!c->force) {
+        c->attrs = decode_blob(d, "terms that were read", META_KEY_TERMS_MAX);
     }
 }
 

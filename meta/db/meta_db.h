@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define META_FORMAT 10
+#define META_FORMAT 11
 /* The oldest format whose programs can use a database of META_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
@@ -34,6 +34,8 @@ struct err;
 #define META_FORMAT_SINCE 4
 /* The first format that maintains the counters in table usage. */
 #define META_FORMAT_USAGE 9
+/* The first format whose programs obey table key_terms. */
+#define META_FORMAT_KEY_TERMS 11
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -186,6 +188,11 @@ struct err;
     X(ACCOUNT_PUT)            \
     X(KEY_REMOVE)             \
     X(KEYS_REMOVE)            \
+    X(KEY_SECRET_SET)         \
+    X(KEY_TERMS_SET)          \
+    X(KEY_USED_SET)           \
+    X(KEY_TERMS_REMOVE)       \
+    X(KEYS_TERMS_REMOVE)      \
     X(MASTER_KEY_LIST)        \
     X(MASTER_KEY_NEWEST)      \
     X(MASTER_KEY_COUNT)       \

@@ -353,6 +353,12 @@ static const char *const fleets =
     " code BLOB UNIQUE, expires INTEGER NOT NULL, uses INTEGER NOT NULL)"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 11. What restricts an access key, and when it was last used. */
+static const char *const key_terms =
+    "CREATE TABLE key_terms ("
+    " id TEXT PRIMARY KEY, terms BLOB NOT NULL, used INTEGER NOT NULL,"
+    " service TEXT NOT NULL) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -364,7 +370,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&bundles},
     {&links},
     {&usage},
-    {&fleets, &replicas}};
+    {&fleets, &replicas},
+    {&key_terms}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -27,6 +27,10 @@
     " AND substr(name, 1, instr(name, '/')) ="       \
     " substr(?1, 1, instr(?1, '/'))"
 
+#define SELECT_KEYS                                          \
+    "SELECT id, user, secret, created, terms, used, service" \
+    " FROM access_key LEFT JOIN key_terms USING (id)"
+
 #define SERVER_COLUMNS                                            \
     "SELECT s.id, s.name, s.address, s.endpoint, z.name, s.zone," \
     " s.roles, s.state, s.joined, s.fingerprint, s.format"        \
@@ -390,16 +394,24 @@ const char *const meta_sql[STMT_COUNT] = {
     "SELECT 1 FROM user WHERE name > ?1 || '/' AND name < ?1 || '0'"
     " LIMIT 1",
     [STMT_BUCKET_OWNED] = "SELECT 1 FROM bucket WHERE owner = ?1 LIMIT 1",
-    [STMT_KEY_GET] =
-        "SELECT id, user, secret, created FROM access_key WHERE id = ?1",
-    [STMT_KEY_LIST] =
-        "SELECT id, user, secret, created FROM access_key"
-        " WHERE user = ?1 ORDER BY id",
+    [STMT_KEY_GET] = SELECT_KEYS " WHERE id = ?1",
+    [STMT_KEY_LIST] = SELECT_KEYS " WHERE user = ?1 ORDER BY id",
     [STMT_ACCOUNT_GET] = "SELECT name FROM account WHERE number = ?1",
     [STMT_ACCOUNT_PUT] = "INSERT INTO account VALUES (?1, ?2, ?3)",
     [STMT_KEY_PUT] = "INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
     [STMT_KEY_REMOVE] = "DELETE FROM access_key WHERE id = ?1",
     [STMT_KEYS_REMOVE] = "DELETE FROM access_key WHERE user = ?1",
+    [STMT_KEY_SECRET_SET] = "UPDATE access_key SET secret = ?2 WHERE id = ?1",
+    [STMT_KEY_TERMS_SET] =
+        "INSERT INTO key_terms VALUES (?1, ?2, 0, '')"
+        " ON CONFLICT (id) DO UPDATE SET terms = ?2",
+    [STMT_KEY_USED_SET] =
+        "INSERT INTO key_terms VALUES (?1, x'', ?2, ?3) ON CONFLICT (id)"
+        " DO UPDATE SET used = ?2, service = ?3 WHERE used < ?2",
+    [STMT_KEY_TERMS_REMOVE] = "DELETE FROM key_terms WHERE id = ?1",
+    [STMT_KEYS_TERMS_REMOVE] =
+        "DELETE FROM key_terms"
+        " WHERE id IN (SELECT id FROM access_key WHERE user = ?1)",
     [STMT_MASTER_KEY_LIST] =
         "SELECT name, number, created, disabled, wrapped FROM master_key"
         " ORDER BY name, number",

@@ -37,6 +37,32 @@ static void key_row(sqlite3_stmt *s, void *row)
     column_text(s, 0, k->access_key, META_ACCESS_KEY_MAX);
     column_text(s, 1, k->user, META_USER_MAX);
     column_text(s, 2, k->secret_key, META_SECRET_KEY_MAX);
+    if (sqlite3_column_bytes(s, 4) > 0) {
+        k->terms = meta_column_text(s, 4);
+    }
+    k->used_ms = column_u64(s, 5);
+    if (k->used_ms > 0) {
+        column_text(s, 6, k->service, META_SERVICE_MAX);
+    }
+}
+
+void meta_key_free(struct meta_key *k)
+{
+    free(k->terms);
+    mem_wipe(k, sizeof *k);
+}
+
+static void key_drop(void *row)
+{
+    meta_key_free(row);
+}
+
+void meta_keys_free(struct meta_key *keys, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        meta_key_free(&keys[i]);
+    }
+    free(keys);
 }
 
 void meta_user_free(struct meta_user *u)
@@ -130,11 +156,24 @@ int meta_keys(struct meta *m, const char *user, struct meta_key **out,
     }
     s = meta_db_stmt(db, STMT_KEY_LIST);
     bind_text(s, 1, user, strlen(user));
-    rc = meta_read_rows(db, STMT_KEY_LIST, s, sizeof **out, key_row, NULL,
+    rc = meta_read_rows(db, STMT_KEY_LIST, s, sizeof **out, key_row, key_drop,
                         &rows, count, err);
     meta_read_end(m, db);
     if (rc == 0) {
         *out = rows;
+    }
+    return rc;
+}
+
+int meta_key_get(struct meta *m, const char *access_key, struct meta_key *out,
+                 struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc == 0) {
+        rc = find_key(db, access_key, out, err);
+        meta_read_end(m, db);
     }
     return rc;
 }
@@ -160,8 +199,11 @@ int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
 
     if (rc == 0) {
         rc = find_key(db, access_key, key, err);
-        if (rc == 0) {
+        if (rc == 0 && strcmp(key->user, META_ROOT_USER) != 0) {
             rc = find_user(db, key->user, user, err);
+            if (rc != 0) {
+                meta_key_free(key);
+            }
         }
         meta_read_end(m, db);
     }

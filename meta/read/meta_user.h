@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "meta/command/command.h"
+#include "meta/command/command_user.h"
 #include "meta/command/values.h"
 #include "meta/meta.h"
 
@@ -31,8 +32,11 @@ struct meta_user {
 struct meta_key {
     char access_key[META_ACCESS_KEY_MAX + 1];
     char secret_key[META_SECRET_KEY_MAX + 1];
-    char user[META_USER_MAX + 1];
+    char user[META_USER_MAX + 1]; /* or META_ROOT_USER */
     uint64_t created_ms;
+    char *terms;                        /* NULL: none */
+    uint64_t used_ms;                   /* 0: no use is recorded */
+    char service[META_SERVICE_MAX + 1]; /* of that use */
 };
 
 /* Lists all users in name order. Free each element, then the array. */
@@ -42,13 +46,19 @@ int meta_users(struct meta *m, struct meta_user **out, size_t *count,
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
                   struct err *err);
 void meta_user_free(struct meta_user *u);
-/* Lists all keys of a user. The caller must wipe the array and free() it. */
+/* Lists all keys of a user. Free them with meta_keys_free. */
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,
               size_t *count, struct err *err);
+void meta_keys_free(struct meta_key *keys, size_t count);
+/* Returns ERR_NOT_FOUND if there is no such key. */
+int meta_key_get(struct meta *m, const char *access_key, struct meta_key *out,
+                 struct err *err);
+void meta_key_free(struct meta_key *k); /* wipes it */
 /* Like meta_user_get, but reads the local copy. */
 int meta_user_local(struct meta *m, const char *name, struct meta_user *out,
                     struct err *err);
-/* Gets a key and its user, or returns ERR_NOT_FOUND. */
+/* Gets a key and its user, or returns ERR_NOT_FOUND. For a key of root, @user
+ * is left untouched. */
 int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
                    struct meta_user *user, struct err *err);
 /* Gets the name of the root account, or ERR_NOT_FOUND if it has none yet. */

@@ -282,6 +282,7 @@ static const char *const dumps[] = {
     "SELECT 'user_group', * FROM user_group ORDER BY name",
     "SELECT 'group_member', * FROM group_member ORDER BY user, user_group",
     "SELECT 'access_key', * FROM access_key ORDER BY id",
+    "SELECT 'key_terms', * FROM key_terms ORDER BY id",
     "SELECT 'master_key', * FROM master_key ORDER BY name, number",
     "SELECT 'root_key', * FROM root_key",
     "SELECT 'device', * FROM device ORDER BY name",

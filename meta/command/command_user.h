@@ -1,0 +1,39 @@
+/* command_user.h: commands on the terms and the last use of an access key.
+ *
+ * The terms, such as a key's own policy, are opaque to the catalogue;
+ * store/identity/key_terms.h describes them. The other commands on users and
+ * keys are in command.h.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_META_COMMAND_USER_H
+#define GODWIT_META_COMMAND_USER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+
+/* The user of root's keys. It has no row, and no row can have this name. */
+#define META_ROOT_USER "/"
+#define META_KEY_TERMS_MAX                                         \
+    (48 << 10)              /* a policy of 20 KiB, escaped as JSON \
+                             */
+#define META_SERVICE_MAX 16 /* "s3", "iam", "sts" or "godwit" */
+
+/* Like command_key_put, but with @terms, and @user may be META_ROOT_USER. */
+void command_key_create(struct buf *out, const char *user,
+                        const char *access_key, const char *secret_key,
+                        const struct buf *terms, uint64_t time_ms);
+/* Replaces a key's terms, and its secret unless @secret_key is NULL. Returns
+ * ERR_NOT_FOUND if @user has no such key, and ERR_PRECONDITION if its terms no
+ * longer equal @read. */
+void command_key_change(struct buf *out, const char *user,
+                        const char *access_key, const char *secret_key,
+                        const struct buf *terms, const char *read,
+                        uint64_t time_ms);
+/* Records a use of the key, unless a later one is known. ERR_NOT_FOUND. */
+void command_key_used(struct buf *out, const char *access_key,
+                      const char *service, uint64_t time_ms);
+
+#endif
