@@ -1,0 +1,48 @@
+/* sealed_body.h: the encrypted bodies of MinIO's admin API.
+ *
+ * A body that holds secrets is encrypted with the caller's secret key:
+ *
+ *     32 bytes  salt; the key is Argon2id(secret, salt), with 1 pass, 64 MiB
+ * and 4 lanes 1 byte   cipher: 0 AES-256-GCM, 1 ChaCha20-Poly1305 8 bytes nonce
+ *     pieces    each 16 KiB of plaintext and a tag; the last may be shorter
+ *
+ * A piece's nonce is those 8 bytes and its number, a little-endian u32 from 1.
+ * Its associated data is one byte, 0x80 for the last piece and otherwise 0,
+ * followed by the tag of an empty piece with the number 0.
+ *
+ * Source: RFC 9106; bodies recorded from mc and the Python package minio.
+ * Threads: any but I/O loops. Only one key is derived at a time, because that
+ * takes 64 MiB; other callers wait.
+ */
+#ifndef GODWIT_CRYPTO_SEALED_BODY_H
+#define GODWIT_CRYPTO_SEALED_BODY_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "crypto/prim.h"
+
+struct buf;
+struct err;
+
+#define SEALED_BODY_SALT 32
+#define SEALED_BODY_HEAD (SEALED_BODY_SALT + 1 + 8)
+#define SEALED_BODY_PIECE ((size_t)16 << 10)
+
+/* Appends the plaintext of a body to @out. Returns ERR_BAD_INPUT if the body is
+ * malformed, was changed, or was encrypted with another secret. Returns
+ * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM. */
+int sealed_body_open(const char *secret, const void *p, size_t len,
+                     struct buf *out, struct err *err);
+/* Appends the body for the plaintext @p. Can return ERR_BUSY and ERR_NOMEM. */
+int sealed_body_seal(const char *secret, const void *p, size_t len,
+                     struct buf *out, struct err *err);
+
+/* These do the same with a key that is already derived. */
+int sealed_body_open_by(const uint8_t key[PRIM_KEY], const void *p, size_t len,
+                        struct buf *out, struct err *err);
+void sealed_body_seal_by(const uint8_t key[PRIM_KEY],
+                         const uint8_t head[SEALED_BODY_HEAD], const void *p,
+                         size_t len, struct buf *out);
+
+#endif
