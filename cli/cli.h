@@ -58,6 +58,7 @@ extern const struct cli_command cli_token;
 extern const struct cli_command cli_node;
 extern const struct cli_command cli_drive;
 extern const struct cli_command cli_explain;
+extern const struct cli_command cli_account;
 extern const struct cli_command cli_user;
 extern const struct cli_command cli_key;
 extern const struct cli_command cli_group;

@@ -1,4 +1,4 @@
-/* godwit user, godwit key: who may use the store. */
+/* godwit account, godwit user, godwit key: who may use the store. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,11 +12,14 @@
 #include "cli/ready_policy.h"
 
 #define SECRET_FILE_MAX 4096
+#define USERS "/-/users"
+#define KEYS "/-/keys"
 
 struct options {
     struct cli_options common;
     char *data;
     char *access_key, *secret_key, *secret_key_file, *policy;
+    char *account, *attach, *expires, *old_for;
     bool json, clear;
 };
 
@@ -36,6 +39,12 @@ static const struct config_row user_table[] = {
             "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
             ". Without one a user can create buckets and has full access to "
             "these."),
+    CLI_ROW(struct options, "account", STRING, account, NULL, 0, 0, "NAME",
+            "add: create the user within this account, such as root. It may do "
+            "only what its policies allow."),
+    CLI_ROW(struct options, "attach", STRING, attach, NULL, 0, 0, "NAMES",
+            "add, with --account: attach these managed or ready-made policies, "
+            "separated by commas."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
             "policy: remove the policy."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
@@ -45,8 +54,30 @@ static const struct config_row user_table[] = {
     CLI_ROWS_END,
 };
 
+static const struct config_row account_table[] = {
+    KEY_ROWS,
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". Without one the account can create buckets and has full access "
+            "to these."),
+    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+            "Print the server's JSON response."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
 static const struct config_row key_table[] = {
     KEY_ROWS,
+    CLI_ROW(
+        struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+        "add: an IAM policy in JSON, or " READY_POLICY_NAMES
+        ". The key may do only what both it and the user's policies allow."),
+    CLI_ROW(struct options, "expires", STRING, expires, NULL, 0, 0, "TIME",
+            "add, rotate: when the new key ends, such as 90d or "
+            "2030-06-01T00:00:00Z."),
+    CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
+            "rotate: how long the old key stays valid. Default: 7d."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -84,9 +115,17 @@ static int read_secret(const struct options *o, struct buf *out,
                : text_file_value(o->secret_key_file, SECRET_FILE_MAX, out, err);
 }
 
+static void put_option(struct buf *body, const char *name, const char *text)
+{
+    if (text != NULL) {
+        put_json_member(body, name, text, false);
+    }
+}
+
+/* Posts the options, and @value as the member @subject. */
 static int tell(const struct options *o, const char *path,
-                const char *const *pairs, const char *name, struct buf *json,
-                struct err *err)
+                const char *const *pairs, const char *subject,
+                const char *value, struct buf *json, struct err *err)
 {
     struct buf policy = {0}, secret = {0}, body = {0};
     int rc = read_policy(o, &policy, err);
@@ -95,20 +134,16 @@ static int tell(const struct options *o, const char *path,
         rc = read_secret(o, &secret, err);
     }
     if (rc == 0) {
-        buf_str(&body, "{\"name\":");
-        put_json_text(&body, name);
-        if (o->access_key != NULL) {
-            buf_str(&body, ",\"access_key\":");
-            put_json_text(&body, o->access_key);
-        }
-        if (secret.data != NULL) {
-            buf_str(&body, ",\"secret_key\":");
-            put_json_text(&body, (char *)secret.data);
-        }
-        if (o->policy != NULL) {
-            buf_str(&body, ",\"policy\":");
-            put_json_text(&body, (char *)policy.data);
-        }
+        buf_char(&body, '{');
+        put_option(&body, "access_key", o->access_key);
+        put_option(&body, "secret_key", (char *)secret.data);
+        put_option(&body, strcmp(path, KEYS) == 0 ? "key_policy" : "policy",
+                   o->policy != NULL ? (char *)policy.data : NULL);
+        put_option(&body, "account", o->account);
+        put_option(&body, "attach", o->attach);
+        put_option(&body, "expires", o->expires);
+        put_option(&body, "old_for", o->old_for);
+        put_json_member(&body, subject, value, true);
         buf_char(&body, '}');
         rc = cli_tell(&o->common, o->data, path, pairs, body.data, body.len,
                       json, err);
@@ -119,26 +154,47 @@ static int tell(const struct options *o, const char *path,
     return rc;
 }
 
-static int add(const struct options *o, const char *path, const char *name,
-               struct err *err)
+/* The server calls root "/", and the users of root's account /NAME. */
+static const char *shown_name(const char *name)
+{
+    return strcmp(name, "/") == 0 ? "root" : name;
+}
+
+static void print_text(const char *label, const char *json, const char *member)
+{
+    char *text = json_text(json, member);
+
+    printf("%-13s %s\n", label, shown_name(text));
+    mem_wipe(text, strlen(text));
+    free(text);
+}
+
+static void print_time(const char *label, const char *json, const char *member)
+{
+    char time[40];
+
+    if (json_u64(json, member) != 0) {
+        printf("%-13s %s UTC\n", label, cli_time(json_u64(json, member), time));
+    }
+}
+
+/* Creates a user or a key, and prints the key. */
+static int add(const struct options *o, const char *path, const char *subject,
+               const char *value, struct err *err)
 {
     struct buf json = {0};
-    int rc = tell(o, path, NULL, name, &json, err);
+    int rc = tell(o, path, NULL, subject, value, &json, err);
+    const char *made = (char *)json.data;
 
     if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
+        fputs(made, stdout);
     } else if (rc == 0) {
-        char *id = json_text((char *)json.data, "canonical_id");
-        char *access = json_text((char *)json.data, "access_key");
-        char *secret = json_text((char *)json.data, "secret_key");
-        printf(
-            "user          %s\ncanonical id  %s\naccess key    %s\n"
-            "secret key    %s\n",
-            name, id, access, secret);
-        mem_wipe(secret, strlen(secret));
-        free(id);
-        free(access);
-        free(secret);
+        print_text("user", made, "name");
+        print_text("canonical id", made, "canonical_id");
+        print_text("access key", made, "access_key");
+        print_text("secret key", made, "secret_key");
+        print_time("expires", made, "expires_ms");
+        print_time("old key ends", made, "old_expires_ms");
     }
     buf_wipe(&json);
     return rc;
@@ -149,7 +205,7 @@ static int set_policy(const struct options *o, const char *name,
 {
     static const char *const update[] = {"update", "", NULL};
     struct buf json = {0};
-    int rc = tell(o, "/-/users", update, name, &json, err);
+    int rc = tell(o, USERS, update, "name", name, &json, err);
 
     buf_free(&json);
     return rc;
@@ -157,64 +213,128 @@ static int set_policy(const struct options *o, const char *name,
 
 /* ---- showing ---- */
 
-static int list_users(const struct options *o, const char *only,
+/* Asks for the list @list. Unless --json has it printed as it is, *@first is
+ * its first item, if there is one. */
+static int ask_list(const struct options *o, const char *path,
+                    const char *const *pairs, const char *list,
+                    struct buf *json, const char **first, struct err *err)
+{
+    int rc = cli_ask(&o->common, o->data, "GET", path, pairs, json, err);
+
+    *first =
+        rc == 0 && !o->json ? json_item((char *)json->data, list, 0) : NULL;
+    if (rc == 0 && o->json) {
+        fputs((char *)json->data, stdout);
+    }
+    return rc;
+}
+
+static int list_users(const struct options *o, bool only_accounts,
                       struct err *err)
 {
     struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/users", NULL, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "users") : 0;
-    bool found = only == NULL;
+    const char *u;
+    int rc = ask_list(o, USERS, NULL, "users", &json, &u, err);
 
-    if (rc == 0 && o->json && only == NULL) {
-        fputs((char *)json.data, stdout);
-        count = 0;
-    } else if (rc == 0 && only == NULL) {
-        printf("%-24s %-19s %-6s  %s\n", "USER", "CREATED", "POLICY",
-               "CANONICAL ID");
+    if (rc == 0 && !o->json) {
+        printf("%-24s %-19s %-6s  %-64s  %s\n", "USER", "CREATED", "POLICY",
+               "CANONICAL ID", "ACCOUNT");
     }
-    for (size_t i = 0; i < count; i++) {
-        const char *u = json_item((char *)json.data, "users", i);
+    for (; u != NULL; u = json_next(u)) {
         char *name = json_text(u, "name"), *id = json_text(u, "canonical_id");
         char *policy = json_text(u, "policy");
+        char *account = json_text(u, "account");
         char created[40];
-        if (only == NULL) {
-            printf("%-24s %-19s %-6s  %s\n", name,
+        if (!only_accounts || strchr(name, '/') == NULL) {
+            printf("%-24s %-19s %-6s  %s  %s\n", name,
                    cli_time(json_u64(u, "created_ms"), created),
-                   policy[0] != '\0' ? "own" : "-", id);
-        } else if (strcmp(only, name) == 0) {
-            found = true;
-            printf("user          %s\ncanonical id  %s\n%s%s", name, id, policy,
-                   policy[0] != '\0' ? "\n" : "");
+                   policy[0] != '\0' ? "own" : "-", id, account);
         }
         free(name);
         free(id);
         free(policy);
-    }
-    if (rc == 0 && !found) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", only);
+        free(account);
     }
     buf_free(&json);
     return rc;
 }
 
-static int list_keys(const struct options *o, const char *user, struct err *err)
+/* An older server ignores ?name and lists all users. */
+static bool is_called(const char *user, const char *asked)
 {
-    const char *const pairs[] = {"user", user, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/keys", pairs, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "keys") : 0;
+    char *name = json_text(user, "name");
+    size_t len;
+    bool is =
+        strcmp(name, asked) == 0 || json_find(user, "account", &len) != NULL;
 
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-        count = 0;
+    free(name);
+    return is;
+}
+
+static int show_user(const struct options *o, const char *name, struct err *err)
+{
+    const char *const pairs[] = {"name", name, NULL};
+    struct buf json = {0};
+    int rc = cli_ask(&o->common, o->data, "GET", USERS, pairs, &json, err);
+    const char *u = rc == 0 ? json_item((char *)json.data, "users", 0) : NULL;
+
+    while (u != NULL && !is_called(u, name)) {
+        u = json_next(u);
     }
-    for (size_t i = 0; i < count; i++) {
-        const char *k = json_item((char *)json.data, "keys", i);
-        char *access = json_text(k, "access_key");
-        char created[40];
-        printf("%-24s %s\n", access,
-               cli_time(json_u64(k, "created_ms"), created));
+    if (u != NULL) {
+        char *policy = json_text(u, "policy");
+        print_text("user", u, "name");
+        print_text("canonical id", u, "canonical_id");
+        printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
+        free(policy);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
+    }
+    buf_free(&json);
+    return rc;
+}
+
+static const char *time_or_dash(const char *key, const char *member,
+                                char out[40])
+{
+    return json_u64(key, member) != 0 ? cli_time(json_u64(key, member), out)
+                                      : "-";
+}
+
+#define KEY_COLUMNS "%-24s %-16s %-8s %-6s %-19s  %s\n"
+
+/* Lists the keys of @user, or of all users if it is NULL. Without @details it
+ * prints only each key and when it was created. */
+static int list_keys(const struct options *o, const char *user, bool details,
+                     struct err *err)
+{
+    const char *const pairs[] = {user != NULL ? "user" : "all",
+                                 user != NULL ? user : "", NULL};
+    struct buf json = {0};
+    const char *k;
+    int rc = ask_list(o, KEYS, pairs, "keys", &json, &k, err);
+
+    if (rc == 0 && details && !o->json) {
+        printf(KEY_COLUMNS, "ACCESS KEY", "USER", "STATE", "POLICY", "EXPIRES",
+               "LAST USED");
+    }
+    for (; k != NULL; k = json_next(k)) {
+        char *access = json_text(k, "access_key"), *of = json_text(k, "user");
+        char *state = json_text(k, "state");
+        char *policy = json_text(k, "key_policy");
+        char one[40], two[40];
+        if (details) {
+            printf(KEY_COLUMNS, access, shown_name(of), state,
+                   policy[0] != '\0' ? "own" : "-",
+                   time_or_dash(k, "expires_ms", one),
+                   time_or_dash(k, "used_ms", two));
+        } else {
+            printf("%-24s %s\n", access, time_or_dash(k, "created_ms", one));
+        }
         free(access);
+        free(of);
+        free(state);
+        free(policy);
     }
     buf_free(&json);
     return rc;
@@ -230,25 +350,30 @@ static int take_away(const struct options *o, const char *path,
 
 /* ---- the commands ---- */
 
+static bool is_either(const char *word, const char *one, const char *other)
+{
+    return strcmp(word, one) == 0 || strcmp(word, other) == 0;
+}
+
 static int act_user(void *options, int rest, char **argv, struct err *err)
 {
     struct options *o = options;
     int rc;
 
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        rc = add(o, "/-/users", argv[2], err);
-    } else if (strcmp(argv[1], "list") == 0 && rest == 1) {
-        rc = list_users(o, NULL, err);
+        rc = add(o, USERS, "name", argv[2], err);
+    } else if (is_either(argv[1], "list", "ls") && rest == 1) {
+        rc = list_users(o, false, err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
-        rc = list_users(o, argv[2], err);
+        rc = show_user(o, argv[2], err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
         rc =
             o->policy != NULL && o->clear
                 ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
             : o->policy != NULL || o->clear ? set_policy(o, argv[2], err)
-                                            : list_users(o, argv[2], err);
-    } else if (strcmp(argv[1], "remove") == 0 && rest == 2) {
-        rc = take_away(o, "/-/users", "name", argv[2], err);
+                                            : show_user(o, argv[2], err);
+    } else if (is_either(argv[1], "remove", "rm") && rest == 2) {
+        rc = take_away(o, USERS, "name", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected list, or add, show, policy or remove NAME");
@@ -256,11 +381,29 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
+/* No table has a row for every option, so each command starts with zeroes. */
 static int run_user(int argc, char **argv)
 {
-    struct options o;
+    struct options o = {.policy = NULL};
 
     return cli_do(&cli_user, &o, argc, argv, 1, 2, act_user);
+}
+
+static int act_account(void *options, int rest, char **argv, struct err *err)
+{
+    if (strcmp(argv[1], "add") == 0 && rest == 2) {
+        return add(options, USERS, "name", argv[2], err);
+    }
+    return is_either(argv[1], "list", "ls") && rest == 1
+               ? list_users(options, true, err)
+               : err_set(err, ERR_BAD_INPUT, "expected ls, or add NAME");
+}
+
+static int run_account(int argc, char **argv)
+{
+    struct options o = {.policy = NULL};
+
+    return cli_do(&cli_account, &o, argc, argv, 1, 2, act_account);
 }
 
 static int act_key(void *options, int rest, char **argv, struct err *err)
@@ -268,33 +411,51 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
-    (void)rest;
-    if (strcmp(argv[1], "add") == 0) {
-        rc = add(o, "/-/keys", argv[2], err);
-    } else if (strcmp(argv[1], "list") == 0) {
-        rc = list_keys(o, argv[2], err);
-    } else if (strcmp(argv[1], "remove") == 0) {
-        rc = take_away(o, "/-/keys", "access_key", argv[2], err);
+    if (strcmp(argv[1], "add") == 0 && rest == 2) {
+        rc = add(o, KEYS, "name", argv[2], err);
+    } else if (strcmp(argv[1], "rotate") == 0 && rest == 2) {
+        rc = add(o, KEYS, "rotate", argv[2], err);
+    } else if (strcmp(argv[1], "ls") == 0) {
+        rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
+    } else if (strcmp(argv[1], "list") == 0 && rest == 2) {
+        rc = list_keys(o, argv[2], false, err);
+    } else if (is_either(argv[1], "remove", "rm") && rest == 2) {
+        rc = take_away(o, KEYS, "access_key", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "expected add or list USER, or remove ACCESS-KEY");
+                     "expected ls [USER], add or list USER, or rotate or rm "
+                     "ACCESS-KEY");
     }
     return rc;
 }
 
 static int run_key(int argc, char **argv)
 {
-    struct options o = {.policy = NULL}; /* has no row in its table */
+    struct options o = {.policy = NULL};
 
-    return cli_do(&cli_key, &o, argc, argv, 2, 2, act_key);
+    return cli_do(&cli_key, &o, argc, argv, 1, 2, act_key);
 }
+
+const struct cli_command cli_account = {
+    "account",
+    "ls | add NAME [options]",
+    "create accounts, which own buckets",
+    "An account owns buckets and can have users of its own. add creates an "
+    "account with one user of the same name, and prints its access key and "
+    "secret once. ls lists the accounts besides root's. `godwit user` shows "
+    "and removes an account.",
+    account_table,
+    run_account,
+};
 
 const struct cli_command cli_user = {
     "user",
     "list|add|show|policy|remove [NAME] [options]",
     "create and remove users",
-    "Users have access keys and own the buckets that they create. add creates "
-    "a user, and prints its access key and secret once. show prints its policy "
+    "add creates a user, and prints its access key and secret once. Without "
+    "--account the user is an account of its own. A user within an account is "
+    "called ACCOUNT/NAME, and in root's account /NAME or just NAME. show "
+    "prints its policy "
     "and its canonical id, which policies and ACLs use. policy replaces the "
     "policy with --policy FILE, or removes it with --clear. remove deletes a "
     "user and its keys, once it owns no buckets.",
@@ -304,10 +465,14 @@ const struct cli_command cli_user = {
 
 const struct cli_command cli_key = {
     "key",
-    "add|list USER | remove ACCESS-KEY [options]",
-    "create and remove a user's access keys",
-    "Access keys sign requests. add creates another key for a user and prints "
-    "it once. remove invalidates a key at once on every server.",
+    "ls [USER] | add|list USER | rotate|rm|remove ACCESS-KEY [options]",
+    "create, rotate and remove access keys",
+    "Access keys sign requests. add creates another key for a user, or for "
+    "root, and prints it once. rotate creates a key with the same policy and "
+    "lifetime, and lets the old one end after --old-for. ls shows each key's "
+    "state and last use; list prints only when each was created. rm "
+    "invalidates "
+    "a key at once on every server.",
     key_table,
     run_key,
 };

@@ -288,6 +288,8 @@ paths:
       operationId: AdminUsers
       tags: [users]
       summary: All users but root
+      parameters:
+        - {name: name, in: query, description: Only this user, schema: {type: string}}
       responses:
         "200":
           description: With their policies
@@ -397,10 +399,11 @@ paths:
       tags: [users]
       summary: Access keys of a user, without secrets
       parameters:
-        - {name: user, in: query, required: true, schema: {type: string}}
+        - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root", schema: {type: string}}
+        - {name: all, in: query, allowEmptyValue: true, description: The keys of all users, schema: {type: string}}
       responses:
         "200":
-          description: Those that count
+          description: All but root's configured keys
           content:
             application/json:
               schema:
@@ -414,13 +417,32 @@ paths:
                       required: [access_key, created_ms]
                       properties:
                         access_key: {type: string}
+                        user: {type: string, description: "\"/\" is root"}
+                        state: {enum: [active, disabled, expired]}
+                        key_policy: {type: string, description: "\"\": none"}
+                        expires_ms: {type: integer, description: "0: never"}
+                        used_ms: {type: integer, description: "Up to ten minutes before the last use; 0: none is recorded"}
                         created_ms: {$ref: "#/components/schemas/Ms"}
         "404": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminKeyPut
       tags: [users]
-      summary: One more key
-      requestBody: {$ref: "#/components/requestBodies/User"}
+      summary: Create a key for a user, or (rotate) the successor of a key
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                name: {type: string, description: "NAME, ACCOUNT/NAME or root"}
+                access_key: {type: string, description: Random if it is left out}
+                secret_key: {type: string}
+                key_policy: {type: string, description: "An IAM policy, as text, that narrows the key"}
+                expires: {type: string, description: "Such as 90d or 2030-06-01T00:00:00Z"}
+                rotate: {type: string, description: "In place of name and key_policy: the key to replace"}
+                old_for: {type: string, description: "How long that key stays valid; 7d if it is left out"}
       responses:
         "200":
           description: The secret is shown this once
@@ -1151,6 +1173,8 @@ components:
             properties:
               name: {type: string, maxLength: 64}
               policy: {type: string, description: "An IAM policy, as text"}
+              account: {type: string, description: "Create the user within this account, such as root"}
+              attach: {type: string, description: "With account: managed or ready-made policies, separated by commas"}
               access_key: {type: string, description: "A fresh one when none is said"}
               secret_key: {type: string}
   responses:
@@ -1379,6 +1403,7 @@ components:
       required: [name, canonical_id, created_ms, policy]
       properties:
         name: {type: string}
+        account: {type: string}
         canonical_id: {type: string, pattern: "^[0-9a-f]{64}$"}
         created_ms: {$ref: "#/components/schemas/Ms"}
         policy: {type: string, description: "An IAM policy, as text; \"\": none"}
@@ -1387,7 +1412,10 @@ components:
       required: [name, canonical_id, access_key, secret_key]
       properties:
         name: {type: string}
+        account: {type: string}
         canonical_id: {type: string}
+        expires_ms: {$ref: "#/components/schemas/Ms"}
+        old_expires_ms: {$ref: "#/components/schemas/Ms"}
         access_key: {type: string}
         secret_key: {type: string}
     Health:

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
@@ -75,9 +76,11 @@ static const struct iam_action actions[] = {
     {"CreateAccessKey", ON_USER, "", "UserName", iam_create_key, NULL},
     {"UpdateAccessKey", CHANGE, "AccessKeyId Status", "UserName",
      iam_update_key, NULL},
-    {"DeleteAccessKey", CHANGE, "AccessKeyId", "UserName", iam_delete_key,
+    {"DeleteAccessKey", ON_USER, "AccessKeyId", "UserName", iam_delete_key,
      NULL},
     {"ListAccessKeys", ON_USER, "", "UserName " PAGED, iam_list_keys, NULL},
+    {"GetAccessKeyLastUsed", ON_USER, "AccessKeyId", "", iam_show_last_use,
+     NULL},
 
     {"PutUserPolicy", CHANGE, "UserName PolicyName PolicyDocument", "",
      iam_put_policy, NULL},
@@ -303,6 +306,9 @@ static bool find_target(struct iam_call *c)
     if (c->action->on == ON_ACCOUNT) {
         return true;
     }
+    if (c->action->run == iam_show_last_use) {
+        return iam_take_key_user(c);
+    }
     if (c->kind == &iam_providers) {
         return iam_take_provider(c);
     }
@@ -325,6 +331,10 @@ static bool authorize(struct iam_call *c)
         return iam_call_refuse(c, S3_AccessDenied,
                                "Cannot call %s with session credentials",
                                c->action->name);
+    }
+    if (!text_starts(c->action->name, "Get") &&
+        !text_starts(c->action->name, "List") && !s3_require_full_key(c->r)) {
+        return false;
     }
     snprintf(action, sizeof action, "iam:%s", c->action->name);
     access_arn(c->of_aws ? "aws" : c->r->user->account, c->kind->type,

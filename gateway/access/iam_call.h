@@ -157,6 +157,9 @@ bool iam_create_key(struct iam_call *c);
 bool iam_update_key(struct iam_call *c);
 bool iam_delete_key(struct iam_call *c);
 bool iam_list_keys(struct iam_call *c);
+/* Makes the call one about the user of the key AccessKeyId. */
+bool iam_take_key_user(struct iam_call *c);
+bool iam_show_last_use(struct iam_call *c);
 
 /* ---- iam_policies.c ---- */
 

@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/rng.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/identities.h"
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
@@ -63,42 +63,28 @@ bool iam_take_about(struct iam_call *c)
     return true;
 }
 
-/* Propose the command, which gives @name to a row. AWS takes names that differ
- * only by case for the same; stores of release 0.1.0 may have such names, and
- * each of them is found by its own. While a server of it is in the cluster,
- * more of them may come. False: a reply was made. */
-static bool give_name(struct iam_call *c, const char *name)
+/* Takes the outcome of giving @name to a row. Returns false if an error reply
+ * was sent. */
+static bool is_named(struct iam_call *c, const char *name, int rc,
+                     const struct err *err)
 {
-    struct request *r = c->r;
-    struct buf plain = {0};
-    struct err err = {{0}};
-    int rc;
-
-    buf_append(&plain, r->command.data, r->command.len);
-    command_add_alone(&r->command, 0);
-    rc = request_propose_wait(r, NULL, &err);
-    if (rc == ERR_UNSUPPORTED) {
-        buf_clear(&r->command);
-        buf_append(&r->command, plain.data, plain.len);
-        rc = request_propose_wait(r, NULL, &err);
-    }
-    buf_free(&plain);
     if (rc == ERR_EXISTS) {
-        reply_error(r, S3_EntityAlreadyExists,
+        reply_error(c->r, S3_EntityAlreadyExists,
                     "%s with name %s already exists.", c->kind->name, name);
+    } else if (rc == ERR_LIMIT) {
+        reply_error(c->r, S3_LimitExceeded, "%s: too long", name);
     } else if (rc != 0) {
-        reply_err(r, rc, &err);
+        reply_err(c->r, rc, err);
     }
     return rc == 0;
 }
 
 bool iam_create(struct iam_call *c)
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     const char *path =
         iam_call_arg(c, "Path")[0] != '\0' ? iam_call_arg(c, "Path") : "/";
-    uint8_t draw[IAM_ID];
-    struct buf text = {0};
+    struct err err = {{0}};
+    int rc;
 
     if (!is_path(path)) {
         return iam_call_refuse_value(
@@ -114,34 +100,23 @@ bool iam_create(struct iam_call *c)
         return false;
     }
     strcpy(c->record.path, path);
-    rng_bytes(draw, sizeof draw);
-    for (size_t i = 0; i < IAM_ID; i++) {
-        c->record.id[i] = i >= 4 ? letters[draw[i] % 32] : c->kind->id[i];
-    }
     c->found.created_ms = c->r->time_ms;
-    iam_record_write(&c->record, &text);
-    if (text.len > META_USER_POLICY_MAX) {
-        buf_free(&text);
-        return iam_call_refuse(c, S3_LimitExceeded, "%s: too long", c->name);
-    }
-    c->kind->put(&c->r->command, c->row, true, text.data, text.len,
-                 c->r->time_ms);
-    buf_free(&text);
-    return give_name(c, c->name);
+    rc = identities_create(c->r, c->kind, c->row, &c->record, &err);
+    return is_named(c, c->name, rc, &err);
 }
 
 static bool rename_to(struct iam_call *c, const char *name)
 {
     char row[META_USER_MAX + 1];
+    struct err err = {{0}};
 
     if (!iam_call_row(c, c->kind, c->kind->new_name_field, name, row)) {
         return false;
     }
     c->kind->rename(&c->r->command, c->row, row);
-    if (!give_name(c, name)) {
+    if (!is_named(c, name, identities_propose_name(c->r, &err), &err)) {
         return false;
     }
-    buf_clear(&c->r->command);
     strcpy(c->row, row); /* its path is written there */
     c->name = name;
     return true;

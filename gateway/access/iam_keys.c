@@ -1,41 +1,59 @@
 /* Actions of the IAM API on access keys. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
+#include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/identities.h"
 #include "gateway/access/sts.h"
+#include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
-#include "store/identity/credentials.h"
 #include "store/store.h"
+
+/* The user that the call is about, as the rows of keys name it. */
+static const char *user_of(const struct iam_call *c)
+{
+    return strcmp(c->row, access_root_name(c->r->store)) == 0 ? META_ROOT_USER
+                                                              : c->row;
+}
+
+/* Returns false, after an error reply, unless @rc is 0. */
+static bool went_well(struct iam_call *c, int rc, const struct err *err)
+{
+    if (rc == ERR_NOT_FOUND) {
+        iam_call_refuse(c, S3_NoSuchEntity, "%s", err->text);
+    } else if (rc != 0) {
+        identities_reply_err(c->r, rc, err);
+    }
+    return rc == 0;
+}
 
 int iam_count_keys(struct iam_call *c, size_t *count, struct err *err)
 {
     struct meta_key *keys = NULL;
-    int rc = meta_keys(c->r->store->meta, c->row, &keys, count, err);
+    int rc = meta_keys(c->r->store->meta, user_of(c), &keys, count, err);
 
     if (rc == 0) {
-        mem_wipe(keys, *count * sizeof *keys);
-        free(keys);
+        meta_keys_free(keys, *count);
     }
     return rc;
 }
 
 bool iam_create_key(struct iam_call *c)
 {
-    char access_key[21], secret_key[41];
+    struct user_key key = {.inactive = false};
     struct err err = {{0}};
     size_t keys = 0;
     struct buf *b;
     int rc = iam_count_keys(c, &keys, &err);
 
-    if (strcmp(c->row, access_root_name(c->r->store)) == 0) {
+    if (strcmp(user_of(c), META_ROOT_USER) == 0) {
         return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: root's keys are configured on the server",
+                               "%s: root's keys are configured on the server, "
+                               "or made with `godwit key add root`",
                                c->action->name);
     }
     if (rc == 0 && keys >= IAM_LIST_MAX) {
@@ -44,91 +62,83 @@ bool iam_create_key(struct iam_call *c)
                                "");
     }
     if (rc == 0) {
-        credentials_draw(access_key, secret_key);
-        command_key_put(&c->r->command, c->row, access_key, secret_key,
-                        c->r->time_ms);
-        rc = request_propose_wait(c->r, NULL, &err);
-        buf_clear(&c->r->command);
+        rc = user_keys_add(c->r, c->row, "", "", &key, &err);
     }
-    if (rc != 0) {
-        mem_wipe(secret_key, sizeof secret_key);
-        reply_err(c->r, rc, &err);
+    if (!went_well(c, rc, &err)) {
+        user_key_free(&key);
         return false;
     }
     b = sts_begin(c->r, c->action->name);
     xml_open(b, "AccessKey");
     xml_text(b, "UserName", c->name);
-    xml_text(b, "AccessKeyId", access_key);
+    xml_text(b, "AccessKeyId", key.row.access_key);
     xml_text(b, "Status", "Active");
-    xml_text(b, "SecretAccessKey", secret_key);
+    xml_text(b, "SecretAccessKey", key.row.secret_key);
     xml_time(b, "CreateDate", c->r->time_ms);
     xml_close(b, "AccessKey");
     sts_end(c->r, c->action->name);
-    mem_wipe(secret_key, sizeof secret_key);
+    user_key_free(&key);
     return false;
 }
 
-/* Has the user the key AccessKeyId? False: a reply was made. */
-static bool find_key(struct iam_call *c)
+static int no_such_key(struct iam_call *c, struct err *err)
 {
-    const char *id = iam_call_arg(c, "AccessKeyId");
-    struct meta_key *keys = NULL;
-    size_t count = 0;
-    struct err err = {{0}};
-    bool found = false;
-    int rc = meta_keys(c->r->store->meta, c->row, &keys, &count, &err);
+    return err_set(err, ERR_NOT_FOUND,
+                   "The Access Key with id %.128s cannot be found.",
+                   iam_call_arg(c, "AccessKeyId"));
+}
 
-    if (rc != 0) {
-        reply_err(c->r, rc, &err);
-        return false;
-    }
-    for (size_t i = 0; i < count; i++) {
-        found = found || strcmp(keys[i].access_key, id) == 0;
-    }
-    mem_wipe(keys, count * sizeof *keys);
-    free(keys);
-    return found ||
-           iam_call_refuse(c, S3_NoSuchEntity,
-                           "The Access Key with id %s cannot be found.", id);
+/* Reads the key AccessKeyId, which must be the user's. */
+static int read_key(struct iam_call *c, struct user_key *key, struct err *err)
+{
+    int rc = user_keys_get(c->r, iam_call_arg(c, "AccessKeyId"), key, err);
+
+    return rc == ERR_NOT_FOUND ||
+                   (rc == 0 && strcmp(key->row.user, user_of(c)) != 0)
+               ? no_such_key(c, err)
+               : rc;
 }
 
 bool iam_delete_key(struct iam_call *c)
 {
+    struct user_key key;
     struct err err = {{0}};
-    int rc;
+    int rc = read_key(c, &key, &err);
 
-    if (!find_key(c)) {
-        return false;
+    if (rc == 0) {
+        rc = user_keys_remove(c->r, &key, &err);
     }
-    command_key_remove(&c->r->command, iam_call_arg(c, "AccessKeyId"));
-    rc = request_propose_wait(c->r, NULL, &err);
-    buf_clear(&c->r->command);
-    if (rc != 0) {
-        reply_err(c->r, rc, &err);
-        return false;
-    }
-    iam_list_remove(&c->record.inactive, iam_call_arg(c, "AccessKeyId"));
-    return true;
+    user_key_free(&key);
+    return went_well(c, rc, &err);
 }
 
 bool iam_update_key(struct iam_call *c)
 {
     const char *id = iam_call_arg(c, "AccessKeyId"),
                *status = iam_call_arg(c, "Status");
+    bool active = strcmp(status, "Active") == 0;
+    struct user_key key;
+    struct err err = {{0}};
+    int rc;
 
-    if (strcmp(status, "Active") != 0 && strcmp(status, "Inactive") != 0) {
+    if (!active && strcmp(status, "Inactive") != 0) {
         return iam_call_refuse_value(c, "status",
                                      "Member must be Active or Inactive");
     }
-    if (!find_key(c)) {
+    rc = read_key(c, &key, &err);
+    if (rc == 0 && strchr(c->row, '/') == NULL) {
+        rc = err_set(&err, ERR_DENIED, "%s: not allowed for the account itself",
+                     c->action->name);
+    }
+    if (rc == 0 && active && key.terms.disabled) {
+        key.terms.disabled = false;
+        rc = user_keys_change(c->r, &key, "", &err);
+    }
+    user_key_free(&key);
+    if (!went_well(c, rc, &err)) {
         return false;
     }
-    if (strchr(c->row, '/') == NULL) {
-        return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: not allowed for the account itself",
-                               c->action->name);
-    }
-    if (status[0] == 'A') {
+    if (active) {
         iam_list_remove(&c->record.inactive, id);
         return true;
     }
@@ -139,35 +149,80 @@ bool iam_update_key(struct iam_call *c)
 
 bool iam_list_keys(struct iam_call *c)
 {
-    struct meta_key *keys = NULL;
+    struct user_key *keys = NULL;
     size_t count = 0;
     struct err err = {{0}};
     struct buf *b;
-    int rc = meta_keys(c->r->store->meta, c->row, &keys, &count, &err);
 
-    if (rc != 0) {
-        reply_err(c->r, rc, &err);
+    if (!went_well(c, user_keys_list(c->r, user_of(c), &keys, &count, &err),
+                   &err)) {
         return false;
     }
     b = sts_begin(c->r, c->action->name);
     xml_open(b, "AccessKeyMetadata");
     for (size_t i = 0; i < count; i++) {
-        bool active =
-            iam_list_find(&c->record.inactive, keys[i].access_key) == NULL;
-        if (!iam_call_is_on_page(&c->page, keys[i].access_key)) {
+        const struct user_key *k = &keys[i];
+        bool active = !k->inactive &&
+                      !key_has_expired(k->terms.expires_ms, c->r->time_ms);
+        if (!iam_call_is_on_page(&c->page, k->row.access_key)) {
             continue;
         }
         xml_open(b, "member");
         xml_text(b, "UserName", c->name);
-        xml_text(b, "AccessKeyId", keys[i].access_key);
+        xml_text(b, "AccessKeyId", k->row.access_key);
         xml_text(b, "Status", active ? "Active" : "Inactive");
-        xml_time(b, "CreateDate", keys[i].created_ms);
+        xml_time(b, "CreateDate", k->row.created_ms);
         xml_close(b, "member");
     }
     xml_close(b, "AccessKeyMetadata");
     iam_call_end_page(&c->page, b);
     sts_end(c->r, c->action->name);
-    mem_wipe(keys, count * sizeof *keys);
-    free(keys);
+    user_keys_free(keys, count);
     return false;
+}
+
+/* Another account's key gets the same answer as one that does not exist. */
+bool iam_take_key_user(struct iam_call *c)
+{
+    const struct access_user *u = c->r->user;
+    char prefix[META_USER_MAX + 2];
+    struct user_key key;
+    struct err err = {{0}};
+    int rc = user_keys_get(c->r, iam_call_arg(c, "AccessKeyId"), &key, &err);
+
+    iam_call_prefix(c->r, prefix);
+    if (rc == 0 && strcmp(key.row.user, user_keys_caller(c->r)) == 0) {
+        strcpy(c->row, u->name);
+        c->name = u->short_name;
+    } else if (rc == 0 && text_starts(key.row.user, prefix) &&
+               key.row.user[strlen(prefix)] != '\0') {
+        strcpy(c->row, key.row.user);
+        c->name = c->row + strlen(prefix);
+    } else if (rc == 0 || (rc == ERR_NOT_FOUND && !u->root)) {
+        rc = no_such_key(c, &err);
+    }
+    user_key_free(&key);
+    return went_well(c, rc, &err);
+}
+
+bool iam_show_last_use(struct iam_call *c)
+{
+    struct user_key key;
+    struct err err = {{0}};
+
+    if (went_well(c, read_key(c, &key, &err), &err)) {
+        struct buf *b = sts_begin(c->r, c->action->name);
+        bool used = key.row.used_ms != 0;
+        xml_text(b, "UserName", c->name);
+        xml_open(b, "AccessKeyLastUsed");
+        if (used) {
+            xml_time(b, "LastUsedDate", key.row.used_ms);
+        }
+        xml_text(b, "ServiceName", used ? key.row.service : "N/A");
+        xml_text(b, "Region", used ? c->r->store->region : "N/A");
+        xml_close(b, "AccessKeyLastUsed");
+        sts_end(c->r, c->action->name);
+    }
+    user_key_free(&key);
+    return false; /* replied */
 }

@@ -4,7 +4,6 @@
  * What is attached is looked for where it could be, in all users, roles and
  * groups of the account: it stands in their records alone.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +11,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/identities.h"
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
@@ -20,7 +20,6 @@
 #include "store/identity/access.h"
 #include "store/store.h"
 
-#define NEWEST "newest"
 #define VERSION_NAME 24
 #define AWS_MARKER \
     '~' /* in a Marker, before names of AWS's: behind all others */
@@ -267,9 +266,6 @@ bool iam_delete_managed(struct iam_call *c)
 static bool add_version(struct iam_call *c, bool counts)
 {
     const char *text = iam_call_arg(c, "PolicyDocument");
-    const char *newest = iam_list_find(&c->record.about, NEWEST);
-    char number[VERSION_NAME], name[VERSION_NAME + 1], time[VERSION_NAME];
-    uint64_t n = 0;
 
     if (!iam_check_document(c, text)) {
         return false;
@@ -279,18 +275,7 @@ static bool add_version(struct iam_call *c, bool counts)
                                "A managed policy can have up to %s versions.",
                                "5");
     }
-    if (newest != NULL) {
-        text_u64(newest, &n);
-    }
-    snprintf(number, sizeof number, "%" PRIu64, n + 1);
-    snprintf(name, sizeof name, "v%s", number);
-    snprintf(time, sizeof time, "%" PRIu64, c->r->time_ms);
-    iam_list_put(&c->record.policies, name, text);
-    iam_list_put(&c->record.about, NEWEST, number);
-    iam_list_put(&c->record.about, name, time);
-    if (counts) {
-        iam_list_put(&c->record.about, IAM_DEFAULT, name);
-    }
+    identities_add_version(&c->record, text, counts, c->r->time_ms);
     return true;
 }
 
@@ -327,6 +312,7 @@ bool iam_default_version(struct iam_call *c)
 bool iam_delete_version(struct iam_call *c)
 {
     const char *name = iam_call_arg(c, "VersionId");
+    char original[sizeof IAM_ORIGINAL + VERSION_NAME];
 
     if (!iam_find_version(c)) {
         return false;
@@ -336,6 +322,8 @@ bool iam_delete_version(struct iam_call *c)
             c, S3_DeleteConflict, "%s",
             "Cannot delete the default version of a policy.");
     }
+    snprintf(original, sizeof original, IAM_ORIGINAL "%s", name);
+    iam_list_remove(&c->record.about, original);
     iam_list_remove(&c->record.about, name);
     return iam_list_remove(&c->record.policies, name);
 }
@@ -371,7 +359,7 @@ void iam_show_version(struct iam_call *c, struct buf *b)
     xml_open(b, "PolicyVersion");
     if (name[0] == '\0') {
         snprintf(newest, sizeof newest, "v%s",
-                 iam_list_find(&c->record.about, NEWEST));
+                 iam_list_find(&c->record.about, IAM_NEWEST));
         name = newest;
     } else {
         iam_call_show_document(b, "Document",

@@ -48,7 +48,9 @@ static bool lets_user_in(struct request *r, const struct iam_policy *trust,
     enum iam_effect effects[2];
 
     s3_judge(r, "sts:AssumeRole", arn, policies, 2, effects);
-    return effects[1] == IAM_ALLOW && may_be(r->user, effects[0], arn);
+    /* In the role, the key's own policy would no longer count. */
+    return r->user->key_policy == NULL && effects[1] == IAM_ALLOW &&
+           may_be(r->user, effects[0], arn);
 }
 
 static bool lets_token_in(struct request *r, const struct iam_policy *trust,

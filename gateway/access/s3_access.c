@@ -28,13 +28,20 @@
 /* What the own policy of who asks and that of the bucket say. */
 struct said {
     enum iam_effect own, of_bucket;
-    bool narrowed; /* the policy of its session does not allow it */
+    bool narrowed;  /* the policy of its session or key does not allow it */
+    bool forbidden; /* its own policy or one of those denies it */
 };
 
 /* NULL: nothing narrows what its user may. */
 static const struct iam_policy *session_policy(const struct request *r)
 {
     return r->session != NULL ? r->session->policy : NULL;
+}
+
+/* NULL: the key that signed, or that asked for the session, has none. */
+static const struct iam_policy *key_policy(const struct request *r)
+{
+    return r->user != NULL ? r->user->key_policy : NULL;
 }
 
 static struct said judge(const struct request *r, const struct access_bucket *b,
@@ -44,12 +51,18 @@ static struct said judge(const struct request *r, const struct access_bucket *b,
         r->user != NULL ? r->user->policy : NULL,
         b != NULL ? b->policy : NULL,
         session_policy(r),
+        key_policy(r),
     };
-    enum iam_effect effects[3];
+    enum iam_effect effects[4];
 
-    s3_judge(r, action, resource, policies, 3, effects);
-    return (struct said){effects[0], effects[1],
-                         policies[2] != NULL && effects[2] != IAM_ALLOW};
+    s3_judge(r, action, resource, policies, 4, effects);
+    return (struct said){
+        .own = effects[0],
+        .of_bucket = effects[1],
+        .narrowed = (policies[2] != NULL && effects[2] != IAM_ALLOW) ||
+                    (policies[3] != NULL && effects[3] != IAM_ALLOW),
+        .forbidden = effects[0] == IAM_DENY || effects[2] == IAM_DENY ||
+                     effects[3] == IAM_DENY};
 }
 
 /* Does one of them ask for the tags of an object that is there? */
@@ -58,7 +71,8 @@ static bool asks_for_tags(const struct request *r,
 {
     return (r->user != NULL && iam_asks_for_tags(r->user->policy)) ||
            (b != NULL && iam_asks_for_tags(b->policy)) ||
-           iam_asks_for_tags(session_policy(r));
+           iam_asks_for_tags(session_policy(r)) ||
+           iam_asks_for_tags(key_policy(r));
 }
 
 static bool is_about_policy(const char *action)
@@ -530,18 +544,58 @@ static bool own_policy_allows(struct request *r, const char *action,
     return good;
 }
 
+bool s3_require_full_key(struct request *r)
+{
+    if (key_policy(r) == NULL) {
+        return true;
+    }
+    r->rule = AUDIT_BY_SESSION_POLICY;
+    reply_error(r, S3_AccessDenied,
+                "a key with a policy of its own cannot change users, keys or "
+                "their permissions, or obtain other credentials");
+    return false;
+}
+
+/* Does this request below /-/ give out credentials or permissions? A copy of
+ * the catalogue holds all secret keys, and a server that joins gets one. */
+static bool gives_rights(const struct request *r)
+{
+    static const char *const paths[] = {"/-/users",   "/-/keys",
+                                        "/-/groups",  "/-/providers",
+                                        "/-/devices", "/-/tokens"};
+    bool reads =
+        strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0] && !reads; i++) {
+        if (text_starts(r->path, paths[i])) {
+            return true;
+        }
+    }
+    return r->op == S3_OP_AdminCatalogue;
+}
+
+bool s3_is_forbidden(const struct request *r, const char *action)
+{
+    return judge(r, NULL, action, "*").forbidden;
+}
+
+bool s3_may_administer(struct request *r, const char *action)
+{
+    if (r->user != NULL && r->user->confined) { /* whatever its policies say */
+        r->rule = AUDIT_BY_NOBODY;
+        return false;
+    }
+    return own_policy_allows(r, action, "*", is_root(r), AUDIT_BY_ROOT);
+}
+
 /* Below /-/: root, and whose policy allows "godwit:" and the operation. */
 static bool authorize_admin(struct request *r)
 {
     char action[64];
 
     snprintf(action, sizeof action, "godwit:%s", s3_operation(r->op)->name);
-    if (r->user != NULL && r->user->confined) { /* whatever its policies say */
-        r->rule = AUDIT_BY_NOBODY;
-        return deny(r, action, "this cluster");
-    }
-    return own_policy_allows(r, action, "*", is_root(r), AUDIT_BY_ROOT) ||
-           deny(r, action, "this cluster");
+    return (s3_may_administer(r, action) || deny(r, action, "this cluster")) &&
+           (!gives_rights(r) || s3_require_full_key(r));
 }
 
 bool s3_require_service(struct request *r, const char *action,
@@ -571,7 +625,7 @@ bool s3_require_new(struct request *r, const char *action)
  * bucket to be let in. */
 static bool judge_missing(struct request *r)
 {
-    if (is_root(r) && session_policy(r) == NULL &&
+    if (is_root(r) && session_policy(r) == NULL && key_policy(r) == NULL &&
         request_header(r, EXPECTED_OWNER) == NULL) {
         r->consent = S3_BY_ASKER;
         r->rule = AUDIT_BY_ROOT;
@@ -758,7 +812,7 @@ bool s3_authorize_session(struct request *r)
         return false;
     }
     snprintf(action, sizeof action, "sts:%s", name);
-    if (judge(r, NULL, action, r->user->arn).own == IAM_DENY) {
+    if (judge(r, NULL, action, r->user->arn).forbidden) {
         r->rule = AUDIT_BY_USER_POLICY;
         return deny(r, action, r->user->arn);
     }

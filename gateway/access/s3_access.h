@@ -5,6 +5,9 @@
  * keeps anybody out: an explicit Deny binds root and owners too, but for the
  * operations on the policy itself, so that nobody locks himself out.
  *
+ * The policy of a session, and that of an access key, only narrow: each must
+ * allow the request as well, even for root.
+ *
  * An access control list lets in, too, whom it names; that of a bucket before
  * anything is read, that of an object when it was (s3_object_allowed). So an
  * operation that an object's list could allow goes ahead until its row was
@@ -59,7 +62,17 @@ bool s3_authorize_session(struct request *r);
  * Who has no policy of its own may. False: a reply was made. */
 bool s3_require_service(struct request *r, const char *action,
                         const char *resource);
-/* The same of what concerns all buckets, or one that is to be made. */
+/* Returns true if the caller may do @action, such as "godwit:Status", to the
+ * cluster. It sends no reply. */
+bool s3_may_administer(struct request *r, const char *action);
+/* Returns true if a policy of the caller has a Deny for that @action. */
+bool s3_is_forbidden(const struct request *r, const char *action);
+/* Call it before anything that gives out credentials or permissions. Returns
+ * false, after an error reply, if the caller's key has a policy of its own,
+ * which it could otherwise escape. */
+bool s3_require_full_key(struct request *r);
+/* As s3_require_service, of what concerns all buckets, or one that is to be
+ * made. */
 bool s3_require_new(struct request *r, const char *action);
 /* May it do @action ("s3:GetObject") to an object (@key NULL: to the bucket)?
  * For operations that touch more than their target. */

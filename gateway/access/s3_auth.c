@@ -18,6 +18,7 @@
 #include "gateway/http/s3_router.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
+#include "store/identity/key_use.h"
 #include "store/identity/session.h"
 
 #define EVERYWHERE "us-east-1" /* the region of what has none */
@@ -96,12 +97,14 @@ static enum s3_error judge_session(const struct request *r,
                       : S3_OK;
 }
 
-/* From here on who asks is the role of its session. False: it is gone. */
+/* From here on who asks is the role of its session. Returns false if the role
+ * is gone, or if the key that took it has since got a policy of its own. */
 static bool take_role(struct request *r)
 {
     struct access_user *role;
 
-    if (access_role(r->store, r->session->claims.role, &role, NULL) != 0) {
+    if (r->user->key_policy != NULL ||
+        access_role(r->store, r->session->claims.role, &role, NULL) != 0) {
         return false;
     }
     access_user_free(r->user);
@@ -166,6 +169,26 @@ static const char *secret_of(struct request *r, const char *token)
         reply_err(r, rc, &err);
     }
     return rc != 0 ? NULL : r->user->secret_key;
+}
+
+/* Is it to an API for administration, which takes only version 4? */
+static bool is_administration(const struct request *r)
+{
+    return request_is_admin(r);
+}
+
+/* Call it when the signature is good. Returns true. */
+static bool note_use(struct request *r)
+{
+    const char *service = is_administration(r)         ? "godwit"
+                          : r->auth.service[0] != '\0' ? r->auth.service
+                                                       : "s3";
+
+    if (r->session == NULL) {
+        key_use_note(r->store, r->user, r->auth.access_key, service,
+                     r->time_ms);
+    }
+    return true;
 }
 
 /* A parameter that stands for a header: so SDKs presign what they would have
@@ -277,7 +300,7 @@ static bool verify(struct request *r, const struct sigv4_request *s,
     sigv4_keys_get(r->gateway->keys, r->auth.access_key, secret, r->auth.date,
                    r->auth.region, r->auth.service, r->signing_key);
     status = judge_signature(r, s, err);
-    return (status == SIGV4_OK || refuse(r, status, err)) &&
+    return (status == SIGV4_OK || refuse(r, status, err)) && note_use(r) &&
            (!r->auth.presigned || take_headers(r));
 }
 
@@ -354,7 +377,8 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
     }
     status = sigv2_verify(s, &auth, r->by_host ? r->bucket : NULL, secret,
                           r->time_ms, &err);
-    return (status == SIGV4_OK || refuse(r, status, &err)) && take_payload(r);
+    return (status == SIGV4_OK || refuse(r, status, &err)) && note_use(r) &&
+           take_payload(r);
 }
 
 bool s3_authenticate(struct request *r)
@@ -366,8 +390,7 @@ bool s3_authenticate(struct request *r)
                               .header_count = r->header_count};
     struct err err = {{0}};
     enum sigv4_status status;
-
-    bool ours = request_is_admin(r); /* bodies are signed there */
+    bool ours = is_administration(r);
 
     if (!ours && sigv2_is(&s)) {
         return authenticate_v2(r, &s);
@@ -514,7 +537,7 @@ bool s3_authenticate_form_v2(struct request *r, const char *policy,
         reply_error(r, S3_SignatureDoesNotMatch, NULL);
         return false;
     }
-    return true;
+    return note_use(r);
 }
 
 bool s3_authenticate_form(struct request *r, const char *policy,
@@ -552,5 +575,5 @@ bool s3_authenticate_form(struct request *r, const char *policy,
         reply_error(r, S3_SignatureDoesNotMatch, NULL);
         return false;
     }
-    return true;
+    return note_use(r);
 }

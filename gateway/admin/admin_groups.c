@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "gateway/access/identities.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_group.h"
@@ -75,6 +76,23 @@ static void change(struct request *r, const char *what)
     }
 }
 
+/* Proposes r->command, which creates the group @name. */
+static void create_group(struct request *r, const char *name)
+{
+    struct err err = {{0}};
+    int rc = identities_propose_name(r, &err);
+
+    if (rc == ERR_EXISTS) {
+        reply_error(r, S3_PreconditionFailed,
+                    "%s: is there already, in any case", name);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_str(&r->reply_body, "{}\n");
+    }
+}
+
 /* ?name; false: a reply was made. */
 static bool named(struct request *r, const char **name)
 {
@@ -95,6 +113,7 @@ static bool named(struct request *r, const char **name)
 void admin_group_put(struct request *r)
 {
     const struct buf *policy = &r->document;
+    bool create = request_param(r, "update") == NULL;
     struct iam_policy *read = NULL;
     struct err err = {{0}};
     const char *name;
@@ -113,9 +132,13 @@ void admin_group_put(struct request *r)
         return;
     }
     iam_free(read);
-    command_group_put(&r->command, name, request_param(r, "update") == NULL,
-                      policy->data, policy->len, r->time_ms);
-    change(r, name);
+    command_group_put(&r->command, name, create, policy->data, policy->len,
+                      r->time_ms);
+    if (create) {
+        create_group(r, name);
+    } else {
+        change(r, name);
+    }
 }
 
 /* Also of a group of an account (iam_record.h): ACCOUNT/NAME. */

@@ -3,118 +3,308 @@
  * path.
  */
 #include <ctype.h>
+#include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "gateway/access/identities.h"
+#include "gateway/access/user_keys.h"
 #include "gateway/admin/admin.h"
-#include "gateway/gateway_internal.h"
+#include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_user.h"
-#include "policy/iam.h"
 #include "policy/json_tree.h"
 #include "store/documents/owner_id.h"
-#include "store/identity/access.h"
-#include "store/identity/credentials.h"
-#include "store/identity/session_token.h"
+#include "store/store.h"
+
+#define INLINE_POLICY "default" /* what --policy is called in the IAM API */
+#define OLD_FOR "7d"            /* how long a rotated key lasts by default */
+#define LIFETIME_MAX_MS ((uint64_t)36500 * 86400 * 1000) /* stays a date */
+
+static void reply_done(struct request *r, int rc, const struct err *err)
+{
+    if (rc != 0) {
+        identities_reply_err(r, rc, err);
+    } else {
+        reply_json(r);
+        buf_str(&r->reply_body, "{}\n");
+    }
+}
 
 /* ---- showing ---- */
 
-static void user_json(struct buf *b, const struct meta_user *u)
+/* Appends the members "name", "account" and "canonical_id" of the user @row. */
+static void put_names(struct request *r, const char *row, struct buf *b)
 {
-    char id[65];
+    char *account = mem_strndup(row, strcspn(row, "/")), id[65];
 
-    owner_id(u->name, id);
-    buf_char(b, '{');
-    put_json_member(b, "name", u->name, false);
+    owner_id(account[0] != '\0' ? account : access_root_name(r->store), id);
+    put_json_member(b, "name", row, false);
+    put_json_member(b, "account",
+                    account[0] == '\0'                 ? USAGE_ROOT
+                    : strcmp(account, USAGE_ROOT) == 0 ? USAGE_USER_ROOT
+                                                       : account,
+                    false);
     put_json_member(b, "canonical_id", id, false);
-    put_json_u64(b, "created_ms", u->created_ms, false);
-    put_json_member(b, "policy", u->policy != NULL ? u->policy : "", true);
+    free(account);
+}
+
+/* All users, or with ?name the one that a person means by it. */
+void admin_users(struct request *r)
+{
+    const char *name = request_param(r, "name"), *comma = "";
+    struct buf *b = &r->reply_body;
+    struct meta_user *users = NULL;
+    char row[META_USER_MAX + 1];
+    size_t count = 0;
+    struct err err = {{0}};
+    int rc;
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    rc = name != NULL ? identities_find_user(r, name, row, &err) : 0;
+    if (rc == 0) {
+        rc = meta_users(r->store->meta, &users, &count, &err);
+    }
+    if (rc != 0) {
+        identities_reply_err(r, rc, &err);
+        return;
+    }
+    reply_json(r);
+    buf_str(b, "{\"users\":[");
+    for (const struct meta_user *u = users; count > 0 && u < users + count;
+         u++) {
+        if (name == NULL || strcmp(row, u->name) == 0) {
+            buf_printf(b, "%s{", comma);
+            put_names(r, u->name, b);
+            put_json_u64(b, "created_ms", u->created_ms, false);
+            put_json_member(b, "policy", u->policy != NULL ? u->policy : "",
+                            true);
+            buf_char(b, '}');
+            comma = ",";
+        }
+    }
+    buf_str(b, "]}\n");
+    iam_call_free_rows(users, count);
+}
+
+static void put_key(const struct request *r, const struct user_key *k,
+                    struct buf *b)
+{
+    const struct key_terms *t = &k->terms;
+
+    buf_str(b, b->len > 0 ? ",{" : "{");
+    put_json_member(b, "access_key", k->row.access_key, false);
+    put_json_member(b, "user", k->row.user, false);
+    put_json_member(b, "state",
+                    key_has_expired(t->expires_ms, r->time_ms) ? "expired"
+                    : k->inactive                              ? "disabled"
+                                                               : "active",
+                    false);
+    put_json_member(b, "key_policy", t->policy != NULL ? t->policy : "", false);
+    put_json_u64(b, "expires_ms", t->expires_ms, false);
+    put_json_u64(b, "used_ms", k->row.used_ms, false);
+    put_json_u64(b, "created_ms", k->row.created_ms, true);
     buf_char(b, '}');
 }
 
-void admin_users(struct request *r)
+static int put_keys(struct request *r, const char *user, struct buf *b,
+                    struct err *err)
+{
+    struct user_key *keys = NULL;
+    size_t count = 0;
+    int rc = user_keys_list(r, user, &keys, &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        put_key(r, &keys[i], b);
+    }
+    user_keys_free(keys, count);
+    return rc;
+}
+
+static int put_all_keys(struct request *r, struct buf *b, struct err *err)
 {
     struct meta_user *users = NULL;
     size_t count = 0;
-    struct err err = {{0}};
-    int rc;
+    int rc = put_keys(r, META_ROOT_USER, b, err);
 
-    if (!admin_is_ready(r)) {
-        return;
+    if (rc == 0) {
+        rc = meta_users(r->store->meta, &users, &count, err);
     }
-    rc = meta_users(r->store->meta, &users, &count, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"users\":[");
-    for (size_t i = 0; i < count; i++) {
-        if (i > 0) {
-            buf_char(&r->reply_body, ',');
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (strchr(users[i].name, ':') == NULL) { /* roles have no keys */
+            rc = put_keys(r, users[i].name, b, err);
+            rc = rc == ERR_NOT_FOUND ? 0 : rc; /* it was removed meanwhile */
         }
-        user_json(&r->reply_body, &users[i]);
-        meta_user_free(&users[i]);
     }
-    buf_str(&r->reply_body, "]}\n");
-    free(users);
+    iam_call_free_rows(users, count);
+    return rc;
 }
 
-/* Of ?user=NAME; never the secrets. */
+/* Of ?user=NAME, or with ?all of everybody; never the secrets. */
 void admin_keys(struct request *r)
 {
     const char *user = request_param(r, "user");
-    struct meta_user owner = {.created_ms = 0};
-    struct meta_key *keys = NULL;
-    size_t count = 0;
+    char row[META_USER_MAX + 1];
+    struct buf keys = {0};
     struct err err = {{0}};
     int rc;
 
     if (!admin_is_ready(r)) {
         return;
     }
-    if (user == NULL) {
-        reply_error(r, S3_InvalidArgument, "user: whose keys?");
-        return;
-    }
-    rc = meta_user_get(r->store->meta, user, &owner, &err);
-    meta_user_free(&owner);
-    if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%.64s: there is no such user", user);
-        return;
-    }
-    if (rc == 0) {
-        rc = meta_keys(r->store->meta, user, &keys, &count, &err);
+    if (user != NULL) {
+        rc = identities_find_user(r, user, row, &err);
+        rc = rc == 0 ? put_keys(r, row, &keys, &err) : rc;
+    } else if (request_param(r, "all") != NULL) {
+        rc = put_all_keys(r, &keys, &err);
+    } else {
+        rc = err_set(&err, ERR_BAD_INPUT, "user: whose keys?");
     }
     if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+        identities_reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_str(&r->reply_body, "{\"keys\":[");
+        buf_append(&r->reply_body, keys.data, keys.len);
+        buf_str(&r->reply_body, "]}\n");
     }
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"keys\":[");
-    for (size_t i = 0; i < count; i++) {
-        buf_str(&r->reply_body, i > 0 ? ",{" : "{");
-        put_json_member(&r->reply_body, "access_key", keys[i].access_key,
-                        false);
-        put_json_u64(&r->reply_body, "created_ms", keys[i].created_ms, true);
-        buf_char(&r->reply_body, '}');
-    }
-    buf_str(&r->reply_body, "]}\n");
-    mem_wipe(keys, count * sizeof *keys);
-    free(keys);
+    buf_free(&keys);
 }
 
-/* ---- making ---- */
+/* The secret is shown only this once. @old is the key that it replaces. */
+static void reply_new_key(struct request *r, const struct user_key *key,
+                          const struct user_key *old)
+{
+    struct buf *b = &r->reply_body;
+
+    reply_json(r);
+    buf_char(b, '{');
+    put_names(r, key->row.user, b);
+    if (key->terms.expires_ms != 0) {
+        put_json_u64(b, "expires_ms", key->terms.expires_ms, false);
+    }
+    if (old != NULL) {
+        put_json_u64(b, "old_expires_ms", old->terms.expires_ms, false);
+    }
+    put_json_member(b, "access_key", key->row.access_key, false);
+    put_json_member(b, "secret_key", key->row.secret_key, true);
+    buf_str(b, "}\n");
+}
+
+/* ---- the body of a POST ---- */
 
 /* Texts of the body's members; "" for none. */
 struct asked {
     struct json_tree *tree;
-    const char *name, *access_key, *secret_key, *policy;
-    bool has_policy;
+    const char *name, *access_key, *secret_key, *policy, *account, *attach;
+    const char *key_policy, *expires, *rotate, *old_for;
 };
+
+enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
+#define RELEASED (NEW_USER | USER_POLICY | NEW_KEY)
+#define MEMBER(name, forms)                        \
+    {                                              \
+#name, offsetof(struct asked, name), forms \
+    }
+
+static const struct {
+    const char *name;
+    size_t offset;
+    unsigned forms; /* in which it may have a value */
+} members[] = {
+    MEMBER(name, RELEASED),
+    MEMBER(access_key, RELEASED | ROTATION),
+    MEMBER(secret_key, RELEASED | ROTATION),
+    MEMBER(policy, NEW_USER | USER_POLICY),
+    MEMBER(account, NEW_USER),
+    MEMBER(attach, NEW_USER),
+    MEMBER(key_policy, NEW_KEY),
+    MEMBER(expires, NEW_KEY | ROTATION),
+    MEMBER(rotate, ROTATION),
+    MEMBER(old_for, ROTATION),
+};
+#define MEMBERS (sizeof members / sizeof members[0])
+
+static const char **member_at(struct asked *a, size_t i)
+{
+    return (const char **)(void *)((char *)a + members[i].offset);
+}
+
+static int take_member(struct asked *a, const struct json_node *m,
+                       enum form form, struct err *err)
+{
+    for (size_t i = 0; i < MEMBERS && m->name != NULL; i++) {
+        if (strcmp(m->name, members[i].name) != 0 || m->kind != JSON_STRING) {
+            continue;
+        }
+        *member_at(a, i) = m->text;
+        return (members[i].forms & form) != 0 || m->text[0] == '\0'
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT,
+                             "body: %s has no meaning in this request",
+                             m->name);
+    }
+    return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known",
+                   m->name != NULL ? m->name : "an item");
+}
+
+/* Returns false if an error reply was sent. */
+static bool check_policy(struct request *r, const char *text)
+{
+    struct iam_policy *policy = NULL;
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (strlen(text) > META_USER_POLICY_MAX) {
+        rc = err_set(&err, ERR_LIMIT, "over %d bytes", META_USER_POLICY_MAX);
+    } else if (text[0] != '\0') {
+        rc = iam_read(IAM_IDENTITY, NULL, text, strlen(text), &policy, &err);
+    }
+    if (rc != 0) {
+        reply_error(r, S3_MalformedPolicy, "policy: %s", err.text);
+    }
+    iam_free(policy);
+    return rc == 0;
+}
+
+/* Returns false if an error reply was sent. Free a->tree in any case. */
+static bool read_asked(struct request *r, enum form form, struct asked *a)
+{
+    struct err err = {{0}};
+    int rc;
+
+    a->tree = NULL;
+    for (size_t i = 0; i < MEMBERS; i++) {
+        *member_at(a, i) = "";
+    }
+    if (!admin_is_ready(r)) {
+        return false;
+    }
+    rc = json_tree_read(r->document.data, r->document.len, &a->tree, &err);
+    if (rc == 0) {
+        const struct json_node *root = json_tree_root(a->tree);
+        if (form == NEW_KEY && json_tree_member(root, "rotate") != NULL) {
+            form = ROTATION;
+        }
+        for (const struct json_node *m = root->first; m != NULL && rc == 0;
+             m = m->next) {
+            rc = take_member(a, m, form, &err);
+        }
+    }
+    if (rc != 0) {
+        reply_error(r, S3_InvalidArgument, "%s", err.text);
+        return false;
+    }
+    return check_policy(r, a->policy) && check_policy(r, a->key_policy);
+}
+
+/* ---- users ---- */
 
 bool admin_is_user_name(const char *s)
 {
@@ -128,218 +318,309 @@ bool admin_is_user_name(const char *s)
     return len > 0 && len <= ACCESS_NAME_MAX;
 }
 
-static bool is_key(const char *s, size_t min, size_t max)
+/* Checks the name of an account, or a name that may also be ACCOUNT/NAME. */
+static int check_name(struct request *r, const char *name, bool or_member,
+                      struct err *err)
 {
-    size_t len = strlen(s);
+    const char *slash = or_member ? strchr(name, '/') : NULL;
 
-    for (const char *p = s; *p != '\0'; p++) {
-        if (*p <= ' ' || *p > '~') {
-            return false;
-        }
+    if (!admin_is_user_name(slash != NULL ? slash + 1 : name)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: 1 to %d letters, digits and any of +=,.@_-$",
+                       ACCESS_NAME_MAX);
     }
-    return len >= min && len <= max;
+    return access_is_root(r->store, name)
+               ? err_set(err, ERR_BAD_INPUT, "name: is root's")
+               : 0;
 }
 
-static bool judge_asked(struct request *r, const struct asked *a)
+static int add_account(struct request *r, const struct asked *a,
+                       char row[META_USER_MAX + 1], struct err *err)
 {
-    struct iam_policy *policy = NULL;
-    struct err err = {{0}};
+    int rc = check_name(r, a->name, false, err);
 
-    if (!admin_is_user_name(a->name)) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: 1 to %d letters, digits and any of +=,.@_-$",
-                    ACCESS_NAME_MAX);
-        return false;
+    if (rc == 0 && a->attach[0] != '\0') {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "attach: is for a user within an account; name one");
     }
-    if (access_is_root(r->store, a->name)) {
-        reply_error(r, S3_InvalidArgument, "name: is root's");
-        return false;
+    if (rc != 0) {
+        return rc;
     }
-    if ((a->access_key[0] != '\0') != (a->secret_key[0] != '\0')) {
-        reply_error(r, S3_InvalidArgument,
-                    "access key and secret key go together");
-        return false;
-    }
-    if (a->access_key[0] != '\0' &&
-        (!is_key(a->access_key, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX) ||
-         strchr(a->access_key, '/') != NULL)) {
-        reply_error(r, S3_InvalidArgument,
-                    "access key: %d to %d characters without blanks and '/'",
-                    META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
-        return false;
-    }
-    if (session_key_is(a->access_key)) {
-        reply_error(r, S3_InvalidArgument,
-                    "access key: " SESSION_KEY_PREFIX
-                    "... are of temporary credentials");
-        return false;
-    }
-    if (a->secret_key[0] != '\0' &&
-        !is_key(a->secret_key, META_SECRET_KEY_MIN, META_SECRET_KEY_MAX)) {
-        reply_error(r, S3_InvalidArgument,
-                    "secret key: %d to %d characters without blanks",
-                    META_SECRET_KEY_MIN, META_SECRET_KEY_MAX);
-        return false;
-    }
-    if (access_is_root(r->store, a->access_key) ||
-        strcmp(a->access_key, CONTROL_KEY) == 0) {
-        reply_error(r, S3_PreconditionFailed, "access key: is taken");
-        return false;
-    }
-    if (a->policy[0] != '\0' &&
-        iam_read(IAM_IDENTITY, NULL, a->policy, strlen(a->policy), &policy,
-                 &err) != 0) {
-        reply_error(r, S3_MalformedPolicy, "policy: %s", err.text);
-        return false;
-    }
-    iam_free(policy);
-    return true;
+    strcpy(row, a->name);
+    command_user_put(&r->command, row, true, a->policy, strlen(a->policy),
+                     r->time_ms);
+    rc = identities_propose_name(r, err);
+    return rc == ERR_EXISTS
+               ? err_set(err, rc, "%s: is there already, in any case", row)
+               : rc;
 }
 
-/* Read and judge the body; false: a reply was made. free a->tree. */
-static bool read_asked(struct request *r, struct asked *a)
-{
-    const struct {
-        const char *name;
-        const char **to;
-    } known[] = {{"name", &a->name},
-                 {"access_key", &a->access_key},
-                 {"secret_key", &a->secret_key},
-                 {"policy", &a->policy}};
-    struct err err = {{0}};
-
-    *a = (struct asked){NULL, "", "", "", "", false};
-    if (!admin_is_ready(r)) {
-        return false;
-    }
-    if (json_tree_read(r->document.data, r->document.len, &a->tree, &err) !=
-        0) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-        return false;
-    }
-    for (const struct json_node *m = json_tree_root(a->tree)->first; m != NULL;
-         m = m->next) {
-        const char **to = NULL;
-        for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-            if (m->name != NULL && strcmp(m->name, known[i].name) == 0) {
-                to = known[i].to;
-            }
-        }
-        if (to == NULL || m->kind != JSON_STRING) {
-            reply_error(r, S3_InvalidArgument, "body: %.64s is not known",
-                        m->name != NULL ? m->name : "an item");
-            return false;
-        }
-        *to = m->text;
-        a->has_policy = a->has_policy || to == &a->policy;
-    }
-    return judge_asked(r, a);
-}
-
-/* A key that was given, or a fresh one; shown once. */
-static void add_key(struct request *r, const struct asked *a)
-{
-    char access_key[21], secret_key[41];
-    const char *access = a->access_key, *secret = a->secret_key;
-
-    if (access[0] == '\0') {
-        credentials_draw(access_key, secret_key);
-        access = access_key;
-        secret = secret_key;
-    }
-    command_key_put(&r->command, a->name, access, secret, r->time_ms);
-    if (admin_propose(r, a->name)) {
-        char id[65];
-        owner_id(a->name, id);
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_member(&r->reply_body, "name", a->name, false);
-        put_json_member(&r->reply_body, "canonical_id", id, false);
-        put_json_member(&r->reply_body, "access_key", access, false);
-        put_json_member(&r->reply_body, "secret_key", secret, true);
-        buf_str(&r->reply_body, "}\n");
-    }
-    mem_wipe(secret_key, sizeof secret_key);
-}
-
-/* Is somebody else's key asked for? Judged before the user is made, so that a
- * refusal leaves nothing; a race makes a user without a key. */
-static bool key_is_free(struct request *r, const char *access_key)
+/* Finds what the rows of the account @shown begin with. */
+static int find_account(struct request *r, const char *shown,
+                        const char **account, struct err *err)
 {
     struct meta_user user = {.policy = NULL};
-    struct meta_key key;
-    int rc = access_key[0] == '\0' ? ERR_NOT_FOUND
-                                   : meta_key_local(r->store->meta, access_key,
-                                                    &key, &user, NULL);
+    int rc;
 
-    mem_wipe(&key, sizeof key);
-    meta_user_free(&user);
-    if (rc == 0) {
-        reply_error(r, S3_PreconditionFailed, "access key: is taken");
+    if (strcmp(shown, USAGE_ROOT) == 0) {
+        *account = "";
+        return 0;
     }
-    return rc != 0;
+    *account = strcmp(shown, USAGE_USER_ROOT) == 0 ? USAGE_ROOT : shown;
+    rc = admin_is_user_name(*account)
+             ? meta_user_get(r->store->meta, *account, &user, err)
+             : ERR_NOT_FOUND;
+    meta_user_free(&user);
+    return rc == ERR_NOT_FOUND
+               ? err_set(err, rc, "account: there is no account \"%.64s\"",
+                         shown)
+               : rc;
+}
+
+static int set_inline(struct iam_record *record, void *asked, struct err *err)
+{
+    const struct asked *a = asked;
+
+    iam_list_remove(&record->policies, INLINE_POLICY);
+    return a->policy[0] == '\0' ||
+                   iam_list_put(&record->policies, INLINE_POLICY, a->policy)
+               ? 0
+               : err_set(err, ERR_LIMIT, "policy: the user has too many");
+}
+
+static int add_member(struct request *r, struct asked *a,
+                      char row[META_USER_MAX + 1], struct err *err)
+{
+    struct iam_record record = {.path = ""};
+    char *names = mem_strdup(a->attach), *rest = names, *name;
+    char arn[ACCESS_ARN_MAX];
+    const char *account;
+    int rc = find_account(r, a->account, &account, err);
+
+    if (rc == 0) {
+        rc = identities_row(&iam_users, account, a->name, row, err);
+    }
+    while (rc == 0 && (name = strtok_r(rest, ",", &rest)) != NULL) {
+        rc = identities_policy_arn(r, account, name, arn, err);
+        if (rc == 0 && !iam_list_put(&record.attached, arn, "")) {
+            rc = err_set(err, ERR_LIMIT, "attach: too many policies");
+        }
+    }
+    if (rc == 0) {
+        rc = set_inline(&record, a, err);
+    }
+    if (rc == 0) {
+        rc = identities_create(r, &iam_users, row, &record, err);
+    }
+    iam_record_free(&record);
+    free(names);
+    return rc;
+}
+
+/* The key is checked first, so that a refusal leaves no user behind. */
+static void add_user(struct request *r, struct asked *a)
+{
+    struct user_key key = {.inactive = false};
+    char row[META_USER_MAX + 1];
+    struct err err = {{0}};
+    int rc = user_keys_check(r, a->access_key, a->secret_key, &err);
+
+    if (rc == 0) {
+        rc = a->account[0] != '\0' ? add_member(r, a, row, &err)
+                                   : add_account(r, a, row, &err);
+    }
+    if (rc == 0) {
+        rc = user_keys_add(r, row, a->access_key, a->secret_key, &key, &err);
+    }
+    if (rc == 0) {
+        reply_new_key(r, &key, NULL);
+    } else {
+        identities_reply_err(r, rc, &err);
+    }
+    user_key_free(&key);
+}
+
+static int set_policy(struct request *r, struct asked *a, struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    int rc = check_name(r, a->name, true, err);
+
+    if (rc == 0) {
+        rc = identities_find_user(r, a->name, row, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp(row, META_ROOT_USER) == 0) {
+        return err_set(err, ERR_NOT_FOUND, "name: root has no policy");
+    }
+    if (strchr(row, '/') != NULL) {
+        return identities_change(r, &iam_users, row, set_inline, a, err);
+    }
+    command_user_put(&r->command, row, false, a->policy, strlen(a->policy),
+                     r->time_ms);
+    return identities_propose(r, err);
 }
 
 /* A new user with a key; or, with ?update, another policy. */
 void admin_user_put(struct request *r)
 {
     bool update = request_param(r, "update") != NULL;
+    struct err err = {{0}};
     struct asked a;
 
-    if (read_asked(r, &a) && (update || key_is_free(r, a.access_key))) {
-        command_user_put(&r->command, a.name, !update, a.policy,
-                         strlen(a.policy), r->time_ms);
-        if (admin_propose(r, a.name)) {
-            if (update) {
-                reply_json(r);
-                buf_str(&r->reply_body, "{}\n");
-            } else {
-                add_key(r, &a);
-            }
+    if (read_asked(r, update ? USER_POLICY : NEW_USER, &a)) {
+        if (update) {
+            reply_done(r, set_policy(r, &a, &err), &err);
+        } else {
+            add_user(r, &a);
         }
     }
     json_tree_free(a.tree);
 }
 
-void admin_key_put(struct request *r)
-{
-    struct asked a;
-
-    if (read_asked(r, &a)) {
-        add_key(r, &a);
-    }
-    json_tree_free(a.tree);
-}
-
-/* ---- removing ---- */
-
 /* Also of a user or role of an account (iam_record.h): ACCOUNT/NAME. */
 void admin_user_remove(struct request *r)
 {
     const char *name = request_param(r, "name");
+    char row[META_USER_MAX + 1];
+    struct err err = {{0}};
+    int rc;
 
     if (name == NULL || name[0] == '\0' || strlen(name) > META_USER_MAX) {
         reply_error(r, S3_InvalidArgument, "name: which user?");
         return;
     }
-    command_user_remove(&r->command, name);
-    if (admin_propose(r, name)) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
+    rc = identities_find_user(r, name, row, &err);
+    if (rc == 0) {
+        command_user_remove(&r->command, row);
     }
+    if (rc != 0 || admin_propose(r, name)) {
+        reply_done(r, rc, &err);
+    }
+}
+
+/* ---- keys ---- */
+
+/* Parses a lifetime such as "90d", or a time such as "2027-06-01T00:00:00Z". */
+static int read_end(const struct request *r, const char *field,
+                    const char *text, uint64_t *end_ms, struct err *err)
+{
+    uint64_t ms;
+
+    if (text_duration_ms(text, &ms) && ms <= LIFETIME_MAX_MS) {
+        *end_ms = r->time_ms + ms;
+        return 0;
+    }
+    return text_parse_iso8601(text, end_ms) && *end_ms > 0
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "%s: \"%.64s\" is neither a lifetime of up to 100 "
+                         "years, such as 90d, nor a time such as "
+                         "2030-06-01T00:00:00Z",
+                         field, text);
+}
+
+static int add_key(struct request *r, const struct asked *a, const char *user,
+                   struct user_key *key, struct err *err)
+{
+    uint64_t *end_ms = &key->terms.expires_ms;
+
+    if (a->expires[0] != '\0' &&
+        read_end(r, "expires", a->expires, end_ms, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    if (key_has_expired(*end_ms, r->time_ms)) {
+        return err_set(err, ERR_BAD_INPUT, "expires: is not in the future");
+    }
+    return user_keys_add(r, user, a->access_key, a->secret_key, key, err);
+}
+
+/* The new key comes first, so that one of the two is valid at all times. It has
+ * the terms of the old one, and the same lifetime. */
+static int rotate_key(struct request *r, const struct asked *a,
+                      struct user_key *key, struct user_key *old,
+                      struct err *err)
+{
+    uint64_t end_ms = 0, *old_ms = &old->terms.expires_ms;
+    int rc =
+        read_end(r, "old_for", a->old_for[0] != '\0' ? a->old_for : OLD_FOR,
+                 &end_ms, err);
+
+    if (rc == 0) {
+        rc = user_keys_get(r, a->rotate, old, err);
+    }
+    if (rc == 0 && old->inactive) {
+        rc = err_set(err, ERR_PRECONDITION, "%s: is disabled", a->rotate);
+    }
+    if (rc == 0) {
+        rc = key_terms_read(old->row.terms, &key->terms, err);
+    }
+    if (rc == 0 && *old_ms > old->row.created_ms) {
+        key->terms.expires_ms = r->time_ms + (*old_ms - old->row.created_ms);
+    }
+    if (rc == 0) {
+        rc = add_key(r, a, old->row.user, key, err);
+    }
+    if (rc != 0 || key_has_expired(*old_ms, end_ms)) {
+        return rc;
+    }
+    *old_ms = end_ms;
+    rc = user_keys_change(r, old, "", err);
+    if (rc != 0) { /* nobody has seen the new key's secret */
+        user_keys_remove(r, key, NULL);
+    }
+    return rc;
+}
+
+void admin_key_put(struct request *r)
+{
+    struct user_key key = {.inactive = false}, old = {.inactive = false};
+    char row[META_USER_MAX + 1];
+    struct err err = {{0}};
+    struct asked a;
+    int rc;
+
+    if (!read_asked(r, NEW_KEY, &a)) {
+        json_tree_free(a.tree);
+        return;
+    }
+    if (a.rotate[0] != '\0') {
+        rc = rotate_key(r, &a, &key, &old, &err);
+    } else {
+        key_terms_set(&key.terms.policy, a.key_policy);
+        rc = strcmp(a.name, META_ROOT_USER) == 0
+                 ? 0
+                 : check_name(r, a.name, true, &err);
+        rc = rc == 0 ? identities_find_user(r, a.name, row, &err) : rc;
+        rc = rc == 0 ? add_key(r, &a, row, &key, &err) : rc;
+    }
+    if (rc == 0) {
+        reply_new_key(r, &key, a.rotate[0] != '\0' ? &old : NULL);
+    } else {
+        identities_reply_err(r, rc, &err);
+    }
+    user_key_free(&key);
+    user_key_free(&old);
+    json_tree_free(a.tree);
 }
 
 void admin_key_remove(struct request *r)
 {
-    const char *key = request_param(r, "access_key");
+    const char *access_key = request_param(r, "access_key");
+    struct user_key key;
+    struct err err = {{0}};
+    int rc;
 
-    if (key == NULL || !is_key(key, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX)) {
+    if (access_key == NULL || strlen(access_key) < META_ACCESS_KEY_MIN ||
+        strlen(access_key) > META_ACCESS_KEY_MAX) {
         reply_error(r, S3_InvalidArgument, "access_key: which key?");
         return;
     }
-    command_key_remove(&r->command, key);
-    if (admin_propose(r, key)) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
+    rc = user_keys_get(r, access_key, &key, &err);
+    if (rc == 0 || rc == ERR_CORRUPT) { /* unreadable terms do not keep it */
+        rc = user_keys_remove(r, &key, &err);
     }
+    reply_done(r, rc, &err);
+    user_key_free(&key);
 }

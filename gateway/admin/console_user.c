@@ -8,30 +8,27 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
-#include "gateway/access/s3_context.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/identity/access.h"
-#include "store/identity/session.h"
 #include "store/store.h"
 
 #define BUCKETS_AT_ONCE 1000 /* read from the catalogue in one query */
 
 /* ---- permissions ---- */
 
-static bool may_administer(const struct request *r, const char *operation)
+static bool may_administer(struct request *r, const char *operation)
 {
-    const struct iam_policy *policies[] = {
-        r->user->policy, r->session != NULL ? r->session->policy : NULL};
-    enum iam_effect effects[2];
+    enum audit_rule rule = r->rule;
     char action[64];
+    bool may;
 
     snprintf(action, sizeof action, "godwit:%s", operation);
-    s3_judge(r, action, "*", policies, 2, effects);
-    return !r->user->confined && (r->user->root || effects[0] == IAM_ALLOW) &&
-           (policies[1] == NULL || effects[1] == IAM_ALLOW);
+    may = s3_may_administer(r, action);
+    r->rule = rule;
+    return may;
 }
 
 void console_show_permissions(struct request *r)

@@ -27,6 +27,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_website.h"
 #include "store/identity/iam_record.h"
+#include "store/identity/key_terms.h"
 #include "store/identity/user_policy.h"
 #include "store/store.h"
 
@@ -150,6 +151,7 @@ static void user_drop(struct counted *it)
 
     if (let_go(it)) {
         iam_free(u->policy);
+        iam_free(u->key_policy);
         iam_list_free(&u->tags);
         mem_wipe(u->secret_key, strlen(u->secret_key));
         free(u->secret_key);
@@ -278,6 +280,15 @@ static struct access_user *user_new(const char *name, const char *secret_key,
 
 /* ---- root ---- */
 
+static struct access_user *root_new(const char *name, const char *secret_key)
+{
+    struct access_user *u = user_new(name, secret_key, true);
+
+    strcpy(u->id, u->account);
+    snprintf(u->arn, sizeof u->arn, "arn:aws:iam::%s:root", u->account);
+    return u;
+}
+
 /* Let the key @k have this secret, and root's present name. The mutex is held.
  */
 static void renew_root(const struct access *a, struct root_key *k,
@@ -287,10 +298,7 @@ static void renew_root(const struct access *a, struct root_key *k,
         atomic_load(&a->root_named) ? a->root_name : a->first_name;
     struct access_user *old = k->user;
 
-    k->user = user_new(name, secret_key, true);
-    strcpy(k->user->id, k->user->account);
-    snprintf(k->user->arn, sizeof k->user->arn, "arn:aws:iam::%s:root",
-             k->user->account);
+    k->user = root_new(name, secret_key);
     access_user_free(old);
 }
 
@@ -460,7 +468,8 @@ static int take_member(const struct store *store, const struct meta_user *row,
     bool role = false;
     int rc = iam_record_read(row->policy, row->policy_len, &record, err);
 
-    if (rc == 0 && iam_list_find(&record.inactive, access_key) != NULL) {
+    if (rc == 0 && (iam_list_find(&record.inactive, access_key) != NULL ||
+                    iam_record_is_disabled(&record))) {
         rc = err_set(err, ERR_NOT_FOUND, "the access key is not active");
     }
     if (rc == 0) {
@@ -488,6 +497,27 @@ static int take_member(const struct store *store, const struct meta_user *row,
     return rc;
 }
 
+/* Returns ERR_NOT_FOUND if the key is disabled. */
+static int take_terms(const struct meta_key *key, struct access_user *u,
+                      struct err *err)
+{
+    struct key_terms terms;
+    int rc = key_terms_read(key->terms, &terms, err);
+
+    if (rc == 0 && terms.disabled) {
+        rc = err_set(err, ERR_NOT_FOUND, "the access key is not active");
+    }
+    if (rc == 0 && terms.policy != NULL) {
+        rc = iam_read(IAM_IDENTITY, NULL, terms.policy, strlen(terms.policy),
+                      &u->key_policy, err);
+    }
+    u->key_is_stored = true;
+    u->key_expires_ms = terms.expires_ms;
+    atomic_store(&u->key_used_ms, key->used_ms);
+    key_terms_free(&terms);
+    return rc;
+}
+
 static int user_read(struct store *store, const char *access_key,
                      struct counted **out, struct err *err)
 {
@@ -499,17 +529,22 @@ static int user_read(struct store *store, const char *access_key,
     if (rc != 0) {
         return rc;
     }
-    u = user_new(row.name, key.secret_key, false);
-    mem_wipe(&key, sizeof key);
-    if (strchr(row.name, '/') != NULL) {
-        rc = take_member(store, &row, access_key, u, err);
+    if (strcmp(key.user, META_ROOT_USER) == 0) {
+        u = root_new(access_root_name(store), key.secret_key);
     } else {
-        rc = user_policy_read(store, &row, NULL, &u->policy, err);
+        u = user_new(row.name, key.secret_key, false);
+        rc = strchr(row.name, '/') != NULL
+                 ? take_member(store, &row, access_key, u, err)
+                 : user_policy_read(store, &row, NULL, &u->policy, err);
     }
+    if (rc == 0) {
+        rc = take_terms(&key, u, err);
+    }
+    meta_key_free(&key);
     if (rc == ERR_NOT_FOUND) {
         access_user_free(u);
     } else if (rc != 0) { /* not as if it had none, which allows more */
-        log_errf(LOG_ERROR, "policy of a user", "%s: %s", row.name, err->text);
+        log_errf(LOG_ERROR, "policy of a user", "%s: %s", u->name, err->text);
         access_user_free(u);
         rc = ERR_NOT_FOUND;
     } else {
@@ -539,6 +574,12 @@ int access_user(struct store *store, const char *access_key,
     rc = look_up(store, &l->mutex, l->users, PLACES, access_key, user_read,
                  user_drop, ERR_NOT_FOUND, &it, err);
     *out = rc == 0 ? LIST_OF(it, struct access_user, counted) : NULL;
+    if (rc == 0 && (*out)->key_expires_ms != 0 && /* spares most the clock */
+        key_has_expired((*out)->key_expires_ms, clock_real_ms())) {
+        access_user_free(*out);
+        *out = NULL;
+        rc = err_set(err, ERR_NOT_FOUND, "the access key has expired");
+    }
     return rc;
 }
 

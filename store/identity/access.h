@@ -62,6 +62,11 @@ struct access_user {
     struct iam_list tags;          /* aws:principaltag/KEY */
     uint64_t device;               /* its number; 0: no device */
     uint8_t key[META_FINGERPRINT]; /* a device's: its public key */
+    /* These describe the access key by which the user was looked up. */
+    bool key_is_stored;            /* it is a row of the catalogue */
+    struct iam_policy *key_policy; /* must also allow a request; may be NULL */
+    uint64_t key_expires_ms;       /* 0: never */
+    atomic_ullong key_used_ms;     /* key_use.h */
 };
 
 /* The four settings of a public access block, as bits. */
@@ -126,8 +131,8 @@ bool access_is_root(const struct store *store, const char *text);
 void access_keep_root(const struct store *store);
 
 /* Looks up the user of an access key. Returns ERR_NOT_FOUND if the key is
- * unknown or the user's policy is unreadable. Any other error means that the
- * lookup failed. */
+ * unknown, disabled or expired, or if a policy is unreadable. Any other error
+ * means that the lookup failed. */
 int access_user(struct store *store, const char *access_key,
                 struct access_user **out, struct err *err);
 /* Looks up the role whose catalogue row is @row, or returns ERR_NOT_FOUND. */

@@ -219,6 +219,11 @@ bool iam_is_of_aws(const char *arn)
     return text_starts(arn, MANAGED);
 }
 
+bool iam_record_is_disabled(const struct iam_record *u)
+{
+    return iam_list_find(&u->about, IAM_DISABLED) != NULL;
+}
+
 const char *iam_record_document(const struct iam_record *policy)
 {
     const char *version = iam_list_find(&policy->about, IAM_DEFAULT);

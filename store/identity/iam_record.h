@@ -17,7 +17,9 @@
  * may be it; Description and MaxSessionDuration, as they were sent. Of a
  *                  managed policy: Description; default, the version that
  *                  counts; newest, the number of the last; and by the name of
- *                  each version when it was made, in ms
+ *                  each version when it was made, in ms; original:VERSION, a
+ *                  version as a client of MinIO's admin API wrote it. Of a user
+ *                  or group: disabled, while its keys or policies do not count
  *
  * Threads: any; a record belongs to its caller.
  */
@@ -38,6 +40,9 @@ struct iam_text;
 #define IAM_POLICY "policy:"
 #define IAM_PROVIDER "provider:" /* web_token.h */
 #define IAM_DEFAULT "default"
+#define IAM_NEWEST "newest"
+#define IAM_ORIGINAL "original:"
+#define IAM_DISABLED "disabled"
 #define IAM_TAG "tag:"
 #define IAM_SECONDS "MaxSessionDuration"
 #define IAM_SECONDS_DEFAULT 3600
@@ -74,6 +79,8 @@ int iam_record_texts(const struct iam_record *u, struct iam_text *out,
  * return ERR_BAD_INPUT. */
 int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
                       struct err *err);
+
+bool iam_record_is_disabled(const struct iam_record *u);
 
 /* Returns the default version's document of a managed policy, or NULL. */
 const char *iam_record_document(const struct iam_record *policy);

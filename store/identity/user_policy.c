@@ -84,7 +84,7 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
     if (row->policy != NULL && strchr(row->name, '/') != NULL) {
         t->record_count++;
         rc = iam_record_read(row->policy, row->policy_len, record, err);
-        if (rc == 0) {
+        if (rc == 0 && !iam_record_is_disabled(record)) {
             rc = add_record(t, row->name, record, err);
         }
     } else if (row->policy != NULL) {

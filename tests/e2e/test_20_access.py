@@ -439,7 +439,7 @@ def test_bad_users_and_keys_are_refused_by_field(store):
               "--secret-key", "short"), b"secret key"),
             (("user", "add", "dave", "--access-key", KEYS["bob"][0],
               "--secret-key", "long-enough"), b"taken"),
-            (("user", "remove", "dave"), b"none"),
+            (("user", "remove", "dave"), b"no such user"),
             (("key", "add", "dave"), b"dave"),
             (("key", "remove", "NOKEY"), b"NOKEY")):
         done = store.cli(*args, check=False)

@@ -1,0 +1,272 @@
+#include "gateway/access/identities.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "gateway/http/request.h"
+#include "store/identity/ready_policies.h"
+#include "store/store.h"
+
+#define TRIES 5        /* when a record changes between read and commit */
+#define NUMBER_SIZE 24 /* of a u64 as text */
+
+int identities_propose(struct request *r, struct err *err)
+{
+    int rc = request_propose_wait(r, NULL, err);
+
+    buf_wipe(&r->command); /* it may hold a secret key */
+    return rc;
+}
+
+/* Release 0.1.0 does not know the option that compares names without case.
+ * While one of its servers is in the cluster, only equal names are refused. */
+int identities_propose_name(struct request *r, struct err *err)
+{
+    struct buf plain = {0};
+    int rc;
+
+    buf_append(&plain, r->command.data, r->command.len);
+    command_add_alone(&r->command, 0);
+    rc = identities_propose(r, err);
+    if (rc == ERR_UNSUPPORTED) {
+        buf_append(&r->command, plain.data, plain.len);
+        rc = identities_propose(r, err);
+    }
+    buf_free(&plain);
+    return rc;
+}
+
+/* ---- records ---- */
+
+static const char *short_name(const struct iam_sort *kind, const char *row)
+{
+    const char *slash = strchr(row, '/');
+
+    return slash != NULL ? slash + 1 + strlen(kind->row) : row;
+}
+
+static int write_record(const struct iam_record *record, struct buf *text,
+                        struct err *err)
+{
+    iam_record_write(record, text);
+    return text->len <= META_USER_POLICY_MAX
+               ? 0
+               : err_set(err, ERR_LIMIT,
+                         "policy: the record would have over %d bytes",
+                         META_USER_POLICY_MAX);
+}
+
+int identities_create(struct request *r, const struct iam_sort *kind,
+                      const char *row, struct iam_record *record,
+                      struct err *err)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+    uint8_t draw[IAM_ID];
+    struct buf text = {0};
+    int rc;
+
+    if (record->path[0] == '\0') {
+        strcpy(record->path, "/");
+    }
+    rng_bytes(draw, sizeof draw);
+    for (size_t i = 0; i < IAM_ID; i++) {
+        record->id[i] = i >= 4 ? letters[draw[i] % 32] : kind->id[i];
+    }
+    rc = write_record(record, &text, err);
+    if (rc == 0) {
+        kind->put(&r->command, row, true, text.data, text.len, r->time_ms);
+        rc = identities_propose_name(r, err);
+    }
+    if (rc == ERR_EXISTS) {
+        err_set(err, rc, "%s: a %s has this name already, in any case",
+                short_name(kind, row), kind->type);
+    }
+    buf_free(&text);
+    return rc;
+}
+
+int identities_read(struct request *r, const struct iam_sort *kind,
+                    const char *row, struct meta_user *found,
+                    struct iam_record *record, struct err *err)
+{
+    int rc;
+
+    *found = (struct meta_user){.policy = NULL};
+    *record = (struct iam_record){.path = ""};
+    rc = kind->get(r->store->meta, row, found, err);
+    if (rc == ERR_NOT_FOUND) {
+        return err_set(err, rc, "%s: there is no such %s",
+                       short_name(kind, row), kind->type);
+    }
+    return rc == 0
+               ? iam_record_read(found->policy, found->policy_len, record, err)
+               : rc;
+}
+
+int identities_change(struct request *r, const struct iam_sort *kind,
+                      const char *row,
+                      int (*change)(struct iam_record *record, void *arg,
+                                    struct err *err),
+                      void *arg, struct err *err)
+{
+    for (int i = 0; i < TRIES; i++) {
+        struct meta_user found;
+        struct iam_record record;
+        struct buf text = {0};
+        bool overtaken = false;
+        int rc = identities_read(r, kind, row, &found, &record, err);
+        if (rc == 0) {
+            rc = change(&record, arg, err);
+        }
+        if (rc == 0) {
+            rc = write_record(&record, &text, err);
+        }
+        if (rc == 0) {
+            kind->replace(&r->command, row, found.policy, found.policy_len,
+                          text.data, text.len, r->time_ms);
+            rc = identities_propose(r, err);
+            overtaken = rc == ERR_PRECONDITION;
+        }
+        buf_free(&text);
+        iam_record_free(&record);
+        meta_user_free(&found);
+        if (!overtaken) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY, "the %s keeps changing", kind->type);
+}
+
+/* ---- names ---- */
+
+int identities_row(const struct iam_sort *kind, const char *account,
+                   const char *name, char row[META_USER_MAX + 1],
+                   struct err *err)
+{
+    if (!iam_call_is_name(name, kind->name_max)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: a %s needs 1 to %zu letters, digits and any of "
+                       "_+=,.@-",
+                       kind->type, kind->name_max);
+    }
+    if (snprintf(row, META_USER_MAX + 1, "%s/%s%s", account, kind->row, name) >
+        META_USER_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: is too long together with that of its account");
+    }
+    return 0;
+}
+
+static int has_user(struct request *r, const char *row, struct err *err)
+{
+    struct meta_user found = {.policy = NULL};
+    int rc = meta_user_get(r->store->meta, row, &found, err);
+
+    meta_user_free(&found);
+    return rc;
+}
+
+int identities_find_user(struct request *r, const char *name,
+                         char row[META_USER_MAX + 1], struct err *err)
+{
+    static const char of_root[] = IDENTITIES_ROOT "/";
+    const char *member =
+        text_starts(name, of_root) ? name + strlen(of_root) : name;
+    int rc = has_user(r, name, err);
+
+    if (rc == 0) {
+        snprintf(row, META_USER_MAX + 1, "%s", name);
+    } else if (rc == ERR_NOT_FOUND && (strcmp(name, IDENTITIES_ROOT) == 0 ||
+                                       strcmp(name, META_ROOT_USER) == 0)) {
+        strcpy(row, META_ROOT_USER);
+        rc = 0;
+    } else if (rc == ERR_NOT_FOUND &&
+               identities_row(&iam_users, "", member, row, NULL) == 0) {
+        rc = has_user(r, row, err);
+    }
+    return rc == ERR_NOT_FOUND
+               ? err_set(err, rc, "%.128s: there is no such user", name)
+               : rc;
+}
+
+/* ---- managed policies ---- */
+
+const char *identities_add_version(struct iam_record *record,
+                                   const char *document, bool is_default,
+                                   uint64_t time_ms)
+{
+    const char *newest = iam_list_find(&record->about, IAM_NEWEST);
+    char number[NUMBER_SIZE], name[NUMBER_SIZE + 1], time[NUMBER_SIZE];
+    uint64_t n = 0;
+    size_t i = 0;
+
+    if (newest != NULL) {
+        text_u64(newest, &n);
+    }
+    snprintf(number, sizeof number, "%" PRIu64, n + 1);
+    snprintf(name, sizeof name, "v%s", number);
+    snprintf(time, sizeof time, "%" PRIu64, time_ms);
+    iam_list_put(&record->policies, name, document);
+    iam_list_put(&record->about, IAM_NEWEST, number);
+    iam_list_put(&record->about, name, time);
+    if (is_default) {
+        iam_list_put(&record->about, IAM_DEFAULT, name);
+    }
+    while (strcmp(record->policies.entries[i].name, name) != 0) {
+        i++;
+    }
+    return record->policies.entries[i].name;
+}
+
+int identities_policy_arn(struct request *r, const char *account,
+                          const char *name, char arn[ACCESS_ARN_MAX],
+                          struct err *err)
+{
+    const char *ready = ready_policies_find(name);
+    char row[META_USER_MAX + 1], id[13];
+    struct meta_user found;
+    struct iam_record record;
+    int rc = identities_row(&iam_policies, account, name, row, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = identities_read(r, &iam_policies, row, &found, &record, err);
+    if (rc == ERR_NOT_FOUND && ready != NULL) {
+        identities_add_version(&record, ready, true, r->time_ms);
+        rc = identities_create(r, &iam_policies, row, &record, err);
+        if (rc == ERR_EXISTS) { /* another request was faster */
+            iam_record_free(&record);
+            rc = identities_read(r, &iam_policies, row, &found, &record, err);
+        }
+    }
+    if (rc == 0) {
+        access_account(
+            account[0] != '\0' ? account : access_root_name(r->store), id);
+        access_arn(id, iam_policies.type, record.path, name, arn);
+    }
+    iam_record_free(&record);
+    meta_user_free(&found);
+    return rc;
+}
+
+void identities_reply_err(struct request *r, int rc, const struct err *err)
+{
+    enum s3_error e = rc == ERR_DENIED         ? S3_AccessDenied
+                      : rc == ERR_NOT_FOUND    ? S3_NotFound
+                      : rc == ERR_EXISTS       ? S3_PreconditionFailed
+                      : rc == ERR_PRECONDITION ? S3_PreconditionFailed
+                      : rc == ERR_LIMIT        ? S3_LimitExceeded
+                      : rc == ERR_BAD_INPUT    ? S3_InvalidArgument
+                                               : S3_OK;
+
+    if (e != S3_OK) {
+        reply_error(r, e, "%s", err->text);
+    } else {
+        reply_err(r, rc, err);
+    }
+}

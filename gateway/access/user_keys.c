@@ -1,0 +1,309 @@
+#include "gateway/access/user_keys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "gateway/access/identities.h"
+#include "gateway/gateway_internal.h"
+#include "gateway/http/request.h"
+#include "store/identity/credentials.h"
+#include "store/identity/session.h"
+
+const char *user_keys_caller(const struct request *r)
+{
+    return r->user->root ? META_ROOT_USER : r->user->name;
+}
+
+/* ---- checks ---- */
+
+static bool is_key(const char *s, size_t min, size_t max)
+{
+    size_t len = strlen(s);
+
+    for (const char *p = s; *p != '\0'; p++) {
+        if (*p <= ' ' || *p > '~') {
+            return false;
+        }
+    }
+    return len >= min && len <= max;
+}
+
+static int check_secret(const char *secret_key, struct err *err)
+{
+    return secret_key[0] == '\0' ||
+                   is_key(secret_key, META_SECRET_KEY_MIN, META_SECRET_KEY_MAX)
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "secret key: %d to %d characters without blanks",
+                         META_SECRET_KEY_MIN, META_SECRET_KEY_MAX);
+}
+
+int user_keys_check(struct request *r, const char *access_key,
+                    const char *secret_key, struct err *err)
+{
+    struct meta_key row = {.terms = NULL};
+    int rc;
+
+    if ((access_key[0] != '\0') != (secret_key[0] != '\0')) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "access key and secret key go together");
+    }
+    if (access_key[0] == '\0') {
+        return 0;
+    }
+    if (!is_key(access_key, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX) ||
+        strchr(access_key, '/') != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "access key: %d to %d characters without blanks and '/'",
+                       META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
+    }
+    if (session_key_is(access_key)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "access key: " SESSION_KEY_PREFIX
+                       "... are of temporary credentials");
+    }
+    if (check_secret(secret_key, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    rc = meta_key_get(r->store->meta, access_key, &row, err);
+    meta_key_free(&row);
+    if (rc == 0 || access_is_root(r->store, access_key) ||
+        strcmp(access_key, CONTROL_KEY) == 0) {
+        return err_set(err, ERR_EXISTS, "access key: is taken");
+    }
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int check_owner(const struct request *r, const char *user,
+                       struct err *err)
+{
+    bool is_root =
+        r->user->root && (r->session == NULL || r->session->policy == NULL);
+
+    return is_root || strcmp(user, META_ROOT_USER) != 0
+               ? 0
+               : err_set(err, ERR_DENIED, "only root manages root's keys");
+}
+
+/* Checks the terms that a key of @user is to get, and appends them to @text. */
+static int check_terms(const struct request *r, const char *user,
+                       const struct key_terms *terms, struct buf *text,
+                       struct err *err)
+{
+    uint64_t own_ms = r->user->key_expires_ms;
+
+    if (check_owner(r, user, err) != 0) {
+        return ERR_DENIED;
+    }
+    if (own_ms != 0 && strcmp(user, user_keys_caller(r)) == 0 &&
+        (terms->expires_ms == 0 || terms->expires_ms > own_ms)) {
+        return err_set(err, ERR_DENIED,
+                       "a key that expires cannot give its own user a key "
+                       "that lasts longer");
+    }
+    key_terms_write(terms, text);
+    return text->len <= META_KEY_TERMS_MAX
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "policy: the key's policy and labels have over %d "
+                         "bytes",
+                         META_KEY_TERMS_MAX);
+}
+
+/* ---- reading ---- */
+
+/* Reads the record of @user, which is empty unless that is within an account.
+ */
+static int read_record(struct request *r, const char *user,
+                       struct iam_record *record, struct err *err)
+{
+    struct meta_user found;
+    int rc;
+
+    *record = (struct iam_record){.path = ""};
+    if (strchr(user, '/') == NULL || strcmp(user, META_ROOT_USER) == 0) {
+        return 0;
+    }
+    rc = identities_read(r, &iam_users, user, &found, record, err);
+    meta_user_free(&found);
+    return rc;
+}
+
+static int parse(struct user_key *key, const struct iam_record *record,
+                 struct err *err)
+{
+    int rc = key_terms_read(key->row.terms, &key->terms, err);
+
+    key->inactive =
+        key->terms.disabled ||
+        iam_list_find(&record->inactive, key->row.access_key) != NULL;
+    return rc;
+}
+
+int user_keys_get(struct request *r, const char *access_key,
+                  struct user_key *out, struct err *err)
+{
+    struct iam_record record = {.path = ""};
+    int rc;
+
+    *out = (struct user_key){.inactive = false};
+    rc = meta_key_get(r->store->meta, access_key, &out->row, err);
+    if (rc == ERR_NOT_FOUND) {
+        return err_set(err, rc,
+                       access_is_root(r->store, access_key)
+                           ? "%.128s: this key of root is configured on the "
+                             "server, in DATA/credentials or the environment"
+                           : "%.128s: there is no such access key",
+                       access_key);
+    }
+    if (rc == 0) {
+        rc = read_record(r, out->row.user, &record, err);
+    }
+    if (rc == 0) {
+        rc = parse(out, &record, err);
+    }
+    iam_record_free(&record);
+    return rc;
+}
+
+void user_key_free(struct user_key *key)
+{
+    meta_key_free(&key->row);
+    key_terms_free(&key->terms);
+}
+
+int user_keys_list(struct request *r, const char *user, struct user_key **out,
+                   size_t *count, struct err *err)
+{
+    struct meta_key *rows = NULL;
+    struct iam_record record;
+    struct user_key *keys;
+    size_t n = 0;
+    int rc = read_record(r, user, &record, err);
+
+    if (rc == 0) {
+        rc = meta_keys(r->store->meta, user, &rows, &n, err);
+    }
+    keys = mem_calloc(n + 1, sizeof *keys);
+    for (size_t i = 0; i < n; i++) {
+        keys[i].row = rows[i];
+        rows[i].terms = NULL;
+        rc = rc == 0 ? parse(&keys[i], &record, err) : rc;
+    }
+    meta_keys_free(rows, n);
+    iam_record_free(&record);
+    if (rc != 0) {
+        user_keys_free(keys, n);
+        return rc;
+    }
+    *out = keys;
+    *count = n;
+    return 0;
+}
+
+void user_keys_free(struct user_key *keys, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        user_key_free(&keys[i]);
+    }
+    free(keys);
+}
+
+/* ---- changing ---- */
+
+int user_keys_add(struct request *r, const char *user, const char *access_key,
+                  const char *secret_key, struct user_key *key, struct err *err)
+{
+    struct meta_key *row = &key->row;
+    struct buf terms = {0};
+    int rc = check_terms(r, user, &key->terms, &terms, err);
+
+    if (rc == 0) {
+        rc = user_keys_check(r, access_key, secret_key, err);
+    }
+    if (rc != 0) {
+        buf_free(&terms);
+        return rc;
+    }
+    snprintf(row->user, sizeof row->user, "%s", user);
+    snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
+    snprintf(row->secret_key, sizeof row->secret_key, "%s", secret_key);
+    if (access_key[0] == '\0') {
+        credentials_draw(row->access_key, row->secret_key);
+    }
+    if (terms.len == 0 && strcmp(user, META_ROOT_USER) != 0) {
+        command_key_put(&r->command, user, row->access_key, row->secret_key,
+                        r->time_ms); /* which every version knows */
+    } else {
+        command_key_create(&r->command, user, row->access_key, row->secret_key,
+                           &terms, r->time_ms);
+    }
+    buf_free(&terms);
+    rc = identities_propose(r, err);
+    return rc == ERR_EXISTS ? err_set(err, rc, "access key: is taken")
+           : rc == ERR_NOT_FOUND
+               ? err_set(err, rc, "%s: there is no such user", user)
+               : rc;
+}
+
+int user_keys_change(struct request *r, const struct user_key *key,
+                     const char *secret_key, struct err *err)
+{
+    const struct meta_key *row = &key->row;
+    struct buf terms = {0};
+    int rc = check_terms(r, row->user, &key->terms, &terms, err);
+
+    if (rc == 0) {
+        rc = check_secret(secret_key, err);
+    }
+    if (rc == 0) {
+        command_key_change(&r->command, row->user, row->access_key, secret_key,
+                           &terms, row->terms, r->time_ms);
+        rc = identities_propose(r, err);
+    }
+    buf_free(&terms);
+    return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND
+               ? err_set(err, rc, "%s: another request has just changed it",
+                         row->access_key)
+               : rc;
+}
+
+static int forget_key(struct iam_record *record, void *access_key,
+                      struct err *err)
+{
+    (void)err;
+    iam_list_remove(&record->inactive, access_key);
+    return 0;
+}
+
+int user_keys_activate(struct request *r, const struct user_key *key,
+                       struct err *err)
+{
+    struct iam_record record;
+    int rc = read_record(r, key->row.user, &record, err);
+
+    if (rc == 0 && iam_list_remove(&record.inactive, key->row.access_key)) {
+        rc = identities_change(r, &iam_users, key->row.user, forget_key,
+                               (void *)key->row.access_key, err);
+    }
+    iam_record_free(&record);
+    return rc;
+}
+
+int user_keys_remove(struct request *r, const struct user_key *key,
+                     struct err *err)
+{
+    int rc = check_owner(r, key->row.user, err);
+
+    if (rc == 0) {
+        command_key_remove(&r->command, key->row.access_key);
+        rc = identities_propose(r, err);
+    }
+    if (rc == 0 && key->inactive) { /* a later key of this name starts active */
+        user_keys_activate(r, key, NULL);
+    }
+    return rc;
+}

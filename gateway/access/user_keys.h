@@ -1,0 +1,60 @@
+/* user_keys.h: creates, changes and removes access keys for all APIs.
+ *
+ * These functions send no reply, and the caller must have authorized the
+ * request. They return ERR_DENIED for what no policy can allow: only root
+ * manages root's keys, and a key that expires cannot give its own user a key
+ * that lasts longer. Terms need the cluster's format 7, or else they return
+ * ERR_UNSUPPORTED. A @user is a row of the catalogue, or META_ROOT_USER.
+ *
+ * Threads: as request.h; on a worker.
+ */
+#ifndef GODWIT_GATEWAY_USER_KEYS_H
+#define GODWIT_GATEWAY_USER_KEYS_H
+
+#include "meta/read/meta_user.h"
+#include "store/identity/key_terms.h"
+
+struct request;
+
+/* A key with its parsed terms. */
+struct user_key {
+    struct meta_key row;
+    struct key_terms terms;
+    bool inactive; /* by its terms, or by the IAM API's UpdateAccessKey */
+};
+
+/* Returns the user whose key signed the request. */
+const char *user_keys_caller(const struct request *r);
+
+/* Checks a pair that a client chose; "" stands for a part that it left out.
+ * Returns ERR_BAD_INPUT, or ERR_EXISTS if the access key is taken. */
+int user_keys_check(struct request *r, const char *access_key,
+                    const char *secret_key, struct err *err);
+/* Creates a key for @user with the terms in @key. If @access_key is "", it
+ * draws a pair. It stores the pair in @key. Can return ERR_NOT_FOUND, and the
+ * errors of user_keys_check. */
+int user_keys_add(struct request *r, const char *user, const char *access_key,
+                  const char *secret_key, struct user_key *key,
+                  struct err *err);
+
+/* Reads a key, or returns ERR_NOT_FOUND. Call user_key_free even after a
+ * failure. */
+int user_keys_get(struct request *r, const char *access_key,
+                  struct user_key *out, struct err *err);
+void user_key_free(struct user_key *key); /* wipes it */
+/* Lists the keys of @user; free them with user_keys_free. */
+int user_keys_list(struct request *r, const char *user, struct user_key **out,
+                   size_t *count, struct err *err);
+void user_keys_free(struct user_key *keys, size_t count);
+
+/* Stores the edited terms of a @key that was read, and a new secret unless
+ * @secret_key is "". Returns ERR_PRECONDITION if it changed meanwhile. */
+int user_keys_change(struct request *r, const struct user_key *key,
+                     const char *secret_key, struct err *err);
+/* Undoes the IAM API's UpdateAccessKey, which is noted in the user's record. */
+int user_keys_activate(struct request *r, const struct user_key *key,
+                       struct err *err);
+int user_keys_remove(struct request *r, const struct user_key *key,
+                     struct err *err);
+
+#endif

@@ -1,0 +1,100 @@
+#include "store/identity/key_terms.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "policy/json_tree.h"
+
+void key_terms_set(char **member, const char *text)
+{
+    char *copy = text != NULL && text[0] != '\0' ? mem_strdup(text) : NULL;
+
+    free(*member);
+    *member = copy;
+}
+
+static bool read_member(const struct json_node *m, struct key_terms *t)
+{
+    char **text = strcmp(m->name, "policy") == 0        ? &t->policy
+                  : strcmp(m->name, "name") == 0        ? &t->name
+                  : strcmp(m->name, "description") == 0 ? &t->description
+                  : strcmp(m->name, "original") == 0    ? &t->original
+                                                        : NULL;
+
+    if (text != NULL) {
+        key_terms_set(text, m->text);
+        return m->kind == JSON_STRING;
+    }
+    if (strcmp(m->name, "disabled") == 0) {
+        t->disabled = true;
+        return m->kind == JSON_TRUE;
+    }
+    return strcmp(m->name, "expires_ms") == 0 && m->kind == JSON_NUMBER &&
+           text_u64(m->text, &t->expires_ms);
+}
+
+int key_terms_read(const char *text, struct key_terms *out, struct err *err)
+{
+    struct json_tree *tree = NULL;
+    int rc = 0;
+
+    *out = (struct key_terms){.policy = NULL};
+    if (text == NULL) {
+        return 0;
+    }
+    if (json_tree_read(text, strlen(text), &tree, NULL) != 0 ||
+        json_tree_root(tree)->kind != JSON_OBJECT) {
+        json_tree_free(tree);
+        return err_set(err, ERR_CORRUPT, "a key's terms are not a JSON object");
+    }
+    for (const struct json_node *m = json_tree_root(tree)->first;
+         m != NULL && rc == 0; m = m->next) {
+        if (!read_member(m, out)) {
+            rc = err_set(err, ERR_CORRUPT, "a key's term %s is not understood",
+                         m->name);
+        }
+    }
+    json_tree_free(tree);
+    return rc;
+}
+
+static void write_text(struct buf *out, const char *name, const char *text)
+{
+    if (text != NULL) {
+        put_json_member(out, name, text, false);
+    }
+}
+
+void key_terms_write(const struct key_terms *t, struct buf *out)
+{
+    struct buf members = {0};
+
+    write_text(&members, "policy", t->policy);
+    write_text(&members, "name", t->name);
+    write_text(&members, "description", t->description);
+    write_text(&members, "original", t->original);
+    if (t->expires_ms != 0) {
+        put_json_u64(&members, "expires_ms", t->expires_ms, false);
+    }
+    if (t->disabled) {
+        put_json_bool(&members, "disabled", true, false);
+    }
+    if (members.len > 0) { /* the last comma is left out */
+        buf_printf(out, "{%.*s}", (int)members.len - 1, (char *)members.data);
+    }
+    buf_free(&members);
+}
+
+void key_terms_free(struct key_terms *t)
+{
+    free(t->policy);
+    free(t->name);
+    free(t->description);
+    free(t->original);
+    *t = (struct key_terms){.policy = NULL};
+}

@@ -1,0 +1,48 @@
+/* key_terms.h: what restricts or describes one access key.
+ *
+ * The catalogue stores the terms as a JSON object, or as no bytes if the key
+ * has none. All members are optional:
+ *
+ *     policy        an IAM policy, as text. The key may do only what both this
+ *                   policy and the key's user allow.
+ *     expires_ms    the time from which the key is no longer valid
+ *     disabled      true while the key is not valid
+ *     name, description   labels, which have no effect
+ *     original      the policy as a client of MinIO's admin API wrote it
+ *
+ * An unknown member makes the terms unreadable and the key invalid, because it
+ * might restrict the key.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_KEY_TERMS_H
+#define GODWIT_STORE_KEY_TERMS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct buf;
+struct err;
+
+struct key_terms {
+    char *policy, *name, *description, *original; /* NULL: none */
+    uint64_t expires_ms;                          /* 0: never */
+    bool disabled;
+};
+
+/* Parses @text, which may be NULL. Returns ERR_CORRUPT if it is malformed. Call
+ * key_terms_free even after a failure. */
+int key_terms_read(const char *text, struct key_terms *out, struct err *err);
+void key_terms_write(const struct key_terms *t, struct buf *out);
+void key_terms_free(struct key_terms *t);
+
+/* Replaces the text *@member with a copy of @text; NULL and "" remove it. */
+void key_terms_set(char **member, const char *text);
+
+/* Returns true if a key that expires at @expires_ms has done so by @now_ms. */
+static inline bool key_has_expired(uint64_t expires_ms, uint64_t now_ms)
+{
+    return expires_ms != 0 && expires_ms <= now_ms;
+}
+
+#endif
