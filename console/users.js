@@ -82,7 +82,7 @@ async function one(full, signal) {
     hint(`Created ${time(user.created_ms)} (${source}).`,
       member.length > 0 && [" Member of ", member, "."]),
     keys && !kind && panel("Access keys",
-      !isOfAccount(full) && button("Create access key", () => addKey(full).catch(told), "small"),
+      button("Create access key", () => addKey(full).catch(told), "small"),
       keys.keys.length > 0 ? keyTable(keys.keys) : hint(`${name} has no key and cannot sign in.`)),
     isOfAccount(full) ? managedPolicies(user.policy) : identityPolicy(user.policy,
       `A user without a policy can ${OWN}. A policy replaces that.`,
