@@ -5,14 +5,16 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/cli.h"
 #include "cli/minio_export.h"
-#include "cli/minio_policy.h"
 #include "client/s3_client.h"
 #include "policy/json_tree.h"
+#include "store/identity/minio_policy.h"
 
 struct mover {
     struct minio_export from;
@@ -127,19 +129,22 @@ static int has_key(struct mover *m, const char *user, const char *key,
     struct buf json = {0};
     int rc = s3_client_ask(m->to, "GET", "/-/keys", pairs, &json, err);
 
+    /* The server also finds /NAME, in root's account, by this name. */
     *has = rc == 0 && find(&json, "keys", "access_key", key) != NULL;
     buf_free(&json);
     return rc;
 }
 
-/* The name of @item is the access key. */
+/* The name of @item is the access key. @policy and @expires may be "". */
 static int add_key(struct mover *m, const char *user,
-                   const struct json_node *item, struct err *err)
+                   const struct json_node *item, const char *policy,
+                   const char *expires, struct err *err)
 {
     const char *const pairs[] = {
-        "name",     user,         "access_key",
-        item->name, "secret_key", minio_export_text(item, "secretKey"),
-        NULL};
+        "name",       user,         "access_key",
+        item->name,   "secret_key", minio_export_text(item, "secretKey"),
+        "key_policy", policy,       "expires",
+        expires,      NULL};
 
     return post(m, "/-/keys", pairs, NULL, err);
 }
@@ -208,7 +213,7 @@ static int add_user(struct mover *m, const struct json_node *user,
         }
     }
     if (rc == 0) {
-        rc = add_key(m, user->name, user, err);
+        rc = add_key(m, user->name, user, "", "", err);
     }
     if (rc == 0) {
         const char *const pairs[] = {"access_key", drawn, NULL};
@@ -246,22 +251,27 @@ static int move_user(struct mover *m, const struct json_node *user,
     return rc;
 }
 
-/* A key here does all that its user may, and never expires. */
-static int judge_key(const struct mover *m, const struct json_node *key,
-                     const char *parent, struct err *err)
+/* Returns when @key expires, or "". MinIO writes "never" as 1970 or the year 1.
+ */
+static const char *expiry_of(const struct json_node *key)
 {
-    const struct json_node *own = json_tree_member(key, "sessionPolicy");
     const char *expires = minio_export_text(key, "expiration");
+
+    return strcmp(expires, "1971") > 0 ? expires : "";
+}
+
+static bool has_expired(const struct json_node *item)
+{
+    uint64_t ms;
+
+    return text_parse_iso8601(expiry_of(item), &ms) && ms <= clock_real_ms();
+}
+
+static int judge_parent(const struct mover *m, const char *parent,
+                        struct err *err)
+{
     const bool *good = m->user_good;
 
-    if (own != NULL && own->kind != JSON_NULL) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "it has a policy of its own; add a user for it");
-    }
-    if (strcmp(expires, "1971") > 0) { /* "never" is 1970, or the year 1 */
-        return err_set(err, ERR_UNSUPPORTED,
-                       "it expires at %s, and keys here do not", expires);
-    }
     for (const struct json_node *u = first(m, MINIO_USERS); u != NULL;
          u = u->next, good++) {
         if (*good && strcmp(u->name, parent) == 0) {
@@ -275,15 +285,22 @@ static int move_key(struct mover *m, const struct json_node *key,
                     struct outcome *o)
 {
     const char *parent = minio_export_text(key, "parent");
-    int rc = judge_key(m, key, parent, &o->err);
+    const struct json_node *own = json_tree_member(key, "sessionPolicy");
+    struct buf policy = {0};
+    int rc = judge_parent(m, parent, &o->err);
 
+    if (rc == 0 && own != NULL && own->kind != JSON_NULL) {
+        rc = minio_policy_rewrite(own, &policy, &o->err);
+    }
     if (rc == 0) {
         rc = has_key(m, parent, key->name, &o->was_here, &o->err);
         rc = rc == ERR_NOT_FOUND && m->check ? 0 : rc;
     }
     if (rc == 0 && !o->was_here && !m->check) {
-        rc = add_key(m, parent, key, &o->err);
+        rc = add_key(m, parent, key, policy.len > 0 ? (char *)policy.data : "",
+                     expiry_of(key), &o->err);
     }
+    buf_free(&policy);
     return rc;
 }
 
@@ -315,7 +332,9 @@ static bool *move_each(struct mover *m, enum minio_file file, const char *kind,
         printf("%-6s", kind);
         cli_print_name(n->name);
         fputs(": ", stdout);
-        if (is_enabled(n)) {
+        if (has_expired(n)) {
+            fputs("left out, because it has expired", stdout);
+        } else if (is_enabled(n)) {
             struct outcome o = {.was_here = false};
             int rc = move(m, n, &o);
             print_outcome(m, rc, &o);

@@ -92,17 +92,33 @@ def test_users_may_do_what_they_may_on_minio(make_server):
         assert may(user.create_bucket, Bucket=f"of-{name}") == (name == "bob")
     service = server.client("BOBSERVICE0000000001", "secret-of-service-1")
     assert rights(root, service, "photos", "other") == ON_MINIO["bob"][1]
-    assert server.cli("key", "list", "bob").stdout.decode().split()[::3] in (
-        ["bob", "BOBSERVICE0000000001"], ["BOBSERVICE0000000001", "bob"])
+    narrow = server.client("BOBSERVICE0000000002", "secret-of-service-2")
+    assert rights(root, narrow, "photos", "other") == "get get-version"
+    assert rights(root, narrow, "logs", "l") == ""
+    assert {"bob", "BOBSERVICE0000000001", "BOBSERVICE0000000002"} <= set(
+        server.cli("key", "list", "bob").stdout.decode().split()[::3])
 
     assert said["bob"] == said["editors"] == "moved"
     assert "without MinIO's actions of administration" in said["carol"]
     for name in ("dave", "former", "BOBSERVICE0000000004"):
         assert "disabled" in said[name]
     assert "its group former is not moved" in said["frank"]
-    assert "policy of its own" in said["BOBSERVICE0000000002"]
-    assert "expires at 2027-06-01" in said["BOBSERVICE0000000003"]
     assert "its user minioroot is not moved" in said["ROOTSERVICE000000001"]
+
+
+def test_a_service_account_keeps_its_expiry(make_server, export):
+    folder, change = export
+    server = make_server()
+    key = {"parent": "bob", "secretKey": "secret-of-service", "status": "on"}
+    change("svcaccts", LATER={**key, "expiration": "2100-01-01T00:00:00Z"},
+           EARLIER={**key, "expiration": "2020-01-01T00:00:00Z"},
+           FOREIGN={**key, "sessionPolicy": statement(Effect="Allow", NotAction="s3:Put*")})
+    said = move(server, folder)
+    assert said["LATER"] == "moved" and "has expired" in said["EARLIER"]
+    assert "not moved: policy: NotAction" in said["FOREIGN"]
+    keys = json.loads(server.cli("key", "ls", "bob", "--json").stdout)["keys"]
+    expiry = {key["access_key"]: key["expires_ms"] for key in keys}
+    assert expiry["LATER"] == 4102444800000 and not {"EARLIER", "FOREIGN"} & set(expiry)
 
 
 def test_a_second_move_adds_what_is_new_and_changes_nothing(make_server, export):

@@ -1,4 +1,4 @@
-#include "cli/minio_policy.h"
+#include "store/identity/minio_policy.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -111,15 +111,64 @@ static size_t s3_actions(const struct json_node *actions, const char **out,
     return count;
 }
 
-/* Appends the statement and a comma, unless it has no action of S3. */
-static int put_statement(struct buf *out, const struct json_node *s,
-                         bool *dropped, struct err *err)
+/* What is being written. */
+struct rewriting {
+    struct buf text;
+    bool keeps_admin; /* MinIO's actions of administration */
+    bool dropped;     /* an allowed action was left out */
+};
+
+static size_t admin_actions(const struct json_node *actions, const char **out)
+{
+    size_t count = 0;
+
+    for (const struct json_node *a = first_of(actions); a != NULL;
+         a = next_of(actions, a)) {
+        if (strncasecmp(a->text, "admin:", 6) == 0) {
+            out[count++] = a->text;
+        }
+    }
+    return count;
+}
+
+static bool is_copied(const char *member, bool of_admin)
+{
+    /* A Sid need not be unique among several policies. */
+    return strcmp(member, "Effect") != 0 && strcmp(member, "Action") != 0 &&
+           strcmp(member, "Sid") != 0 &&
+           !(of_admin && strstr(member, "Resource") != NULL);
+}
+
+/* Appends @s with these actions and a comma, unless there are none. Actions of
+ * administration concern no resource. */
+static void put_with(struct buf *out, const struct json_node *s,
+                     const char **actions, size_t count, bool of_admin)
+{
+    if (count == 0) {
+        return;
+    }
+    buf_char(out, '{');
+    put_json_member(out, "Effect", json_tree_member(s, "Effect")->text, false);
+    for (const struct json_node *m = s->first; m != NULL; m = m->next) {
+        if (is_copied(m->name, of_admin)) {
+            put_json_text(out, m->name);
+            buf_char(out, ':');
+            put_value(out, m);
+            buf_char(out, ',');
+        }
+    }
+    buf_str(out, of_admin ? "\"Resource\":\"*\",\"Action\":" : "\"Action\":");
+    put_sorted(out, actions, count);
+    buf_str(out, "},");
+}
+
+static int put_statement(struct rewriting *w, const struct json_node *s,
+                         struct err *err)
 {
     const struct json_node *actions = json_tree_member(s, "Action");
     const struct json_node *effect = json_tree_member(s, "Effect");
     const char **kept;
     bool left_out = false;
-    size_t count;
 
     if (actions == NULL || effect == NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s",
@@ -128,46 +177,35 @@ static int put_statement(struct buf *out, const struct json_node *s,
                            : "a statement has no Action or no Effect");
     }
     kept = mem_calloc((actions->count + 1) * (COVERS + 1), sizeof *kept);
-    count = s3_actions(actions, kept, &left_out);
-    *dropped = *dropped || (left_out && strcmp(effect->text, "Allow") == 0);
-    if (count > 0) {
-        buf_char(out, '{');
-        put_json_member(out, "Effect", effect->text, false);
-        for (const struct json_node *m = s->first; m != NULL; m = m->next) {
-            /* A Sid need not be unique among several policies. */
-            if (m != effect && m != actions && strcmp(m->name, "Sid") != 0) {
-                put_json_text(out, m->name);
-                buf_char(out, ':');
-                put_value(out, m);
-                buf_char(out, ',');
-            }
-        }
-        buf_str(out, "\"Action\":");
-        put_sorted(out, kept, count);
-        buf_str(out, "},");
+    put_with(&w->text, s, kept, s3_actions(actions, kept, &left_out), false);
+    if (w->keeps_admin) {
+        put_with(&w->text, s, kept, admin_actions(actions, kept), true);
     }
+    w->dropped = w->dropped || (left_out && strcmp(effect->text, "Allow") == 0);
     free(kept);
     return 0;
 }
 
-static int put_statements(struct buf *out, const struct json_node *policy,
-                          bool *dropped, struct err *err)
+static int put_statements(struct rewriting *w, const struct json_node *policy,
+                          struct err *err)
 {
     static const char *const foreign[] = {"aws:groups", "aws:userid"};
     const struct json_node *all =
         policy != NULL ? json_tree_member(policy, "Statement") : NULL;
-    size_t from = out->len;
+    size_t from = w->text.len;
     int rc = 0;
 
     if (all == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "it is not in the export");
+        return err_set(
+            err, ERR_BAD_INPUT, "%s",
+            policy == NULL ? "it is not in the export" : "it has no Statement");
     }
     for (const struct json_node *s = first_of(all); s != NULL && rc == 0;
          s = next_of(all, s)) {
-        rc = put_statement(out, s, dropped, err);
+        rc = put_statement(w, s, err);
     }
     for (size_t i = 0; i < 2 && rc == 0; i++) {
-        if (strcasestr((char *)out->data + from, foreign[i]) != NULL) {
+        if (strcasestr((char *)w->text.data + from, foreign[i]) != NULL) {
             rc = err_set(err, ERR_BAD_INPUT, "%s has another value here",
                          foreign[i]);
         }
@@ -175,37 +213,62 @@ static int put_statements(struct buf *out, const struct json_node *policy,
     return rc;
 }
 
+#define HEAD "{\"Version\":\"2012-10-17\",\"Statement\":["
+
+/* Closes the document, and appends it to @out if it compiles. */
+static int finish(struct buf *text, struct buf *out, struct err *err)
+{
+    struct iam_policy *compiled = NULL;
+
+    if (text->data[text->len - 1] == ',') {
+        text->len--;
+    } else {
+        buf_str(text, NOTHING);
+    }
+    buf_str(text, "]}");
+    if (iam_read(IAM_IDENTITY, NULL, text->data, text->len, &compiled, err) !=
+        0) {
+        return ERR_BAD_INPUT;
+    }
+    buf_append(out, text->data, text->len);
+    iam_free(compiled);
+    return 0;
+}
+
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err)
 {
     char *list = mem_strdup(names), *rest = list, *name;
-    struct iam_policy *compiled = NULL;
-    struct buf text = {0};
+    struct rewriting w = {.keeps_admin = false};
     int rc = 0;
 
-    buf_str(&text, "{\"Version\":\"2012-10-17\",\"Statement\":[");
+    buf_str(&w.text, HEAD);
     while (rc == 0 && (name = strtok_r(rest, ", ", &rest)) != NULL) {
-        rc = put_statements(&text, json_tree_member(policies, name), dropped,
-                            err);
+        rc = put_statements(&w, json_tree_member(policies, name), err);
         if (rc != 0) {
             err_wrap(err, rc, "policy %s", name);
         }
     }
-    if (text.data[text.len - 1] == ',') {
-        text.len--;
-    } else {
-        buf_str(&text, NOTHING);
-    }
-    buf_str(&text, "]}");
-    if (rc == 0 && iam_read(IAM_IDENTITY, NULL, text.data, text.len, &compiled,
-                            err) != 0) {
+    if (rc == 0 && finish(&w.text, out, err) != 0) {
         rc = err_wrap(err, ERR_BAD_INPUT, "policy %s", names);
     }
-    if (rc == 0) {
-        buf_append(out, text.data, text.len);
-    }
-    iam_free(compiled);
-    buf_free(&text);
+    *dropped = *dropped || w.dropped;
+    buf_free(&w.text);
     free(list);
     return rc;
+}
+
+int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
+                         struct err *err)
+{
+    struct rewriting w = {.keeps_admin = true};
+    int rc;
+
+    buf_str(&w.text, HEAD);
+    rc = put_statements(&w, policy, err);
+    if (rc == 0) {
+        rc = finish(&w.text, out, err);
+    }
+    buf_free(&w.text);
+    return rc == 0 ? 0 : err_wrap(err, rc, "policy");
 }

@@ -11,8 +11,8 @@
  *
  * Pure functions. Threads: any.
  */
-#ifndef GODWIT_CLI_MINIO_POLICY_H
-#define GODWIT_CLI_MINIO_POLICY_H
+#ifndef GODWIT_STORE_MINIO_POLICY_H
+#define GODWIT_STORE_MINIO_POLICY_H
 
 #include <stdbool.h>
 
@@ -27,5 +27,9 @@ struct json_node;
  * names the policy and the reason. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
+/* Appends the document for one @policy, with the same errors. It keeps the
+ * actions of admin:, which count in MinIO's admin API. */
+int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
+                         struct err *err);
 
 #endif
