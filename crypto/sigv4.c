@@ -99,9 +99,10 @@ static const char *service_of(const struct sigv4_request *r)
 /* ACCESS/20261123/us-east-1/s3/aws4_request, from the right: an access key may
  * hold slashes. */
 static enum sigv4_status parse_credential(const char *p, size_t len,
-                                          const char *service,
+                                          const struct sigv4_request *r,
                                           struct sigv4_auth *a, struct err *err)
 {
+    const char *service = service_of(r);
     const char *end = p + len;
     const char *starts[5];
     size_t lens[5];
@@ -123,7 +124,8 @@ static enum sigv4_status parse_credential(const char *p, size_t len,
         lens[1] != 8 ||
         !copy_text(a->date, sizeof a->date, starts[1], lens[1]) ||
         strspn(a->date, "0123456789") != 8 ||
-        !copy_text(a->region, sizeof a->region, starts[2], lens[2]) ||
+        (!copy_text(a->region, sizeof a->region, starts[2], lens[2]) &&
+         !(lens[2] == 0 && r->regionless)) ||
         !copy_text(a->service, sizeof a->service, starts[3], lens[3]) ||
         lens[4] != 12 || memcmp(starts[4], "aws4_request", 12) != 0) {
         err_set(err, 0,
@@ -197,7 +199,8 @@ static bool set_signature(struct sigv4_auth *a, const char *p, size_t len)
 
 /* Authorization: AWS4-HMAC-SHA256 Credential=..., SignedHeaders=...,
  * Signature=..., in any order, with or without blanks. */
-static enum sigv4_status parse_fields(const char *p, const char *service,
+static enum sigv4_status parse_fields(const char *p,
+                                      const struct sigv4_request *r,
                                       struct sigv4_auth *a, struct err *err)
 {
     unsigned seen = 0;
@@ -211,8 +214,7 @@ static enum sigv4_status parse_fields(const char *p, const char *service,
         }
         len = strcspn(p, ", \t");
         if (strncmp(p, "Credential=", 11) == 0 && !(seen & 1)) {
-            enum sigv4_status s =
-                parse_credential(p + 11, len - 11, service, a, err);
+            enum sigv4_status s = parse_credential(p + 11, len - 11, r, a, err);
             if (s != SIGV4_OK) {
                 return s;
             }
@@ -265,7 +267,7 @@ static enum sigv4_status parse_header_form(const struct sigv4_request *r,
         err_set(err, 0, "Unsupported Authorization Type");
         return SIGV4_BAD_SCHEME;
     }
-    s = parse_fields(authorization, service_of(r), a, err);
+    s = parse_fields(authorization, r, a, err);
     if (s != SIGV4_OK) {
         return s;
     }
@@ -413,7 +415,7 @@ static enum sigv4_status parse_query_form(const struct sigv4_request *r,
         err_set(err, 0, "X-Amz-Credential is missing or too long");
         return SIGV4_MALFORMED;
     }
-    s = parse_credential(text, strlen(text), service_of(r), a, err);
+    s = parse_credential(text, strlen(text), r, a, err);
     if (s != SIGV4_OK) {
         return s;
     }

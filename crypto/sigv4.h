@@ -44,6 +44,7 @@ struct sigv4_request {
     /* The body's SHA-256 in hex, for services without the header
      * x-amz-content-sha256. NULL makes that header required. */
     const char *body_sha256;
+    bool regionless; /* the scope may name no region, as MinIO's tools do */
 };
 
 enum sigv4_payload {

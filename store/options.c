@@ -29,6 +29,8 @@ const struct config_row server_table[] = {
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
         "Serve the console and admin API only here. --listen keeps S3, "
         "/-/live, /-/ready and devices."),
+    ROW("minio-admin", BOOL, minio_admin, NULL, 0, 0, NULL,
+        "Serve MinIO's admin API, which `mc admin` uses."),
     ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
         "Name the N largest buckets in /-/metrics, which needs no signature."),
     ROW("device-metrics", UINT, device_metrics, "0", 0, 100000, "N",

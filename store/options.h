@@ -6,6 +6,7 @@
 #ifndef GODWIT_STORE_OPTIONS_H
 #define GODWIT_STORE_OPTIONS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/config.h"
@@ -16,6 +17,7 @@ struct server_options {
     char *data;
     char *listen;
     char *admin_listen;
+    bool minio_admin;
     uint64_t drives;
     uint64_t partitions; /* 0: as the store has them */
     struct config_list drive;

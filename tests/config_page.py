@@ -23,8 +23,9 @@ Other commands and the agent list their options under `--help`.
 def page(godwit):
     text = subprocess.run([godwit, "server", "--help"], check=True, text=True,
                           capture_output=True).stdout
+    text = text.replace("--[no-]", "--")
     lines = []
-    for flag, words in re.findall(r"^  (--\S+ \S+)(.*(?:\n {4}.*)*)", text, re.M):
+    for flag, words in re.findall(r"^  (--\S+(?: \S+)?)(.*(?:\n {4}.*)*)", text, re.M):
         meaning, low, high, default, repeated = re.fullmatch(
             r"(.*?)(?: From (\S+) to (\S+)\.)?(?: Default: (\S*)\.)?"
             r"( May be repeated\.)?", " ".join(words.split())).groups()

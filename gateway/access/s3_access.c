@@ -784,6 +784,13 @@ bool s3_authorize(struct request *r)
     if (r->op == S3_OP_Preflight) {
         return true; /* CORS judges it */
     }
+    if (r->op == S3_OP_CreateBucket && r->store->options->minio_admin &&
+        strcmp(r->bucket, S3_MINIO_BUCKET) == 0) {
+        reply_error(r, S3_InvalidBucketName,
+                    "the name " S3_MINIO_BUCKET
+                    " is reserved while the server runs with --minio-admin");
+        return false;
+    }
     if (r->bucket[0] == '\0' || r->op == S3_OP_CreateBucket) {
         return s3_require_new(r, action);
     }

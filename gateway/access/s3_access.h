@@ -37,6 +37,10 @@ struct meta_object;
 struct request;
 struct s3_tags;
 
+/* With --minio-admin no bucket can be given this name, because the paths of
+ * MinIO's admin API begin with it. */
+#define S3_MINIO_BUCKET "minio"
+
 /* Who consents to what is asked; a set. */
 enum s3_consent {
     S3_BY_ASKER = 1,  /* root, or the own policy of who asks */

@@ -174,7 +174,7 @@ static const char *secret_of(struct request *r, const char *token)
 /* Is it to an API for administration, which takes only version 4? */
 static bool is_administration(const struct request *r)
 {
-    return request_is_admin(r);
+    return request_is_admin(r) || r->op == S3_OP_MinioAdmin;
 }
 
 /* Call it when the signature is good. Returns true. */
@@ -249,6 +249,7 @@ static const char *region_of(const struct request *r,
                  (r->bucket[0] == '\0' || request_param(r, "location") != NULL);
 
     return s3_is_region(r->store, r->auth.region) ||
+                   (s->regionless && r->auth.region[0] == '\0') ||
                    ((first || s->service != NULL) &&
                     strcmp(r->auth.region, EVERYWHERE) == 0)
                ? r->auth.region
@@ -387,7 +388,8 @@ bool s3_authenticate(struct request *r)
                               .path = r->path,
                               .query = r->query,
                               .headers = r->headers,
-                              .header_count = r->header_count};
+                              .header_count = r->header_count,
+                              .regionless = r->op == S3_OP_MinioAdmin};
     struct err err = {{0}};
     enum sigv4_status status;
     bool ours = is_administration(r);

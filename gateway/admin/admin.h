@@ -6,6 +6,7 @@
 #define GODWIT_GATEWAY_ADMIN_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct buf;
 struct err;
@@ -44,6 +45,10 @@ void admin_jobs_json(struct store *store, struct buf *b);
 
 /* ---- admin_usage.c ---- */
 
+/* Sets the META_LIMIT_KINDS limits in @value for @subject, as command_limit_set
+ * describes them. *@counted tells whether they are enforced yet. */
+int admin_set_limits(struct request *r, const char *subject,
+                     const uint64_t *value, bool *counted, struct err *err);
 /* Appends the member "limit_warnings" of /-/status, with a comma behind. */
 void admin_limits_json(struct store *store, struct buf *b);
 /* Appends the metrics of buckets, whose labels change from one time to the

@@ -267,6 +267,28 @@ static bool read_values(struct request *r, uint64_t value[META_LIMIT_KINDS])
     return any;
 }
 
+int admin_set_limits(struct request *r, const char *subject,
+                     const uint64_t *value, bool *counted, struct err *err)
+{
+    /* A small store that has just started need not wait for the job. */
+    int rc =
+        meta_count_usage(r->store->meta, META_COUNT_ROWS_MAX, counted, err);
+
+    if (rc == 0) {
+        command_limit_set(&r->command, subject, value, r->time_ms);
+        rc = request_propose_wait(r, NULL, err);
+    }
+    if (rc == 0) {
+        rc = meta_limit_enforce(r->store->meta, subject, err);
+        job_wake(jobs_find(r->store->jobs, rates_job.name));
+    }
+    return rc == ERR_BAD_INPUT
+               ? err_set(err, rc,
+                         "warn_at: is a percentage of the limit of bytes or "
+                         "objects, and neither is set")
+               : rc;
+}
+
 void admin_limit_set(struct request *r)
 {
     char subject[META_SUBJECT_MAX + 1];
@@ -279,20 +301,9 @@ void admin_limit_set(struct request *r)
         !read_values(r, value)) {
         return;
     }
-    /* A small store that has just started need not wait for the job. */
-    rc = meta_count_usage(r->store->meta, META_COUNT_ROWS_MAX, &counted, &err);
-    if (rc == 0) {
-        command_limit_set(&r->command, subject, value, r->time_ms);
-        rc = request_propose_wait(r, NULL, &err);
-    }
-    if (rc == 0) {
-        rc = meta_limit_enforce(r->store->meta, subject, &err);
-        job_wake(jobs_find(r->store->jobs, rates_job.name));
-    }
+    rc = admin_set_limits(r, subject, value, &counted, &err);
     if (rc == ERR_BAD_INPUT) {
-        reply_error(r, S3_InvalidArgument,
-                    "warn_at: is a percentage of the limit of bytes or "
-                    "objects, and neither is set");
+        reply_error(r, S3_InvalidArgument, "%s", err.text);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
     } else {

@@ -248,6 +248,7 @@
     S3_CONTROL_OPS(X)                                       \
     STS_OPS(X)                                              \
     IAM_OPS(X)                                              \
+    X(MinioAdmin, XML, minio_admin)                         \
     EDGE_OPS(X)
 
 enum s3_op {

@@ -546,7 +546,9 @@ static enum MHD_Result take_body(struct request *r, const char *data,
             }
             break;
         case S3_BODY_XML:
-            buf_append(&r->document, data, given);
+            if (!r->chunked) { /* such a body has no limit: see minio_judge */
+                buf_append(&r->document, data, given);
+            }
             *len = 0;
             break;
         default:

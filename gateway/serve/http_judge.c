@@ -18,6 +18,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/access/sts_form.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/minio_api.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
@@ -458,17 +459,6 @@ static bool is_visit(const struct request *r)
            request_header(r, "authorization") == NULL && http_serves_admin(r);
 }
 
-/* The path alone could be that of an object in a bucket called "minio", so the
- * client must also be MinIO's admin library. */
-static bool is_minio_admin(const struct request *r)
-{
-    const char *agent = text_starts(r->path, "/minio/admin/")
-                            ? request_header(r, "user-agent")
-                            : NULL;
-
-    return agent != NULL && strstr(agent, "madmin") != NULL;
-}
-
 /* Returns false, after an error reply, if the server is still starting or was
  * removed from the cluster. */
 static bool is_serving(struct request *r)
@@ -523,12 +513,9 @@ bool http_judge_headers(struct request *r)
     if (request_is_admin(r)) {
         return parse_admin(r);
     }
-    if (is_minio_admin(r)) {
-        reply_error(r, S3_NotImplemented,
-                    "This server is Godwit, which does not have MinIO's admin "
-                    "API. Use the godwit command or the console at /-/console "
-                    "instead of `mc admin`");
-        return false;
+    if (minio_is(r)) {
+        return minio_judge(r, http_serves_admin(r)) &&
+               (r->chunked || judge_body(r));
     }
     if (is_visit(r)) {
         reply(r, 302);

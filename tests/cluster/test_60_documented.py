@@ -572,6 +572,22 @@ def test_limits(machines):
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
 
 
+def test_accounts(machines):
+    ran.add("accounts")
+    m = machines()
+    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin")
+    ready(m, "--data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    m.run("ACCOUNTS.md", "godwit account add")
+    m.run("ACCOUNTS.md", "godwit user add")
+    assert "science" in m.run("ACCOUNTS.md", "godwit user ls")
+    made = m.run("ACCOUNTS.md", "godwit key add")
+    key = {"GWOLD": re.search(r"access key +(\S+)", made)[1]}
+    assert "old key ends" in m.run("ACCOUNTS.md", "godwit key rotate", key)
+    assert key["GWOLD"] in m.run("ACCOUNTS.md", "godwit key ls")
+    m.run("ACCOUNTS.md", "godwit key rm", key)
+
+
 def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")

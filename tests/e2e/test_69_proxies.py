@@ -115,6 +115,7 @@ def test_mc_admin_is_told_what_to_use(s3, raw):
     reply = raw.get("minio", "admin/v3/info", headers=agent)
     assert (reply.status, reply.code) == (501, "NotImplemented")
     assert b"admin API" in reply.body and b"/-/console" in reply.body
+    assert b"--minio-admin" in reply.body
     s3.create_bucket(Bucket="minio")
     s3.put_object(Bucket="minio", Key="admin/v3/info", Body=b"an object")
     assert raw.get("minio", "admin/v3/info").body == b"an object"

@@ -1,0 +1,140 @@
+#include "gateway/minio/minio_call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/http/request.h"
+#include "store/store.h"
+
+/* ---- the request ---- */
+
+const char *minio_param(const struct minio_call *c, const char *name)
+{
+    const char *value = request_param(c->r, name);
+
+    return value != NULL ? value : "";
+}
+
+bool minio_param_has(const struct minio_call *c, const char *name,
+                     const char *value)
+{
+    for (size_t i = 0; i < c->r->param_count; i++) {
+        const struct request_param *p = &c->r->params[i];
+        if (strcmp(p->name, name) == 0 && strcmp(p->value, value) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct json_node *minio_member(const struct minio_call *c,
+                                     const char *name)
+{
+    const struct json_node *m = json_tree_member(c->body, name);
+
+    return m != NULL && m->kind != JSON_NULL ? m : NULL;
+}
+
+const char *minio_text(const struct minio_call *c, const char *name)
+{
+    const struct json_node *m = minio_member(c, name);
+
+    return m != NULL ? m->text : "";
+}
+
+int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc)
+{
+    if (rc == ERR_NOT_FOUND) {
+        c->code = kind == &iam_users    ? "XMinioAdminNoSuchUser"
+                  : kind == &iam_groups ? "XMinioAdminNoSuchGroup"
+                                        : "XMinioAdminNoSuchPolicy";
+    }
+    return rc;
+}
+
+/* ---- the answer ---- */
+
+void minio_put_comma(struct buf *b)
+{
+    if (b->len > 0 && strchr("[{", b->data[b->len - 1]) == NULL) {
+        buf_char(b, ',');
+    }
+}
+
+void minio_put_item(struct buf *b, const char *text)
+{
+    minio_put_comma(b);
+    put_json_text(b, text);
+}
+
+void minio_put_name(struct buf *b, const char *name)
+{
+    minio_put_item(b, name);
+    buf_char(b, ':');
+}
+
+void minio_put_text(struct buf *b, const char *name, const char *text)
+{
+    minio_put_name(b, name);
+    put_json_text(b, text);
+}
+
+void minio_put_u64(struct buf *b, const char *name, uint64_t value)
+{
+    minio_put_comma(b);
+    put_json_u64(b, name, value, true);
+}
+
+void minio_put_time(struct buf *b, const char *name, uint64_t time_ms)
+{
+    char text[TEXT_TIME_MAX];
+
+    minio_put_text(b, name, text_iso8601(time_ms, text));
+}
+
+/* ---- root's account ---- */
+
+int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
+                        struct minio_entities *out, struct err *err)
+{
+    struct meta_user *rows = NULL;
+    size_t count = 0;
+    int rc = kind->all(c->r->store->meta, &rows, &count, err);
+
+    out->count = 0;
+    out->items = mem_calloc(count + 1, sizeof *out->items);
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        struct minio_entity *e = &out->items[out->count];
+        if (iam_call_name_of(kind, "/", &rows[i]) != NULL) {
+            e->row = rows[i];
+            rows[i].policy = NULL;
+            e->name = iam_call_name_of(kind, "/", &e->row);
+            rc = iam_record_read(e->row.policy, e->row.policy_len, &e->record,
+                                 err);
+            out->count++;
+        }
+    }
+    iam_call_free_rows(rows, count);
+    return rc;
+}
+
+void minio_entities_free(struct minio_entities *e)
+{
+    for (size_t i = 0; i < e->count; i++) {
+        meta_user_free(&e->items[i].row);
+        iam_record_free(&e->items[i].record);
+    }
+    free(e->items);
+}
+
+const char *minio_attached(const struct iam_record *record, size_t i)
+{
+    const char *arn = record->attached.entries[i].name;
+    const char *slash = strrchr(arn, '/');
+
+    return slash != NULL ? slash + 1 : arn;
+}

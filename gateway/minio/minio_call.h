@@ -1,0 +1,108 @@
+/* minio_call.h: one call of MinIO's admin API, and the functions that answer
+ * it.
+ *
+ * An answering function appends JSON to c->out and returns 0, or returns an
+ * error of identities.h. minio.c has the table of calls and sends the reply.
+ *
+ * Threads: as request.h; on a worker.
+ */
+#ifndef GODWIT_GATEWAY_MINIO_CALL_H
+#define GODWIT_GATEWAY_MINIO_CALL_H
+
+#include "base/buf.h"
+#include "gateway/access/identities.h"
+#include "policy/json_tree.h"
+
+struct minio_call {
+    struct request *r;
+    const struct json_node *body; /* NULL if the call has none */
+    const char *text;             /* the body as it was sent or decrypted */
+    bool only_own;                /* the caller may manage only its own keys */
+    struct buf out;
+    const char *code; /* MinIO's name for the error; NULL: that of S3 */
+};
+
+/* The users, groups or roles of root's account. */
+struct minio_entities {
+    size_t count;
+    struct minio_entity {
+        const char *name; /* within @row */
+        struct meta_user row;
+        struct iam_record record;
+    } * items;
+};
+
+/* ---- minio_call.c ---- */
+
+/* Returns a parameter of the query, or "" if it is missing. */
+const char *minio_param(const struct minio_call *c, const char *name);
+/* Returns true if the repeatable parameter @name has the value @value. */
+bool minio_param_has(const struct minio_call *c, const char *name,
+                     const char *value);
+/* Returns a member of the body, or NULL if it is missing or null. */
+const struct json_node *minio_member(const struct minio_call *c,
+                                     const char *name);
+/* Returns the text of a member of the body, or "" if there is none. */
+const char *minio_text(const struct minio_call *c, const char *name);
+/* Returns @rc. If that is ERR_NOT_FOUND, sets the error code for a @kind. */
+int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc);
+
+/* Appends a comma unless @b is at the start of a list or an object. */
+void minio_put_comma(struct buf *b);
+/* Appends a comma if one is needed, then "@name": for a value to follow. */
+void minio_put_name(struct buf *b, const char *name);
+void minio_put_text(struct buf *b, const char *name, const char *text);
+void minio_put_u64(struct buf *b, const char *name, uint64_t value);
+void minio_put_time(struct buf *b, const char *name, uint64_t time_ms);
+/* Appends a comma if one is needed, then @text as an item of a list. */
+void minio_put_item(struct buf *b, const char *text);
+
+/* Reads all of a @kind. Call minio_entities_free even after a failure. */
+int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
+                        struct minio_entities *out, struct err *err);
+void minio_entities_free(struct minio_entities *e);
+/* Returns the name of the policy that is attached to @record at place @i. */
+const char *minio_attached(const struct iam_record *record, size_t i);
+
+/* ---- minio_users.c ---- */
+
+int minio_add_user(struct minio_call *c, struct err *err);
+int minio_remove_user(struct minio_call *c, struct err *err);
+int minio_list_users(struct minio_call *c, struct err *err);
+int minio_user_info(struct minio_call *c, struct err *err);
+int minio_set_user_status(struct minio_call *c, struct err *err);
+int minio_update_group(struct minio_call *c, struct err *err);
+int minio_list_groups(struct minio_call *c, struct err *err);
+int minio_group_info(struct minio_call *c, struct err *err);
+int minio_set_group_status(struct minio_call *c, struct err *err);
+
+/* ---- minio_policies.c ---- */
+
+int minio_add_policy(struct minio_call *c, struct err *err);
+int minio_remove_policy(struct minio_call *c, struct err *err);
+int minio_list_policies(struct minio_call *c, struct err *err);
+int minio_policy_info(struct minio_call *c, struct err *err);
+int minio_attach(struct minio_call *c, struct err *err);
+int minio_detach(struct minio_call *c, struct err *err);
+int minio_set_policies(struct minio_call *c, struct err *err);
+int minio_policy_entities(struct minio_call *c, struct err *err);
+
+/* ---- minio_keys.c ---- */
+
+int minio_add_key(struct minio_call *c, struct err *err);
+int minio_update_key(struct minio_call *c, struct err *err);
+int minio_delete_key(struct minio_call *c, struct err *err);
+int minio_key_info(struct minio_call *c, struct err *err);
+int minio_list_keys(struct minio_call *c, struct err *err);
+int minio_list_keys_bulk(struct minio_call *c, struct err *err);
+
+/* ---- minio_info.c ---- */
+
+int minio_info(struct minio_call *c, struct err *err);
+int minio_storage_info(struct minio_call *c, struct err *err);
+int minio_heal_status(struct minio_call *c, struct err *err);
+int minio_usage_info(struct minio_call *c, struct err *err);
+int minio_get_quota(struct minio_call *c, struct err *err);
+int minio_set_quota(struct minio_call *c, struct err *err);
+
+#endif

@@ -1,0 +1,394 @@
+/* Service accounts in MinIO's admin API, which mc also calls access keys. They
+ * are all keys of a user except the one that is the user's name. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/access/user_keys.h"
+#include "gateway/http/request.h"
+#include "gateway/minio/minio_call.h"
+#include "store/identity/minio_policy.h"
+#include "store/store.h"
+
+#define LABEL_MAX 256 /* of a name or description, as in MinIO */
+#define ZONE_LEN (sizeof "+01:00" - 1)
+
+/* ---- whose key ---- */
+
+/* MinIO calls root by its access key. */
+static const char *name_of(const struct minio_call *c, const char *user)
+{
+    return strcmp(user, META_ROOT_USER) == 0 ? access_root_name(c->r->store)
+                                             : user + (user[0] == '/');
+}
+
+static int deny(struct err *err)
+{
+    return err_set(err, ERR_DENIED,
+                   "Access Denied. You may manage only your own access keys.");
+}
+
+/* Finds the user @name, which is the caller if @name is "". */
+static int find_user(struct minio_call *c, const char *name,
+                     char row[META_USER_MAX + 1], struct err *err)
+{
+    const char *caller = user_keys_caller(c->r);
+    struct meta_user found = {.policy = NULL};
+    int rc;
+
+    if (name[0] == '\0' || strcmp(name, c->r->auth.access_key) == 0) {
+        snprintf(row, META_USER_MAX + 1, "%s", caller);
+        return 0;
+    }
+    if (c->only_own) {
+        return deny(err);
+    }
+    if (access_is_root(c->r->store, name)) {
+        strcpy(row, META_ROOT_USER);
+        return 0;
+    }
+    rc = identities_row(&iam_users, "", name, row, NULL) == 0
+             ? meta_user_get(c->r->store->meta, row, &found, err)
+             : ERR_NOT_FOUND;
+    meta_user_free(&found);
+    if (rc == ERR_NOT_FOUND) { /* it may be an account, or in another one */
+        rc = identities_find_user(c->r, name, row, err);
+    }
+    return minio_found(c, &iam_users, rc);
+}
+
+static bool is_service_account(const struct user_key *key)
+{
+    const char *user = key->row.user;
+
+    return strcmp(user + (user[0] == '/'), key->row.access_key) != 0;
+}
+
+/* Reads the key that the query names. Call user_key_free in any case. */
+static int find_key(struct minio_call *c, struct user_key *key, struct err *err)
+{
+    const char *access_key = minio_param(c, "accessKey");
+    int rc = user_keys_get(c->r, access_key, key, err);
+
+    if (rc == 0 &&
+        (!is_service_account(key) ||
+         (c->only_own && strcmp(key->row.user, user_keys_caller(c->r)) != 0))) {
+        rc = ERR_NOT_FOUND;
+    }
+    if (rc == ERR_NOT_FOUND) {
+        c->code = "XMinioInvalidIAMCredentials";
+        err_set(err, rc,
+                "The specified service account is not found (%.128s does not "
+                "exist)",
+                access_key);
+    }
+    return rc;
+}
+
+/* ---- terms ---- */
+
+/* Parses a time of RFC 3339, which Go writes with the local offset. */
+static bool parse_time(const char *text, uint64_t *time_ms)
+{
+    size_t len = strlen(text);
+    const char *zone = len > ZONE_LEN ? text + len - ZONE_LEN : "";
+    char utc[2 * TEXT_TIME_MAX];
+    uint64_t hours, minutes, ms, offset_ms;
+
+    if (zone[0] != '+' && zone[0] != '-') {
+        return text_parse_iso8601(text, time_ms);
+    }
+    snprintf(utc, sizeof utc, "%.*sZ", (int)(zone - text), text);
+    if (!text_u64_n(zone + 1, 2, &hours) || zone[3] != ':' ||
+        !text_u64_n(zone + 4, 2, &minutes) || !text_parse_iso8601(utc, &ms)) {
+        return false;
+    }
+    offset_ms = (hours * 60 + minutes) * 60000;
+    *time_ms = zone[0] == '-' ? ms + offset_ms : ms - offset_ms;
+    return ms >= offset_ms;
+}
+
+static int take_expiration(const struct minio_call *c, const char *field,
+                           struct key_terms *t, struct err *err)
+{
+    const char *text = minio_text(c, field);
+
+    if (minio_member(c, field) == NULL) {
+        return 0;
+    }
+    if (text_starts(text, "1970-01-01") || text_starts(text, "0001-01-01")) {
+        t->expires_ms = 0; /* both stand for "never" */
+        return 0;
+    }
+    return parse_time(text, &t->expires_ms) && t->expires_ms > c->r->time_ms
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "%s: must be a time in the future, such as "
+                         "2030-06-01T00:00:00Z",
+                         field);
+}
+
+static bool is_empty(const struct json_node *policy)
+{
+    const struct json_node *all = json_tree_member(policy, "Statement");
+
+    return all == NULL ? policy->count == 0
+                       : all->kind == JSON_NULL ||
+                             (all->kind == JSON_ARRAY && all->count == 0);
+}
+
+/* As in MinIO, a policy without statements removes the key's own. */
+static int take_policy(const struct minio_call *c, const char *field,
+                       struct key_terms *t, struct err *err)
+{
+    const struct json_node *policy = minio_member(c, field);
+    struct buf rewritten = {0};
+    size_t len = 0;
+    const char *raw = json_find(c->text, field, &len);
+    int rc = 0;
+
+    if (policy == NULL) {
+        return 0;
+    }
+    if (policy->kind != JSON_OBJECT || raw == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s: must be a JSON object", field);
+    }
+    key_terms_set(&t->original, NULL);
+    if (!is_empty(policy)) {
+        rc = minio_policy_rewrite(policy, &rewritten, err);
+        t->original = mem_strndup(raw, len);
+    }
+    key_terms_set(&t->policy, (char *)rewritten.data);
+    buf_free(&rewritten);
+    return rc;
+}
+
+static int take_label(const struct minio_call *c, const char *field,
+                      char **label, struct err *err)
+{
+    const char *text = minio_text(c, field);
+
+    if (strlen(text) > LABEL_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "%s: has over %d bytes", field,
+                       LABEL_MAX);
+    }
+    if (text[0] != '\0') {
+        key_terms_set(label, text);
+    }
+    return 0;
+}
+
+static int take_status(const struct minio_call *c, const char *field,
+                       struct key_terms *t, struct err *err)
+{
+    const char *text = minio_text(c, field);
+
+    if (text[0] == '\0') {
+        return 0;
+    }
+    t->disabled = strcmp(text, "off") == 0 || strcmp(text, "disabled") == 0;
+    return t->disabled || strcmp(text, "on") == 0 ||
+                   strcmp(text, "enabled") == 0
+               ? 0
+               : err_set(err, ERR_BAD_INPUT, "%s: must be on or off", field);
+}
+
+/* What the members of the body are called in one of the two calls. */
+struct fields {
+    const char *policy, *expiration, *status, *name, *description;
+};
+
+/* Changes those terms that the body names. */
+static int take_terms(const struct minio_call *c, const struct fields *f,
+                      struct key_terms *t, struct err *err)
+{
+    int rc = take_policy(c, f->policy, t, err);
+
+    rc = rc == 0 ? take_expiration(c, f->expiration, t, err) : rc;
+    rc = rc == 0 ? take_status(c, f->status, t, err) : rc;
+    rc = rc == 0 ? take_label(c, f->name, &t->name, err) : rc;
+    return rc == 0 ? take_label(c, f->description, &t->description, err) : rc;
+}
+
+/* ---- changing ---- */
+
+int minio_add_key(struct minio_call *c, struct err *err)
+{
+    static const struct fields fields = {"policy", "expiration", "status",
+                                         "name", "description"};
+    struct user_key key = {.inactive = false};
+    char row[META_USER_MAX + 1];
+    size_t count = 0;
+    struct meta_key *others = NULL;
+    int rc = find_user(c, minio_text(c, "targetUser"), row, err);
+
+    rc = rc == 0 ? take_terms(c, &fields, &key.terms, err) : rc;
+    if (rc == 0 && c->only_own) { /* no user may fill the catalogue */
+        rc = meta_keys(c->r->store->meta, row, &others, &count, err);
+        meta_keys_free(others, count);
+    }
+    if (rc == 0 && count >= IAM_LIST_MAX) {
+        rc = err_set(err, ERR_LIMIT, "a user can give itself only %d keys",
+                     IAM_LIST_MAX);
+    }
+    if (rc == 0) {
+        rc = user_keys_add(c->r, row, minio_text(c, "accessKey"),
+                           minio_text(c, "secretKey"), &key, err);
+    }
+    if (rc == 0) {
+        buf_str(&c->out, "{\"credentials\":{");
+        minio_put_text(&c->out, "accessKey", key.row.access_key);
+        minio_put_text(&c->out, "secretKey", key.row.secret_key);
+        minio_put_time(&c->out, "expiration", key.terms.expires_ms);
+        buf_str(&c->out, "}}");
+    }
+    user_key_free(&key);
+    return rc;
+}
+
+int minio_update_key(struct minio_call *c, struct err *err)
+{
+    static const struct fields fields = {
+        "newPolicy", "newExpiration", "newStatus", "newName", "newDescription"};
+    struct user_key key;
+    int rc = find_key(c, &key, err);
+
+    rc = rc == 0 ? take_terms(c, &fields, &key.terms, err) : rc;
+    if (rc == 0) {
+        rc = user_keys_change(c->r, &key, minio_text(c, "newSecretKey"), err);
+    }
+    if (rc == 0 && !key.terms.disabled &&
+        minio_text(c, fields.status)[0] != '\0') {
+        rc = user_keys_activate(c->r, &key, err);
+    }
+    user_key_free(&key);
+    return rc;
+}
+
+int minio_delete_key(struct minio_call *c, struct err *err)
+{
+    struct user_key key;
+    int rc = find_key(c, &key, err);
+
+    rc = rc == 0 ? user_keys_remove(c->r, &key, err) : rc;
+    user_key_free(&key);
+    return rc;
+}
+
+/* ---- showing ---- */
+
+/* Appends the object for a key, but leaves it open. */
+static void open_key(struct minio_call *c, const struct user_key *key)
+{
+    const struct key_terms *t = &key->terms;
+    struct buf *b = &c->out;
+
+    minio_put_comma(b);
+    buf_char(b, '{');
+    minio_put_text(b, "accessKey", key->row.access_key);
+    minio_put_text(b, "parentUser", name_of(c, key->row.user));
+    minio_put_text(b, "accountStatus", key->inactive ? "off" : "on");
+    minio_put_text(b, "name", t->name != NULL ? t->name : "");
+    minio_put_text(b, "description",
+                   t->description != NULL ? t->description : "");
+    minio_put_time(b, "expiration", t->expires_ms);
+    minio_put_name(b, "impliedPolicy");
+    buf_str(b, t->policy == NULL ? "true" : "false");
+}
+
+int minio_key_info(struct minio_call *c, struct err *err)
+{
+    struct user_key key;
+    int rc = find_key(c, &key, err);
+
+    if (rc == 0) {
+        const struct key_terms *t = &key.terms;
+        open_key(c, &key);
+        minio_put_text(&c->out, "policy",
+                       t->original != NULL ? t->original
+                       : t->policy != NULL ? t->policy
+                                           : "");
+        minio_put_text(&c->out, "userType", "Service Account");
+        minio_put_text(&c->out, "userProvider", "builtin");
+        buf_char(&c->out, '}');
+    }
+    user_key_free(&key);
+    return rc;
+}
+
+/* Appends an object whose member @list has the service accounts of @user. */
+static int put_keys(struct minio_call *c, const char *list, const char *user,
+                    struct err *err)
+{
+    struct user_key *keys = NULL;
+    size_t count = 0;
+    /* The store keeps no sessions that it could list. */
+    int rc = minio_param_has(c, "listType", "sts-only")
+                 ? 0
+                 : user_keys_list(c->r, user, &keys, &count, err);
+
+    buf_printf(&c->out, "{\"%s\":[", list);
+    for (size_t i = 0; i < count; i++) {
+        if (is_service_account(&keys[i])) {
+            open_key(c, &keys[i]);
+            buf_char(&c->out, '}');
+        }
+    }
+    buf_str(&c->out, "]}");
+    user_keys_free(keys, count);
+    return rc;
+}
+
+int minio_list_keys(struct minio_call *c, struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    int rc = find_user(c, minio_param(c, "user"), row, err);
+
+    return rc == 0 ? put_keys(c, "accounts", row, err) : rc;
+}
+
+static int put_user(struct minio_call *c, const char *user, struct err *err)
+{
+    minio_put_name(&c->out, name_of(c, user));
+    return put_keys(c, "serviceAccounts", user, err);
+}
+
+static int put_all_users(struct minio_call *c, struct err *err)
+{
+    struct minio_entities users;
+    int rc = minio_entities_read(c, &iam_users, &users, err);
+
+    rc = rc == 0 ? put_user(c, META_ROOT_USER, err) : rc;
+    for (size_t i = 0; i < users.count && rc == 0; i++) {
+        rc = put_user(c, users.items[i].row.name, err);
+    }
+    minio_entities_free(&users);
+    return rc;
+}
+
+/* Lists the keys of all users, of those that are named, or of the caller. */
+int minio_list_keys_bulk(struct minio_call *c, struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    int rc = 0;
+
+    buf_char(&c->out, '{');
+    if (minio_param_has(c, "all", "true")) {
+        rc = c->only_own ? deny(err) : put_all_users(c, err);
+    } else if (request_param(c->r, "users") == NULL) {
+        rc = put_user(c, user_keys_caller(c->r), err);
+    } else {
+        for (size_t i = 0; i < c->r->param_count && rc == 0; i++) {
+            if (strcmp(c->r->params[i].name, "users") == 0) {
+                rc = find_user(c, c->r->params[i].value, row, err);
+                rc = rc == 0 ? put_user(c, row, err) : rc;
+            }
+        }
+    }
+    buf_char(&c->out, '}');
+    return rc;
+}

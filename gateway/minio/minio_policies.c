@@ -1,0 +1,476 @@
+/* Policies in MinIO's admin API. They are the managed policies of root's
+ * account.
+ *
+ * A policy is stored twice: rewritten (minio_policy.h), which is what counts,
+ * and as it was sent, because tools compare what they read with what they
+ * wrote.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/http/request.h"
+#include "gateway/minio/minio_call.h"
+#include "meta/read/meta_group.h"
+#include "store/identity/minio_policy.h"
+#include "store/identity/ready_policies.h"
+#include "store/store.h"
+
+#define ORIGINAL_SIZE 48 /* IAM_ORIGINAL and the name of a version */
+
+/* ---- documents ---- */
+
+struct version {
+    const struct minio_call *call;
+    struct buf rewritten;
+};
+
+/* MinIO knows no versions, so the new one replaces all others. */
+static int replace_versions(struct iam_record *record, void *arg,
+                            struct err *err)
+{
+    const struct version *v = arg;
+    char original[ORIGINAL_SIZE];
+
+    for (size_t i = 0; i < record->policies.count; i++) {
+        const char *name = record->policies.entries[i].name;
+        snprintf(original, sizeof original, IAM_ORIGINAL "%s", name);
+        iam_list_remove(&record->about, original);
+        iam_list_remove(&record->about, name);
+    }
+    iam_list_free(&record->policies);
+    snprintf(original, sizeof original, IAM_ORIGINAL "%s",
+             identities_add_version(record, (char *)v->rewritten.data, true,
+                                    v->call->r->time_ms));
+    return iam_list_put(&record->about, original, v->call->text)
+               ? 0
+               : err_set(err, ERR_LIMIT, "the policy has too many tags");
+}
+
+int minio_add_policy(struct minio_call *c, struct err *err)
+{
+    struct version v = {.call = c};
+    struct iam_record record = {.path = ""};
+    char row[META_USER_MAX + 1];
+    int rc =
+        identities_row(&iam_policies, "", minio_param(c, "name"), row, err);
+
+    if (rc == 0) {
+        rc = minio_policy_rewrite(c->body, &v.rewritten, err);
+    }
+    if (rc == 0) {
+        rc = identities_change(c->r, &iam_policies, row, replace_versions, &v,
+                               err);
+    }
+    if (rc == ERR_NOT_FOUND) {
+        replace_versions(&record, &v, NULL);
+        rc = identities_create(c->r, &iam_policies, row, &record, err);
+    }
+    iam_record_free(&record);
+    buf_free(&v.rewritten);
+    return rc;
+}
+
+static const char *document_of(const struct iam_record *record)
+{
+    const char *version = iam_list_find(&record->about, IAM_DEFAULT), *text;
+    char original[ORIGINAL_SIZE];
+
+    if (version == NULL) {
+        return "{}";
+    }
+    snprintf(original, sizeof original, IAM_ORIGINAL "%s", version);
+    text = iam_list_find(&record->about, original);
+    return text != NULL ? text : iam_record_document(record);
+}
+
+static uint64_t updated_ms(const struct iam_record *record)
+{
+    const char *version = iam_list_find(&record->about, IAM_DEFAULT);
+    const char *text =
+        version != NULL ? iam_list_find(&record->about, version) : NULL;
+    uint64_t ms;
+
+    return text != NULL && text_u64(text, &ms) ? ms : 0;
+}
+
+/* Returns the document of a policy that has no row, or NULL. AWS's policies are
+ * among them, because the IAM API can attach these. */
+static const char *built_in(const char *name)
+{
+    const char *arn;
+
+    for (size_t i = 0; (arn = iam_managed_arn(i)) != NULL; i++) {
+        if (strcmp(strrchr(arn, '/') + 1, name) == 0) {
+            return iam_managed_policy(arn);
+        }
+    }
+    return ready_policies_find(name);
+}
+
+int minio_policy_info(struct minio_call *c, struct err *err)
+{
+    const char *name = minio_param(c, "name"), *document = built_in(name);
+    char row[META_USER_MAX + 1];
+    struct meta_user found;
+    struct iam_record record;
+    int rc = identities_row(&iam_policies, "", name, row, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = identities_read(c->r, &iam_policies, row, &found, &record, err);
+    if (rc == 0) {
+        document = document_of(&record);
+    } else if (rc == ERR_NOT_FOUND && document != NULL) {
+        rc = 0;
+    }
+    if (rc == 0 && minio_param_has(c, "v", "2")) {
+        buf_char(&c->out, '{');
+        minio_put_text(&c->out, "PolicyName", name);
+        if (found.created_ms != 0) {
+            minio_put_time(&c->out, "CreateDate", found.created_ms);
+            minio_put_time(&c->out, "UpdateDate", updated_ms(&record));
+        }
+        minio_put_name(&c->out, "Policy");
+        buf_printf(&c->out, "%s}", document);
+    } else if (rc == 0) {
+        buf_str(&c->out, document);
+    }
+    meta_user_free(&found);
+    iam_record_free(&record);
+    return minio_found(c, &iam_policies, rc);
+}
+
+static const struct minio_entity *find(const struct minio_entities *all,
+                                       const char *name)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (strcmp(all->items[i].name, name) == 0) {
+            return &all->items[i];
+        }
+    }
+    return NULL;
+}
+
+int minio_list_policies(struct minio_call *c, struct err *err)
+{
+    struct minio_entities own;
+    const char *name;
+    int rc = minio_entities_read(c, &iam_policies, &own, err);
+
+    buf_char(&c->out, '{');
+    for (size_t i = 0; (name = ready_policies_name(i)) != NULL; i++) {
+        if (find(&own, name) == NULL) {
+            minio_put_name(&c->out, name);
+            buf_str(&c->out, ready_policies_find(name));
+        }
+    }
+    for (size_t i = 0; i < own.count && rc == 0; i++) {
+        minio_put_name(&c->out, own.items[i].name);
+        buf_str(&c->out, document_of(&own.items[i].record));
+    }
+    buf_char(&c->out, '}');
+    minio_entities_free(&own);
+    return rc;
+}
+
+/* Returns the ARN under which @record has the policy @name attached, or NULL.
+ */
+static const char *attached_as(const struct iam_record *record,
+                               const char *name)
+{
+    for (size_t i = 0; i < record->attached.count; i++) {
+        if (strcmp(minio_attached(record, i), name) == 0) {
+            return record->attached.entries[i].name;
+        }
+    }
+    return NULL;
+}
+
+static int check_unused(struct minio_call *c, const struct iam_sort *kind,
+                        const char *name, struct err *err)
+{
+    struct minio_entities all;
+    int rc = minio_entities_read(c, kind, &all, err);
+
+    for (size_t i = 0; i < all.count && rc == 0; i++) {
+        if (attached_as(&all.items[i].record, name) != NULL) {
+            c->code = "XMinioIAMPolicyInUse";
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%s: the policy is attached to the %s %s", name,
+                         kind->type, all.items[i].name);
+        }
+    }
+    minio_entities_free(&all);
+    return rc;
+}
+
+int minio_remove_policy(struct minio_call *c, struct err *err)
+{
+    const struct iam_sort *kinds[] = {&iam_users, &iam_groups, &iam_roles};
+    const char *name = minio_param(c, "name");
+    char row[META_USER_MAX + 1];
+    int rc = identities_row(&iam_policies, "", name, row, err);
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && rc == 0; i++) {
+        rc = check_unused(c, kinds[i], name, err);
+    }
+    if (rc == 0) {
+        iam_policies.remove(&c->r->command, row);
+        rc = identities_propose(c->r, err);
+    }
+    if (rc == ERR_NOT_FOUND) {
+        rc = built_in(name) != NULL
+                 ? err_set(err, ERR_BAD_INPUT, "%s: is a built-in policy", name)
+                 : err_set(err, rc, "%s: there is no such policy", name);
+    }
+    return minio_found(c, &iam_policies, rc);
+}
+
+/* ---- attaching ---- */
+
+struct association {
+    enum { ATTACH, DETACH, REPLACE } how;
+    struct iam_list
+        policies;       /* by name, with the ARN unless they are detached */
+    struct buf changed; /* their names, as the items of a JSON list */
+};
+
+static int add_name(struct minio_call *c, struct association *a,
+                    const char *name, struct err *err)
+{
+    char arn[ACCESS_ARN_MAX] = "";
+    int rc =
+        a->how == DETACH ? 0 : identities_policy_arn(c->r, "", name, arn, err);
+
+    if (rc == 0 && !iam_list_put(&a->policies, name, arn)) {
+        rc = err_set(err, ERR_LIMIT, "policies: there are too many");
+    }
+    return minio_found(c, &iam_policies, rc);
+}
+
+static int associate(struct iam_record *record, void *arg, struct err *err)
+{
+    struct association *a = arg;
+
+    buf_clear(&a->changed);
+    if (a->how == REPLACE) {
+        iam_list_free(&record->attached);
+    }
+    for (size_t i = 0; i < a->policies.count; i++) {
+        const struct iam_entry *p = &a->policies.entries[i];
+        const char *there = attached_as(record, p->name);
+        if ((there != NULL) != (a->how == DETACH)) {
+            continue;
+        }
+        if (there != NULL) {
+            iam_list_remove(&record->attached, there);
+        } else if (!iam_list_put(&record->attached, p->text, "")) {
+            return err_set(err, ERR_LIMIT, "policies: too many are attached");
+        }
+        minio_put_item(&a->changed, p->name);
+    }
+    return 0;
+}
+
+static int change(struct minio_call *c, bool is_group, const char *name,
+                  struct association *a, struct err *err)
+{
+    const struct iam_sort *kind = is_group ? &iam_groups : &iam_users;
+    char row[META_USER_MAX + 1];
+    int rc = identities_row(kind, "", name, row, err);
+
+    if (rc == 0) {
+        rc = identities_change(c->r, kind, row, associate, a, err);
+    }
+    return minio_found(c, kind, rc);
+}
+
+static int attach_or_detach(struct minio_call *c, bool attach, struct err *err)
+{
+    const struct json_node *names = minio_member(c, "policies");
+    const char *user = minio_text(c, "user"), *group = minio_text(c, "group");
+    struct association a = {.how = attach ? ATTACH : DETACH};
+    int rc = 0;
+
+    if (names == NULL || names->first == NULL ||
+        (user[0] == '\0') == (group[0] == '\0')) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "body: needs policies, and either a user or a group");
+    }
+    for (const struct json_node *n = names->first; n != NULL && rc == 0;
+         n = n->next) {
+        rc = add_name(c, &a, n->text, err);
+    }
+    if (rc == 0) {
+        rc =
+            change(c, user[0] == '\0', user[0] == '\0' ? group : user, &a, err);
+    }
+    if (rc == 0 && a.changed.len == 0) {
+        c->code = "XMinioAdminPolicyChangeAlreadyApplied";
+        rc = err_set(err, ERR_BAD_INPUT, "policies: %s",
+                     attach ? "all are attached already" : "none is attached");
+    }
+    if (rc == 0) {
+        buf_printf(&c->out, "{\"policies%s\":[%s]",
+                   attach ? "Attached" : "Detached", (char *)a.changed.data);
+        minio_put_time(&c->out, "updatedAt", c->r->time_ms);
+        buf_char(&c->out, '}');
+    }
+    iam_list_free(&a.policies);
+    buf_free(&a.changed);
+    return rc;
+}
+
+int minio_attach(struct minio_call *c, struct err *err)
+{
+    return attach_or_detach(c, true, err);
+}
+
+int minio_detach(struct minio_call *c, struct err *err)
+{
+    return attach_or_detach(c, false, err);
+}
+
+int minio_set_policies(struct minio_call *c, struct err *err)
+{
+    char *names = mem_strdup(minio_param(c, "policyName")), *rest = names,
+         *name;
+    struct association a = {.how = REPLACE};
+    int rc = 0;
+
+    while (rc == 0 && (name = strtok_r(rest, ", ", &rest)) != NULL) {
+        rc = add_name(c, &a, name, err);
+    }
+    if (rc == 0) {
+        rc = change(c, minio_param_has(c, "isGroup", "true"),
+                    minio_param(c, "userOrGroup"), &a, err);
+    }
+    iam_list_free(&a.policies);
+    buf_free(&a.changed);
+    free(names);
+    return rc;
+}
+
+/* ---- who has which ---- */
+
+static void open_list(struct buf *b, const char *name)
+{
+    minio_put_name(b, name);
+    buf_char(b, '[');
+}
+
+/* Appends the object for a user or group, but leaves it open. */
+static void open_mapping(struct buf *b, const char *kind,
+                         const struct minio_entity *e)
+{
+    minio_put_comma(b);
+    buf_char(b, '{');
+    minio_put_text(b, kind, e->name);
+    open_list(b, "policies");
+    for (size_t i = 0; i < e->record.attached.count; i++) {
+        minio_put_item(b, minio_attached(&e->record, i));
+    }
+    buf_char(b, ']');
+}
+
+static int put_user_mapping(struct minio_call *c,
+                            const struct minio_entity *user,
+                            const struct minio_entities *groups,
+                            struct err *err)
+{
+    struct meta_user *rows = NULL;
+    size_t count = 0;
+    int rc = meta_groups_of(c->r->store->meta, user->row.name, true, &rows,
+                            &count, err);
+
+    open_mapping(&c->out, "user", user);
+    open_list(&c->out, "memberOfMappings");
+    for (size_t i = 0; i < count; i++) {
+        const struct minio_entity *group = find(groups, rows[i].name + 1);
+        if (group != NULL && group->record.attached.count > 0) {
+            open_mapping(&c->out, "group", group);
+            buf_char(&c->out, '}');
+        }
+    }
+    buf_str(&c->out, "]}");
+    iam_call_free_rows(rows, count);
+    return rc;
+}
+
+/* Returns how many of @all have the policy. */
+static size_t put_holders(struct buf *b, const char *name,
+                          const struct minio_entities *all, const char *policy)
+{
+    size_t count = 0;
+
+    open_list(b, name);
+    for (size_t i = 0; i < all->count; i++) {
+        if (attached_as(&all->items[i].record, policy) != NULL) {
+            minio_put_item(b, all->items[i].name);
+            count++;
+        }
+    }
+    buf_char(b, ']');
+    return count;
+}
+
+/* Appends nothing for a policy that nobody has. */
+static void put_policy_mapping(struct buf *b, const char *policy,
+                               const struct minio_entities *users,
+                               const struct minio_entities *groups)
+{
+    size_t before = b->len, count;
+
+    minio_put_comma(b);
+    buf_char(b, '{');
+    minio_put_text(b, "policy", policy);
+    count = put_holders(b, "users", users, policy);
+    count += put_holders(b, "groups", groups, policy);
+    buf_char(b, '}');
+    b->len = count > 0 ? b->len : before;
+}
+
+/* A query that names nothing asks for all policies. */
+int minio_policy_entities(struct minio_call *c, struct err *err)
+{
+    struct minio_entities users, groups = {0}, policies = {0};
+    struct buf *b = &c->out;
+    int rc = minio_entities_read(c, &iam_users, &users, err);
+
+    rc = rc == 0 ? minio_entities_read(c, &iam_groups, &groups, err) : rc;
+    rc = rc == 0 ? minio_entities_read(c, &iam_policies, &policies, err) : rc;
+    buf_char(b, '{');
+    minio_put_time(b, "timestamp", c->r->time_ms);
+    open_list(b, "userMappings");
+    for (size_t i = 0; i < users.count && rc == 0; i++) {
+        if (minio_param_has(c, "user", users.items[i].name)) {
+            rc = put_user_mapping(c, &users.items[i], &groups, err);
+        }
+    }
+    buf_char(b, ']');
+    open_list(b, "groupMappings");
+    for (size_t i = 0; i < groups.count; i++) {
+        if (minio_param_has(c, "group", groups.items[i].name)) {
+            open_mapping(b, "group", &groups.items[i]);
+            buf_char(b, '}');
+        }
+    }
+    buf_char(b, ']');
+    open_list(b, "policyMappings");
+    for (size_t i = 0; i < policies.count; i++) {
+        const char *name = policies.items[i].name;
+        if (c->r->param_count == 0 || minio_param_has(c, "policy", name)) {
+            put_policy_mapping(b, name, &users, &groups);
+        }
+    }
+    buf_str(b, "]}");
+    minio_entities_free(&users);
+    minio_entities_free(&groups);
+    minio_entities_free(&policies);
+    return rc;
+}
