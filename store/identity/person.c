@@ -107,7 +107,7 @@ static void write_name(const char *label, const char *login,
     while ((uint8_t)name[len] >= ' ' && name[len] != 0x7f) {
         len++;
     }
-    if (name[len] == '\0' && len < sizeof c->user) {
+    if (len < sizeof c->user && name[len] == '\0') {
         memcpy(c->user, name, len + 1);
     } else {
         if (len > sizeof c->user - NAME_HASH - 2) {
