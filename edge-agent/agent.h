@@ -5,7 +5,8 @@
  * acknowledged. docs/EDGE.md tells the whole.
  *
  * DATA: lock (while an agent runs), socket, spool/, and when it is enrolled,
- * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/.
+ * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/;
+ * with --tail, tail/.
  */
 #ifndef GODWIT_EDGE_AGENT_H
 #define GODWIT_EDGE_AGENT_H
@@ -17,12 +18,21 @@
 
 struct err;
 
+struct sources_config {
+    struct config_list tail;    /* NAME=PATH */
+    struct config_list command; /* NAME=COMMAND or NAME@INTERVAL=COMMAND */
+    struct config_list syslog;  /* addresses; together they are "syslog" */
+    bool syslog_remote;
+    uint64_t wait_ms, count, size, class_id; /* of each object of lines */
+};
+
 struct agent_config {
     char *data;
     struct config_list listen;
     char *socket;
     struct config_list watch;
     bool watch_subfolders;
+    struct sources_config sources;
     struct config_list recipient;
     char *cipher;
     char *format;

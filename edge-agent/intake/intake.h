@@ -114,6 +114,13 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
 void intake_forget(struct intake *in, void *arg);
 void intake_put_abort(struct intake_put *p); /* NULL is nothing */
 
+/* Applies the rules for redaction to a text that will be a part of an object,
+ * and appends the result to @out. With @as_json it counts as declared to be
+ * JSON. A text that passes unchecked is counted and logged under @name. Returns
+ * ERR_BAD_INPUT or ERR_LIMIT if the rules refuse it. */
+int intake_redact_text(struct intake *in, const char *name, const char *text,
+                       size_t len, bool as_json, struct buf *out);
+
 /* The key is to go, here and where it was delivered. */
 int intake_delete(struct intake *in, const char *key, size_t key_len,
                   intake_done done, void *arg, struct err *err);

@@ -609,15 +609,38 @@ static int end_redaction(struct intake_put *p, struct err *err)
     return code;
 }
 
-static void note_unredacted(const struct intake_put *p)
+static void note_unredacted(struct intake *in, const struct redact_stream *r,
+                            const char *key, size_t key_len)
 {
-    const char *why =
-        p->redact != NULL ? redact_stream_unchecked(p->redact) : NULL;
+    const char *why = r != NULL ? redact_stream_unchecked(r) : NULL;
 
     if (why != NULL) {
-        spool_count_unredacted(p->in->spool);
-        tally_add(&p->in->tallies[INTAKE_UNREDACTED], p->key, p->key_len, why);
+        spool_count_unredacted(in->spool);
+        tally_add(&in->tallies[INTAKE_UNREDACTED], key, key_len, why);
     }
+}
+
+int intake_redact_text(struct intake *in, const char *name, const char *text,
+                       size_t len, bool as_json, struct buf *out)
+{
+    struct redact_stream *r;
+    int code;
+
+    if (in->rules.drop_json == NULL || in->rules.drop_json->count == 0) {
+        buf_append(out, text, len);
+        return 0;
+    }
+    r = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
+                          as_json ? "application/json" : NULL);
+    code = redact_stream_update(r, text, len, out, NULL);
+    if (code == 0) {
+        code = redact_stream_final(r, out, NULL);
+    }
+    if (code == 0) {
+        note_unredacted(in, r, name, strlen(name));
+    }
+    redact_stream_free(r);
+    return code;
 }
 
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
@@ -636,7 +659,7 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     if (code != 0) {
         return code;
     }
-    note_unredacted(p);
+    note_unredacted(p->in, p->redact, p->key, p->key_len);
     intake_wait(p->in, p->key, p->key_len, done, arg);
     put_free(p);
     return 0;

@@ -1,0 +1,188 @@
+#include "edge-agent/source/line_stream.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "policy/json_tree.h"
+
+#define READ_BYTES (8U * 1024)
+#define CLOSING_READS_MAX 64 /* more than a pipe or a socket usually holds */
+#define COUNT_DIGITS_MAX 9
+
+/* ---- framing ---- */
+
+/* Reads the "LENGTH SP" before a syslog message, which begins with '<'. Returns
+ * its size, or 0 if there is none. */
+static size_t read_count(const char *p, size_t len, uint64_t *count)
+{
+    const char *space =
+        memchr(p, ' ', len < COUNT_DIGITS_MAX + 1 ? len : COUNT_DIGITS_MAX + 1);
+    size_t digits = space != NULL ? (size_t)(space - p) : 0;
+
+    return digits > 0 && digits + 1 < len && space[1] == '<' && *p != '0' &&
+                   text_u64_n(p, digits, count)
+               ? digits + 1
+               : 0;
+}
+
+/* As lines_cut, within a counted message. */
+static size_t cut_frame(const struct line_stream *s, const char *p, size_t len,
+                        struct line *out)
+{
+    size_t want =
+        s->frame_left < LINES_TEXT_MAX ? (size_t)s->frame_left : LINES_TEXT_MAX;
+
+    *out = (struct line){.text = p, .len = want < len ? want : len};
+    out->split = out->len < s->frame_left;
+    return out->len == want || s->at_end ? out->len : 0;
+}
+
+/* Decides whether the stream is one JSON value. Returns false if more bytes are
+ * needed for that. */
+static bool settle_document(struct line_stream *s)
+{
+    char *p = (char *)s->bytes.data;
+    struct json_tree *tree;
+
+    if (s->bytes.len > LINES_TEXT_MAX) {
+        s->in_document = (*p == '{' || *p == '[') && p[1] == '\n';
+    } else if (!s->at_end) {
+        return false;
+    } else if (s->bytes.len > 0 &&
+               json_tree_read(p, s->bytes.len, &tree, NULL) == 0) {
+        json_tree_free(tree);
+        for (size_t i = 0; i + 1 < s->bytes.len; i++) {
+            p[i] = p[i] == '\n' || p[i] == '\r' ? ' ' : p[i];
+        }
+    }
+    s->framing = FRAMING_LINES;
+    return true;
+}
+
+/* Takes the whole lines that were read. Returns false if one has no room. */
+static bool take_lines(struct line_stream *s)
+{
+    char *p = (char *)s->bytes.data;
+    size_t at = 0;
+    bool room = true;
+
+    if (s->framing == FRAMING_DOCUMENT && !settle_document(s)) {
+        return true;
+    }
+    while (at < s->bytes.len) {
+        struct line line;
+        size_t used;
+        bool goes_on;
+        if (s->framing == FRAMING_SYSLOG && s->frame_left == 0 && !s->in_line) {
+            at += read_count(p + at, s->bytes.len - at, &s->frame_left);
+        }
+        used = s->frame_left > 0
+                   ? cut_frame(s, p + at, s->bytes.len - at, &line)
+                   : lines_cut(p + at, s->bytes.len - at, s->at_end, &line);
+        if (used == 0 || !(room = lines_room(s->lines, line.len))) {
+            break;
+        }
+        goes_on = line.split;
+        line.split = goes_on || s->in_line || s->in_document;
+        s->in_line = goes_on;
+        s->frame_left -= s->frame_left > 0 ? used : 0;
+        s->take(s->lines, &line);
+        at += used;
+    }
+    if (at == s->bytes.len) {
+        buf_wipe(&s->bytes);
+    } else {
+        memmove(p, p + at, s->bytes.len - at);
+        s->bytes.len -= at;
+    }
+    return room;
+}
+
+/* ---- reading ---- */
+
+/* Returns true if bytes came. */
+static bool read_more(struct line_stream *s)
+{
+    char bytes[READ_BYTES];
+    ssize_t n = read(s->fd.fd, bytes, sizeof bytes);
+
+    if (n > 0) {
+        buf_append(&s->bytes, bytes, (size_t)n);
+        mem_wipe(bytes, (size_t)n);
+    } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
+        s->at_end = true;
+    }
+    return n > 0;
+}
+
+static void set_paused(struct line_stream *s, bool paused)
+{
+    if (paused && !s->paused) {
+        loop_remove_fd(s->loop, &s->fd);
+    } else if (!paused && s->paused) {
+        loop_add_fd(s->loop, &s->fd, EPOLLIN);
+    }
+    s->paused = paused;
+}
+
+static void release(struct line_stream *s)
+{
+    set_paused(s, true);
+    loop_timer_clear(&s->resume);
+    close(s->fd.fd);
+    buf_wipe(&s->bytes);
+    s->open = s->paused = false;
+}
+
+static void go_on(struct line_stream *s)
+{
+    set_paused(s, !take_lines(s));
+    if (s->paused) {
+        loop_timer_set(s->loop, &s->resume, LINES_RETRY_MS);
+    } else if (s->at_end) {
+        release(s);
+        s->ended(s);
+    }
+}
+
+static void on_readable(struct loop_fd *f, uint32_t events)
+{
+    struct line_stream *s = LIST_OF(f, struct line_stream, fd);
+
+    (void)events;
+    (void)read_more(s);
+    go_on(s);
+}
+
+static void on_resume(struct loop_timer *t)
+{
+    go_on(LIST_OF(t, struct line_stream, resume));
+}
+
+void line_stream_open(struct line_stream *s, int fd)
+{
+    s->fd = (struct loop_fd){fd, on_readable};
+    s->open = true;
+    loop_timer_init(&s->resume, on_resume);
+    loop_add_fd(s->loop, &s->fd, EPOLLIN);
+}
+
+void line_stream_close(struct line_stream *s)
+{
+    if (!s->open) {
+        return;
+    }
+    for (int i = 0; i < CLOSING_READS_MAX && take_lines(s) && read_more(s);) {
+        i++;
+    }
+    s->at_end = true;
+    if (!take_lines(s)) {
+        lines_reject(s->lines,
+                     "the agent stopped before it had read all lines");
+    }
+    release(s);
+}

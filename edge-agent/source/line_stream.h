@@ -1,0 +1,51 @@
+/* line_stream.h: splits what comes from a pipe or a connection into lines.
+ *
+ * While the lines have no room, it stops reading, so that the sender waits and
+ * nothing is lost.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_LINE_STREAM_H
+#define GODWIT_EDGE_LINE_STREAM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/loop.h"
+#include "edge-agent/source/lines.h"
+
+enum line_framing {
+    FRAMING_LINES,
+    /* The same, but if the whole stream is one JSON value, that is one line. */
+    FRAMING_DOCUMENT,
+    /* Lines, or "LENGTH SP MESSAGE" (RFC 6587, octet counting). */
+    FRAMING_SYSLOG,
+};
+
+/* Set the first five fields, and zero the others. */
+struct line_stream {
+    struct loop *loop;
+    struct lines *lines;
+    enum line_framing framing;
+    /* Adds one line, for which there is room. */
+    void (*take)(struct lines *lines, const struct line *line);
+    /* The sender has closed the stream, and all is taken. It may free @s. */
+    void (*ended)(struct line_stream *s);
+
+    bool open, paused, at_end;
+    bool in_line;        /* the last line taken goes on */
+    bool in_document;    /* these are the lines of a large JSON value */
+    uint64_t frame_left; /* bytes of a counted message that are still to come */
+    struct buf bytes;
+    struct loop_fd fd;
+    struct loop_timer resume;
+};
+
+/* Starts reading @fd, which does not block and now belongs to @s. */
+void line_stream_open(struct line_stream *s, int fd);
+/* Takes what has arrived and closes the stream, without calling @ended. Does
+ * nothing if it is not open. */
+void line_stream_close(struct line_stream *s);
+
+#endif

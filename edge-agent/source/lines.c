@@ -1,0 +1,328 @@
+#include "edge-agent/source/lines.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/loop.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/intake/intake.h"
+#include "policy/json_tree.h"
+
+#define WRAPPING_MAX 512 /* the time, and the names of members */
+#define REPLACEMENT "\xef\xbf\xbd"
+
+_Static_assert(3 * LINES_TEXT_MAX + WRAPPING_MAX <= INTAKE_SMALL,
+               "any line fits into an object of one record");
+
+struct lines {
+    struct lines_options o;
+    char *folder;    /* "BUCKET/PREFIXNAME/" */
+    struct buf text; /* secret */
+    uint64_t count;
+    uint64_t first_ms; /* when the oldest line came */
+    bool blocked;      /* the spool refused them; the timer tries again */
+    struct loop_timer timer;
+    void (*on_store)(void *arg, uint64_t id);
+    void *arg;
+};
+
+/* ---- pure helpers ---- */
+
+static bool continues_character(char c)
+{
+    return ((unsigned char)c & 0xc0) == 0x80;
+}
+
+size_t lines_cut(const char *p, size_t len, bool at_end, struct line *out)
+{
+    size_t look = len > LINES_TEXT_MAX ? LINES_TEXT_MAX + 1 : len;
+    const char *end = len > 0 ? memchr(p, '\n', look) : NULL;
+
+    *out = (struct line){.text = p, .len = len};
+    if (end != NULL) {
+        out->len = (size_t)(end - p) - (end > p && end[-1] == '\r');
+        return (size_t)(end - p) + 1;
+    }
+    if (len <= LINES_TEXT_MAX) {
+        return at_end ? len : 0;
+    }
+    out->len = LINES_TEXT_MAX;
+    out->split = true;
+    for (int i = 0; i < 3 && continues_character(p[out->len]); i++) {
+        out->len--;
+    }
+    return out->len;
+}
+
+void lines_put_string(struct buf *out, const char *p, size_t len)
+{
+    buf_char(out, '"');
+    for (size_t at = 0, n; at < len; at += n) {
+        unsigned char c = (unsigned char)p[at];
+        n = c < 0xc0 ? 1 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
+        if (c == '\n' || c == '\t') {
+            buf_str(out, c == '\n' ? "\\n" : "\\t");
+        } else if (c == '"' || c == '\\') {
+            buf_char(out, '\\');
+            buf_char(out, (char)c);
+        } else if (c >= ' ' && c < 0x80) {
+            buf_char(out, (char)c);
+        } else if (c >= 0x80 && n <= len - at && text_utf8(p + at, n)) {
+            buf_append(out, p + at, n);
+        } else {
+            buf_str(out, REPLACEMENT);
+            n = 1;
+        }
+    }
+    buf_char(out, '"');
+}
+
+/* ---- storing ---- */
+
+static int put_object(struct lines *l, uint64_t id, struct err *err)
+{
+    char time[TEXT_TIME_MAX];
+    char *key =
+        mem_printf("%s%s-%010llu.jsonl", l->folder,
+                   text_basic8601(l->first_ms, time), (unsigned long long)id);
+    const struct intake_what what = {.key = key,
+                                     .key_len = strlen(key),
+                                     .class_id = l->o.class_id,
+                                     .content_type = "application/x-ndjson",
+                                     .size = l->text.len};
+    struct intake_put *put = NULL;
+    int code = intake_put_open(l->o.intake, &what, &put, err);
+
+    if (code == 0) {
+        code = intake_put_update(put, l->text.data, l->text.len, err);
+    }
+    if (code == 0) {
+        code = intake_put_finish(put, NULL, NULL, err);
+    }
+    if (code != 0) {
+        intake_put_abort(put);
+    }
+    free(key);
+    return code;
+}
+
+/* The object is the last of its round, so no higher id can survive without it.
+ */
+static int store(struct lines *l, struct err *err)
+{
+    struct spool *spool = intake_spool(l->o.intake);
+    uint64_t id = spool_coming_id(spool);
+    int code = put_object(l, id, err);
+
+    if (code != 0) {
+        return code;
+    }
+    CHECK(spool_coming_id(spool) == id + 1);
+    if (l->on_store != NULL) {
+        l->on_store(l->arg, id);
+    }
+    code = spool_commit(spool, err);
+    if (code != 0 && l->on_store != NULL) {
+        l->on_store(l->arg, 0);
+    }
+    return code;
+}
+
+void lines_discard(struct lines *l)
+{
+    buf_wipe(&l->text);
+    l->count = 0;
+    l->blocked = false;
+    loop_timer_clear(&l->timer);
+}
+
+void lines_flush(struct lines *l)
+{
+    struct err err = {{0}};
+
+    if (l->count == 0) {
+        return;
+    }
+    if (store(l, &err) == 0) {
+        lines_discard(l);
+        return;
+    }
+    if (!l->blocked) {
+        log_line(LOG_WARN, "lines wait because the spool does not accept them",
+                 "key", l->folder, "err", err.text, NULL);
+    }
+    l->blocked = true;
+    loop_timer_set(l->o.loop, &l->timer, LINES_RETRY_MS);
+}
+
+static void on_timer(struct loop_timer *t)
+{
+    lines_flush(LIST_OF(t, struct lines, timer));
+}
+
+/* ---- adding ---- */
+
+bool lines_room(struct lines *l, size_t len)
+{
+    if (!l->blocked && l->text.len + 3 * len + WRAPPING_MAX > INTAKE_SMALL) {
+        lines_flush(l);
+    }
+    return !l->blocked;
+}
+
+/* Adds a JSON object, of which @rest is everything after the opening brace or,
+ * if @timed, after the member "time". */
+static void add_record(struct lines *l, bool timed, const void *rest,
+                       size_t len)
+{
+    uint64_t now = clock_real_ms();
+    char time[TEXT_TIME_MAX];
+
+    if (l->count++ == 0) {
+        l->first_ms = now;
+        loop_timer_set(l->o.loop, &l->timer, l->o.wait_ms);
+    }
+    buf_char(&l->text, '{');
+    if (timed) {
+        buf_printf(&l->text, "\"time\":\"%s\"", text_iso8601(now, time));
+    }
+    buf_append(&l->text, rest, len);
+    buf_char(&l->text, '\n');
+    CHECK(l->text.len <= INTAKE_SMALL);
+    if (l->count >= l->o.count_max || l->text.len >= l->o.bytes_max) {
+        lines_flush(l);
+    }
+}
+
+void lines_add_members(struct lines *l, const struct buf *members)
+{
+    struct buf rest = {0};
+
+    buf_append(&rest, members->data, members->len);
+    buf_char(&rest, '}');
+    add_record(l, true, rest.data, rest.len);
+    buf_wipe(&rest);
+}
+
+void lines_reject(struct lines *l, const char *why)
+{
+    intake_rejected(l->o.intake, l->folder, strlen(l->folder), why);
+}
+
+/* Nobody can tell what the piece of a split line belongs to, so it is treated
+ * like broken JSON. */
+static bool redact(struct lines *l, const struct line *line, struct buf *out)
+{
+    if (intake_redact_text(l->o.intake, l->folder, line->text, line->len,
+                           line->split, out) != 0) {
+        lines_reject(l, "a line cannot be redacted: it is not valid JSON");
+        return false;
+    }
+    return true;
+}
+
+static void put_member(struct buf *members, const char *name,
+                       const struct buf *text, bool split)
+{
+    buf_printf(members, ",\"%s\":", name);
+    lines_put_string(members, (const char *)text->data, text->len);
+    buf_str(members, split ? ",\"split\":true" : "");
+}
+
+bool lines_put_text(struct lines *l, const char *name, const struct line *text,
+                    struct buf *members)
+{
+    struct buf kept = {0};
+    bool allowed = redact(l, text, &kept);
+
+    if (allowed) {
+        put_member(members, name, &kept, text->split);
+    }
+    buf_wipe(&kept);
+    return allowed;
+}
+
+/* Returns false if @text is not a JSON object. */
+static bool add_object(struct lines *l, const struct buf *text)
+{
+    const char *brace =
+        text->len > 0 ? memchr(text->data, '{', text->len) : NULL;
+    const struct json_node *root;
+    struct json_tree *tree;
+    struct buf rest = {0};
+    bool is_object, timed;
+
+    if (brace == NULL ||
+        json_tree_read(text->data, text->len, &tree, NULL) != 0) {
+        return false;
+    }
+    root = json_tree_root(tree);
+    is_object = root->kind == JSON_OBJECT;
+    timed = json_tree_member(root, "time") == NULL;
+    if (is_object) {
+        buf_str(&rest, timed && root->count > 0 ? "," : "");
+        buf_str(&rest, brace + 1); /* valid JSON has no NUL */
+        add_record(l, timed, rest.data, rest.len);
+    }
+    buf_wipe(&rest);
+    json_tree_free(tree);
+    return is_object;
+}
+
+void lines_add(struct lines *l, const struct line *line)
+{
+    struct buf kept = {0}, members = {0};
+
+    if (line->len > 0 && redact(l, line, &kept) &&
+        (line->split || !add_object(l, &kept))) {
+        put_member(&members, "line", &kept, line->split);
+        lines_add_members(l, &members);
+    }
+    buf_wipe(&kept);
+    buf_wipe(&members);
+}
+
+/* ---- life ---- */
+
+struct lines *lines_new(const struct lines_options *o, const char *name)
+{
+    struct lines *l = mem_alloc(sizeof *l);
+
+    l->o = *o;
+    l->o.place = NULL;
+    l->folder = mem_printf("%s%s/", o->place, name);
+    loop_timer_init(&l->timer, on_timer);
+    return l;
+}
+
+void lines_on_store(struct lines *l, void (*fn)(void *arg, uint64_t id),
+                    void *arg)
+{
+    l->on_store = fn;
+    l->arg = arg;
+}
+
+uint64_t lines_waiting(const struct lines *l)
+{
+    return l->count;
+}
+
+void lines_free(struct lines *l)
+{
+    if (l == NULL) {
+        return;
+    }
+    lines_flush(l);
+    for (uint64_t i = 0; i < l->count; i++) {
+        lines_reject(l, "the agent stopped before a line could be stored");
+    }
+    lines_discard(l);
+    free(l->folder);
+    free(l);
+}

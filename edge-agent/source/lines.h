@@ -1,0 +1,88 @@
+/* lines.h: collects the lines of one source into objects of JSON Lines.
+ *
+ * Lines wait in memory until the oldest has waited long enough, or until there
+ * are enough of them by count or size. They are then stored as one object,
+ * PLACE NAME/TIME-ID.jsonl, which is durable before the call returns. While the
+ * spool refuses the object, the lines stay, and lines_room returns false.
+ *
+ * A line that is a JSON object is kept, and gets a member "time" if it has
+ * none. Any other becomes {"time":...,"line":"..."}. The rules for redaction
+ * apply to each line before it is wrapped, so a refused line costs no other.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_LINES_H
+#define GODWIT_EDGE_LINES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct buf;
+struct intake;
+struct lines;
+struct loop;
+
+/* Longer lines are split. Three times as much must fit into one record of the
+ * spool, because an invalid byte becomes U+FFFD. */
+#define LINES_TEXT_MAX (16U * 1024)
+#define LINES_RETRY_MS 2000 /* after the spool refused an object */
+
+struct lines_options {
+    struct loop *loop;
+    struct intake *intake;
+    const char *place; /* "BUCKET/PREFIX"; copied */
+    uint8_t class_id;
+    uint64_t wait_ms, count_max;
+    uint64_t bytes_max; /* at most INTAKE_SMALL */
+};
+
+/* Some bytes of a source, without the end of the line. */
+struct line {
+    const char *text;
+    size_t len; /* at most LINES_TEXT_MAX */
+    bool split; /* it is a piece of a longer line */
+};
+
+struct lines *lines_new(const struct lines_options *o, const char *name);
+/* Stores the waiting lines, or counts them as rejected. Accepts NULL. */
+void lines_free(struct lines *l);
+
+/* For a source that can read its lines again. @fn is called with the id of an
+ * object just before it is written, and once more with 0 if that failed. The
+ * object is durable exactly if the spool's next id is higher after a restart.
+ */
+void lines_on_store(struct lines *l, void (*fn)(void *arg, uint64_t id),
+                    void *arg);
+
+/* Makes room for a line of @len bytes, and must return true before each of the
+ * two calls that add one. */
+bool lines_room(struct lines *l, size_t len);
+void lines_add(struct lines *l, const struct line *line);
+/* Adds the JSON object with "time" and then the @members, which each begin with
+ * a comma. */
+void lines_add_members(struct lines *l, const struct buf *members);
+/* Appends ,"NAME":"TEXT" to @members, with the text redacted. Returns false,
+ * and counts the line as rejected, if the rules refuse the text. */
+bool lines_put_text(struct lines *l, const char *name, const struct line *text,
+                    struct buf *members);
+/* Counts a line that was dropped. */
+void lines_reject(struct lines *l, const char *why);
+
+/* Stores the waiting lines now. */
+void lines_flush(struct lines *l);
+/* Forgets the waiting lines without counting them. */
+void lines_discard(struct lines *l);
+uint64_t lines_waiting(const struct lines *l);
+
+/* ---- pure helpers ---- */
+
+/* Finds the first line in @len bytes, or its first LINES_TEXT_MAX bytes; then
+ * out->split is set. Returns how many bytes that takes, or 0 if more are
+ * needed. With @at_end the last line needs no newline. */
+size_t lines_cut(const char *p, size_t len, bool at_end, struct line *out);
+/* Appends a JSON string. Invalid UTF-8 and control characters other than tab
+ * and newline become U+FFFD. */
+void lines_put_string(struct buf *out, const char *p, size_t len);
+
+#endif

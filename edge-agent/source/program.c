@@ -1,0 +1,208 @@
+#include "edge-agent/source/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "edge-agent/intake/tally.h"
+#include "edge-agent/source/line_stream.h"
+
+/* Between looks at a command that has closed its output. */
+#define REAP_MS 100
+
+struct program {
+    struct loop *loop;
+    struct lines *lines;
+    char *name, *command;
+    uint64_t every_ms, started_ms;
+    pid_t pid; /* 0 between runs */
+    struct line_stream output;
+    struct loop_timer timer;
+    struct tally failures;
+};
+
+/* Returns 0 or an errno. The agent's signal settings are not inherited. */
+static int spawn(char *command, int output, pid_t *pid)
+{
+    static char shell[] = "sh", flag[] = "-c";
+    char *const argv[] = {shell, flag, command, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t how;
+    sigset_t none, ignored;
+    int error;
+
+    sigemptyset(&none);
+    sigemptyset(&ignored);
+    sigaddset(&ignored, SIGPIPE);
+    sigaddset(&ignored, SIGHUP);
+    posix_spawnattr_init(&how);
+    posix_spawnattr_setsigmask(&how, &none);
+    posix_spawnattr_setsigdefault(&how, &ignored);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK |
+                                       POSIX_SPAWN_SETSIGDEF |
+                                       POSIX_SPAWN_SETPGROUP);
+    posix_spawn_file_actions_init(&files);
+    error = posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+    if (error == 0) {
+        error = posix_spawn_file_actions_addopen(&files, STDIN_FILENO,
+                                                 "/dev/null", O_RDONLY, 0);
+    }
+    if (error == 0) {
+        error = posix_spawn(pid, "/bin/sh", &files, &how, argv, environ);
+    }
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&how);
+    return error;
+}
+
+static void note_failure(struct program *p, const char *why)
+{
+    tally_add(&p->failures, p->name, strlen(p->name), why);
+}
+
+static void wait_for_next_run(struct program *p)
+{
+    uint64_t due =
+        p->started_ms + (p->every_ms != 0 ? p->every_ms : PROGRAM_RESTART_MS);
+    uint64_t now = clock_mono_ms();
+
+    p->pid = 0;
+    loop_timer_set(p->loop, &p->timer, due > now ? due - now : 0);
+}
+
+static void on_output_ended(struct line_stream *s)
+{
+    struct program *p = LIST_OF(s, struct program, output);
+
+    loop_timer_set(p->loop, &p->timer, 0);
+}
+
+static uint64_t patience_ms(const struct program *p)
+{
+    return p->every_ms > PROGRAM_PATIENCE_MS ? p->every_ms
+                                             : PROGRAM_PATIENCE_MS;
+}
+
+static void start(struct program *p)
+{
+    int ends[2];
+    int error = pipe2(ends, O_CLOEXEC) == 0 ? 0 : errno;
+
+    p->started_ms = clock_mono_ms();
+    if (error == 0) {
+        error = spawn(p->command, ends[1], &p->pid);
+        close(ends[1]);
+        if (error != 0) {
+            close(ends[0]);
+        }
+    }
+    if (error != 0) {
+        note_failure(p, strerror(error));
+        wait_for_next_run(p);
+        return;
+    }
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    p->output = (struct line_stream){
+        .loop = p->loop,
+        .lines = p->lines,
+        .framing = p->every_ms != 0 ? FRAMING_DOCUMENT : FRAMING_LINES,
+        .take = lines_add,
+        .ended = on_output_ended};
+    line_stream_open(&p->output, ends[0]);
+    if (p->every_ms != 0) {
+        loop_timer_set(p->loop, &p->timer, patience_ms(p));
+    }
+}
+
+/* Returns false if the command is still running. Its group is killed while its
+ * pid is still reserved, so that the signal cannot reach a stranger. */
+static bool reap(struct program *p)
+{
+    siginfo_t info = {0};
+    char why[64];
+
+    if (waitid(P_PID, (id_t)p->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+        return true; /* SIGCHLD is ignored, so the kernel has reaped it */
+    }
+    if (info.si_pid == 0) {
+        return false;
+    }
+    kill(-p->pid, SIGKILL);
+    waitpid(p->pid, NULL, 0);
+    if (info.si_status != 0) {
+        snprintf(
+            why, sizeof why, "%s %d",
+            info.si_code == CLD_EXITED ? "exit status" : "killed by signal",
+            info.si_status);
+        note_failure(p, why);
+    }
+    return true;
+}
+
+static void on_timer(struct loop_timer *t)
+{
+    struct program *p = LIST_OF(t, struct program, timer);
+
+    (void)tally_tick(&p->failures);
+    if (p->pid == 0) {
+        start(p);
+        return;
+    }
+    if (p->output.paused) { /* the spool is to blame for the delay */
+        p->started_ms = clock_mono_ms();
+        loop_timer_set(p->loop, &p->timer, patience_ms(p));
+        return;
+    }
+    if (p->every_ms != 0 && clock_mono_ms() - p->started_ms >= patience_ms(p)) {
+        kill(-p->pid, SIGKILL);
+        line_stream_close(&p->output);
+    }
+    if (!p->output.open && reap(p)) {
+        wait_for_next_run(p);
+    } else {
+        loop_timer_set(p->loop, &p->timer, REAP_MS);
+    }
+}
+
+struct program *program_new(struct loop *loop, struct lines *lines,
+                            const char *name, const char *command,
+                            uint64_t every_ms)
+{
+    struct program *p = mem_alloc(sizeof *p);
+
+    p->loop = loop;
+    p->lines = lines;
+    p->name = mem_strdup(name);
+    p->command = mem_strdup(command);
+    p->every_ms = every_ms;
+    p->failures =
+        (struct tally){.level = LOG_WARN, .message = "a command failed"};
+    loop_timer_init(&p->timer, on_timer);
+    loop_timer_set(loop, &p->timer, 0);
+    return p;
+}
+
+void program_free(struct program *p)
+{
+    if (p == NULL) {
+        return;
+    }
+    if (p->pid != 0) {
+        kill(-p->pid, SIGTERM);
+    }
+    line_stream_close(&p->output);
+    loop_timer_clear(&p->timer);
+    tally_flush(&p->failures);
+    free(p->name);
+    free(p->command);
+    free(p);
+}

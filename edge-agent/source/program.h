@@ -1,0 +1,32 @@
+/* program.h: runs a shell command, and adds its standard output to a set of
+ * lines.
+ *
+ * The command runs as the agent's user, in a process group of its own, with the
+ * agent's standard error. When it has exited and its output is closed, what is
+ * left of that group is killed.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_PROGRAM_H
+#define GODWIT_EDGE_PROGRAM_H
+
+#include <stdint.h>
+
+struct lines;
+struct loop;
+struct program;
+
+#define PROGRAM_RESTART_MS 5000
+/* A command on a timer is killed after its interval, but not before this. */
+#define PROGRAM_PATIENCE_MS (60 * 1000)
+
+/* With @every_ms the command is started at that interval, one run at a time.
+ * With 0 it should run for ever, and is started at most every
+ * PROGRAM_RESTART_MS. @name is for the log. @lines must outlive the program. */
+struct program *program_new(struct loop *loop, struct lines *lines,
+                            const char *name, const char *command,
+                            uint64_t every_ms);
+/* Takes the output so far, and sends SIGTERM to the command. Accepts NULL. */
+void program_free(struct program *p);
+
+#endif

@@ -1,0 +1,213 @@
+#include "edge-agent/source/sources.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/agent.h"
+#include "edge-agent/intake/intake.h"
+#include "edge-agent/source/lines.h"
+#include "edge-agent/source/program.h"
+#include "edge-agent/source/syslog_server.h"
+#include "edge-agent/source/tail.h"
+#include "edge-agent/source/tail_place.h"
+
+#define SYSLOG "syslog"
+#define INTERVAL_MIN_MS 100
+#define INTERVAL_MAX_MS ((uint64_t)30 * 86400 * 1000)
+
+/* One of the three kinds is set. */
+struct source {
+    char name[SOURCE_NAME_MAX + 1];
+    struct lines *lines; /* NULL for the second and later syslog servers */
+    struct tail *tail;
+    struct program *program;
+    struct syslog_server *syslog;
+};
+
+struct sources {
+    size_t count;
+    struct source items[];
+};
+
+/* Adds a source with the name that @option begins with, and returns what
+ * follows the name. Returns NULL with ERR_BAD_INPUT in @err. */
+static const char *add_named(struct sources *s, const struct lines_options *o,
+                             const char *option, struct err *err)
+{
+    struct source *source = &s->items[s->count];
+    size_t len = 0;
+
+    while (isalnum((unsigned char)option[len]) || option[len] == '_' ||
+           option[len] == '-') {
+        len++;
+    }
+    if (len == 0 || len > SOURCE_NAME_MAX) {
+        err_set(err, ERR_BAD_INPUT,
+                "must begin with a name of 1 to %d letters, digits, hyphens or "
+                "underscores",
+                SOURCE_NAME_MAX);
+        return NULL;
+    }
+    memcpy(source->name, option, len);
+    for (size_t i = 0; i < s->count; i++) {
+        if (strcmp(s->items[i].name, source->name) == 0) {
+            err_set(err, ERR_BAD_INPUT, "another source is named %s",
+                    source->name);
+            return NULL;
+        }
+    }
+    source->lines = lines_new(o, source->name);
+    s->count++;
+    return option + len;
+}
+
+static int add_tail(struct sources *s, const struct lines_options *o,
+                    const char *data, const char *option, struct err *err)
+{
+    struct source *source = &s->items[s->count];
+    const char *rest = add_named(s, o, option, err);
+
+    if (rest == NULL) {
+        return ERR_BAD_INPUT;
+    }
+    if (!text_starts(rest, "=/")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expected NAME=PATH, with an absolute path");
+    }
+    source->tail = tail_new(o, source->lines, data, source->name, rest + 1);
+    return 0;
+}
+
+/* Reads "@INTERVAL" from @from up to @end. */
+static bool read_interval(const char *from, const char *end, uint64_t *ms)
+{
+    char *text = mem_strndup(from, (size_t)(end - from));
+    bool good = *text == '@' && text_duration_ms(text + 1, ms) &&
+                *ms >= INTERVAL_MIN_MS && *ms <= INTERVAL_MAX_MS;
+
+    free(text);
+    return good;
+}
+
+static int add_command(struct sources *s, const struct lines_options *o,
+                       const char *option, struct err *err)
+{
+    struct source *source = &s->items[s->count];
+    const char *rest = add_named(s, o, option, err);
+    const char *equals = rest != NULL ? strchr(rest, '=') : NULL;
+    uint64_t every_ms = 0;
+
+    if (rest == NULL) {
+        return ERR_BAD_INPUT;
+    }
+    if (equals == NULL || equals[1] == '\0' ||
+        (equals != rest && !read_interval(rest, equals, &every_ms))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expected NAME=COMMAND, or NAME@INTERVAL=COMMAND with "
+                       "an interval from 100ms to 30d");
+    }
+    source->program =
+        program_new(o->loop, source->lines, source->name, equals + 1, every_ms);
+    return 0;
+}
+
+static int add_all(struct sources *s, const struct lines_options *o,
+                   const char *data, const struct sources_config *c,
+                   struct err *err)
+{
+    int code;
+
+    for (size_t i = 0; i < c->syslog.count; i++) {
+        if (i == 0) {
+            (void)add_named(s, o, SYSLOG, err); /* the first name is free */
+        }
+        s->count = i + 1;
+        code = syslog_server_new(o->loop, s->items[0].lines, c->syslog.items[i],
+                                 c->syslog_remote, &s->items[i].syslog, err);
+        if (code != 0) {
+            return err_wrap(err, code, "--syslog %.100s", c->syslog.items[i]);
+        }
+    }
+    for (size_t i = 0; i < c->tail.count; i++) {
+        code = add_tail(s, o, data, c->tail.items[i], err);
+        if (code != 0) {
+            return err_wrap(err, code, "--tail %.100s", c->tail.items[i]);
+        }
+    }
+    for (size_t i = 0; i < c->command.count; i++) {
+        code = add_command(s, o, c->command.items[i], err);
+        if (code != 0) { /* the command itself may hold a password */
+            return err_wrap(err, code, "--command %.*s",
+                            (int)strcspn(c->command.items[i], "= "),
+                            c->command.items[i]);
+        }
+    }
+    return 0;
+}
+
+int sources_new(struct loop *loop, struct intake *in, const char *data,
+                const char *place, const struct sources_config *c,
+                struct sources **out, struct err *err)
+{
+    const struct lines_options o = {.loop = loop,
+                                    .intake = in,
+                                    .place = place,
+                                    .class_id = (uint8_t)c->class_id,
+                                    .wait_ms = c->wait_ms,
+                                    .count_max = c->count,
+                                    .bytes_max = c->size};
+    size_t count = c->tail.count + c->command.count + c->syslog.count;
+    struct sources *s;
+    int code;
+
+    if (count > SOURCES_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--tail, --command and --syslog: at most %d in all",
+                       SOURCES_MAX);
+    }
+    tail_places_settle(data, spool_coming_id(intake_spool(in)));
+    s = mem_alloc(sizeof *s + count * sizeof s->items[0]);
+    code = add_all(s, &o, data, c, err);
+    if (code != 0) {
+        sources_free(s);
+        return code;
+    }
+    *out = s;
+    return 0;
+}
+
+void sources_free(struct sources *s)
+{
+    /* Backwards, because the syslog servers share the lines of the first. */
+    for (size_t i = s != NULL ? s->count : 0; i-- > 0;) {
+        tail_free(s->items[i].tail);
+        program_free(s->items[i].program);
+        syslog_server_free(s->items[i].syslog);
+        lines_free(s->items[i].lines);
+    }
+    free(s);
+}
+
+void sources_flush(struct sources *s)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (s->items[i].lines != NULL) {
+            lines_flush(s->items[i].lines);
+        }
+    }
+}
+
+uint64_t sources_waiting(const struct sources *s)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < s->count; i++) {
+        count +=
+            s->items[i].lines != NULL ? lines_waiting(s->items[i].lines) : 0;
+    }
+    return count;
+}

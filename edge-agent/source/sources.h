@@ -1,0 +1,33 @@
+/* sources.h: the sources of lines that the agent's options name.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_SOURCES_H
+#define GODWIT_EDGE_SOURCES_H
+
+#include <stdint.h>
+
+struct err;
+struct intake;
+struct loop;
+struct sources;
+struct sources_config;
+
+#define SOURCES_MAX 32 /* each may hold 64 KiB of lines in memory */
+#define SOURCE_NAME_MAX 64
+
+/* Call at every start, also without sources, before an object is accepted.
+ * Objects go below @place, which is "BUCKET/PREFIX". Returns ERR_BAD_INPUT with
+ * the option's name, or the error of a socket. */
+int sources_new(struct loop *loop, struct intake *in, const char *data,
+                const char *place, const struct sources_config *c,
+                struct sources **out, struct err *err);
+/* Stores what was collected, and ends the commands. Accepts NULL. */
+void sources_free(struct sources *s);
+
+/* Stores what was collected so far. */
+void sources_flush(struct sources *s);
+/* Returns how many lines are only in memory. */
+uint64_t sources_waiting(const struct sources *s);
+
+#endif

@@ -1,0 +1,288 @@
+#include "edge-agent/source/syslog_server.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/link/address.h"
+#include "edge-agent/source/line_stream.h"
+#include "edge-agent/source/syslog_message.h"
+
+#define SCHEME_LEN (sizeof "udp://" - 1)
+#define DATAGRAMS_AT_ONCE 256 /* then other work has its turn */
+#define CLOSING_ROUNDS_MAX 16
+#define FLAGS (SOCK_NONBLOCK | SOCK_CLOEXEC)
+
+struct syslog_server {
+    struct loop *loop;
+    struct lines *lines;
+    struct loop_fd fd;
+    bool tcp;
+    char *path; /* of the socket file, or NULL */
+    struct list_node connections;
+    size_t connection_count;
+};
+
+struct connection {
+    struct list_node node;
+    struct syslog_server *server;
+    struct line_stream stream;
+};
+
+/* ---- messages ---- */
+
+static void take_message(struct lines *lines, const struct line *line)
+{
+    static const char *const names[SYSLOG_FIELDS] = {
+        "timestamp", "host", "app", "procid", "msgid", "data", "message"};
+    struct syslog_message m;
+    struct buf members = {0};
+    bool allowed = true;
+
+    syslog_parse(line->text, line->len, &m);
+    if (m.priority >= 0) {
+        buf_printf(&members, ",\"facility\":%d,\"severity\":%d", m.priority / 8,
+                   m.priority % 8);
+    }
+    for (int f = 0; f < SYSLOG_FIELDS && allowed; f++) {
+        const struct line field = {m.fields[f].text, m.fields[f].len,
+                                   line->split && f == SYSLOG_MESSAGE};
+        if (field.len > 0 && f >= SYSLOG_DATA) { /* free text */
+            allowed = lines_put_text(lines, names[f], &field, &members);
+        } else if (field.len > 0) {
+            buf_printf(&members, ",\"%s\":", names[f]);
+            lines_put_string(&members, field.text, field.len);
+        }
+    }
+    if (allowed && members.len > 0) {
+        lines_add_members(lines, &members);
+    }
+    buf_wipe(&members);
+}
+
+/* Returns true if more datagrams may be waiting. */
+static bool receive(struct syslog_server *s)
+{
+    char bytes[LINES_TEXT_MAX];
+    size_t used = 0;
+    ssize_t n = 0;
+
+    for (int i = 0; i < DATAGRAMS_AT_ONCE; i++) {
+        struct line line = {.text = bytes};
+        n = recv(s->fd.fd, bytes, sizeof bytes, MSG_TRUNC);
+        if (n < 0) {
+            break;
+        }
+        line.split = (size_t)n > sizeof bytes;
+        line.len = line.split ? sizeof bytes : (size_t)n;
+        used = line.len > used ? line.len : used;
+        if (lines_room(s->lines, line.len)) {
+            take_message(s->lines, &line);
+        } else {
+            lines_reject(s->lines, "no room for a syslog message");
+        }
+    }
+    mem_wipe(bytes, used);
+    return n >= 0;
+}
+
+/* ---- connections ---- */
+
+static void connection_free(struct connection *c)
+{
+    line_stream_close(&c->stream);
+    list_remove(&c->node);
+    c->server->connection_count--;
+    free(c);
+}
+
+static void on_ended(struct line_stream *stream)
+{
+    connection_free(LIST_OF(stream, struct connection, stream));
+}
+
+/* Returns true if more connections may be waiting. */
+static bool accept_one(struct syslog_server *s)
+{
+    int fd = accept4(s->fd.fd, NULL, NULL, FLAGS), one = 1;
+    struct connection *c;
+
+    if (fd < 0) {
+        return false;
+    }
+    if (s->connection_count == SYSLOG_CONNECTIONS_MAX) {
+        lines_reject(s->lines, "too many syslog connections");
+        close(fd);
+        return true;
+    }
+    /* A sender that lost its power must not keep its place for ever. */
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+    c = mem_alloc(sizeof *c);
+    c->server = s;
+    c->stream = (struct line_stream){.loop = s->loop,
+                                     .lines = s->lines,
+                                     .framing = FRAMING_SYSLOG,
+                                     .take = take_message,
+                                     .ended = on_ended};
+    list_push(&s->connections, &c->node);
+    s->connection_count++;
+    line_stream_open(&c->stream, fd);
+    return true;
+}
+
+static bool serve(struct syslog_server *s)
+{
+    return s->tcp ? accept_one(s) : receive(s);
+}
+
+static void on_readable(struct loop_fd *f, uint32_t events)
+{
+    (void)events;
+    (void)serve(LIST_OF(f, struct syslog_server, fd));
+}
+
+/* ---- listening ---- */
+
+static int bind_path(struct syslog_server *s, const char *path, struct err *err)
+{
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    struct stat st;
+    mode_t mask;
+    int code;
+
+    if (strlen(path) >= sizeof a.sun_path) {
+        return err_set(err, ERR_BAD_INPUT, "the path has more than %zu bytes",
+                       sizeof a.sun_path - 1);
+    }
+    strcpy(a.sun_path, path);
+    s->fd.fd = socket(AF_UNIX, SOCK_DGRAM | FLAGS, 0);
+    if (s->fd.fd < 0) {
+        return err_errno(err, "socket");
+    }
+    /* Replace only a socket that no other logger is using. */
+    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
+        connect(s->fd.fd, (struct sockaddr *)&a, sizeof a) != 0 &&
+        errno == ECONNREFUSED) {
+        unlink(path);
+    }
+    mask = umask(0111); /* every user may log, as with /dev/log */
+    code = bind(s->fd.fd, (struct sockaddr *)&a, sizeof a) == 0
+               ? 0
+               : err_errno(err, "bind");
+    umask(mask);
+    s->path = code == 0 ? mem_strdup(path) : NULL;
+    return code;
+}
+
+static void log_port(const char *url, const struct sockaddr_storage *a)
+{
+    const struct sockaddr_in *v4 = (const void *)a;
+    const struct sockaddr_in6 *v6 = (const void *)a;
+    char port[8];
+
+    snprintf(port, sizeof port, "%u",
+             ntohs(a->ss_family == AF_INET ? v4->sin_port : v6->sin6_port));
+    log_line(LOG_INFO, "listening for syslog", "address", url, "port", port,
+             NULL);
+}
+
+static int bind_url(struct syslog_server *s, const char *url, bool remote,
+                    struct err *err)
+{
+    struct sockaddr_storage a;
+    socklen_t len;
+    bool loopback = false;
+    int one = 1;
+    int code = address_is_loopback(url + SCHEME_LEN, &loopback, err);
+
+    if (code == 0 && !loopback && !remote) {
+        code = err_set(err, ERR_BAD_INPUT,
+                       "syslog has no authentication, so an address other than "
+                       "loopback needs --syslog-remote");
+    }
+    if (code == 0) {
+        code = address_parse(url + SCHEME_LEN, &a, &len, err);
+    }
+    if (code != 0) {
+        return code;
+    }
+    s->fd.fd =
+        socket(a.ss_family, (s->tcp ? SOCK_STREAM : SOCK_DGRAM) | FLAGS, 0);
+    if (s->fd.fd < 0) {
+        return err_errno(err, "socket");
+    }
+    if (s->tcp) {
+        setsockopt(s->fd.fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    }
+    if (bind(s->fd.fd, (struct sockaddr *)&a, len) != 0 ||
+        getsockname(s->fd.fd, (struct sockaddr *)&a, &len) != 0 ||
+        (s->tcp && listen(s->fd.fd, SYSLOG_CONNECTIONS_MAX) != 0)) {
+        return err_errno(err, "bind");
+    }
+    log_port(url, &a);
+    return 0;
+}
+
+int syslog_server_new(struct loop *loop, struct lines *lines,
+                      const char *address, bool remote,
+                      struct syslog_server **out, struct err *err)
+{
+    struct syslog_server *s = mem_alloc(sizeof *s);
+    int code;
+
+    s->loop = loop;
+    s->lines = lines;
+    s->fd = (struct loop_fd){-1, on_readable};
+    s->tcp = text_starts(address, "tcp://");
+    list_init(&s->connections);
+    if (s->tcp || text_starts(address, "udp://")) {
+        code = bind_url(s, address, remote, err);
+    } else if (*address == '/') {
+        code = bind_path(s, address, err);
+    } else {
+        code = err_set(err, ERR_BAD_INPUT,
+                       "expected udp://ADDR:PORT, tcp://ADDR:PORT or the "
+                       "absolute path of a socket");
+    }
+    if (code != 0) {
+        if (s->fd.fd >= 0) {
+            close(s->fd.fd);
+        }
+        free(s);
+        return code;
+    }
+    loop_add_fd(loop, &s->fd, EPOLLIN);
+    *out = s;
+    return 0;
+}
+
+void syslog_server_free(struct syslog_server *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    for (int i = 0; i < CLOSING_ROUNDS_MAX && serve(s);) {
+        i++;
+    }
+    LIST_EACH_SAFE (node, &s->connections) {
+        connection_free(LIST_OF(node, struct connection, node));
+    }
+    loop_remove_fd(s->loop, &s->fd);
+    close(s->fd.fd);
+    if (s->path != NULL) {
+        unlink(s->path);
+    }
+    free(s->path);
+    free(s);
+}

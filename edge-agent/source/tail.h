@@ -1,0 +1,28 @@
+/* tail.h: follows a growing file, and adds each of its lines exactly once to a
+ * set of lines.
+ *
+ * The file is read from its beginning and never changed. When it is rotated, by
+ * renaming or by copying and truncating, the old file is read to its end first.
+ * Rotated files are found beside it, also after a restart: their names are the
+ * file's, then '.' or '-', then only digits and ".-_". So compressed ones are
+ * not read.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_TAIL_H
+#define GODWIT_EDGE_TAIL_H
+
+#include "edge-agent/source/lines.h"
+
+struct tail;
+
+#define TAIL_POLL_MS 500
+
+/* The file at the absolute @path need not exist yet. The position is kept in
+ * the folder @data (tail_place.h). @lines must outlive the tail. */
+struct tail *tail_new(const struct lines_options *o, struct lines *lines,
+                      const char *data, const char *name, const char *path);
+/* Stores the waiting lines first. Accepts NULL. */
+void tail_free(struct tail *t);
+
+#endif
