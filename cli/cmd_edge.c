@@ -298,6 +298,7 @@ static void print_device(const char *d, uint64_t now_ms)
     char *prefix = json_text(d, "settings.prefix");
     char *version = json_text(d, "report.version");
     char *group = json_text(d, "settings.group");
+    char *budget = json_text(d, "report.data_budget");
 
     (void)now_ms;
     printf("device        %s\nstate         %s\nputs below    s3://%s/%s\n",
@@ -318,6 +319,9 @@ static void print_device(const char *d, uint64_t now_ms)
         printf("version       %s\n", version);
     }
     print_report(d);
+    if (*budget != '\0') {
+        printf("data budget   %s\n", budget);
+    }
     if (json_u64(d, "settings.policy.version") != 0) {
         printf("policy        version %llu, obeys %llu\n",
                (unsigned long long)json_u64(d, "settings.policy.version"),
@@ -329,6 +333,7 @@ static void print_device(const char *d, uint64_t now_ms)
     free(prefix);
     free(version);
     free(group);
+    free(budget);
 }
 
 /* Calls @print for the device @name, or for every device if it is NULL. With

@@ -18,6 +18,8 @@ function state(d, now) {
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "silent for longer than usual"];
+  if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
+    : "data budget used up"];
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
   if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];

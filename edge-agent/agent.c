@@ -230,6 +230,8 @@ static int read_flags(struct agent *a, struct err *err)
     r->intake.zstd = c->zstd;
     r->intake.local_read = c->local_read;
     r->sync.rate = c->rate;
+    r->sync.budget = (struct edge_data_budget){
+        c->data_day, c->data_month, EDGE_DATA_RESERVED, EDGE_CLASSES - 1};
     r->sync.report_ms = c->report;
     r->sync.idle_report_ms = c->idle_report;
     for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {

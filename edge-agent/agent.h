@@ -59,7 +59,7 @@ struct agent_config {
     char *backlog;
     bool insecure;
     bool newest_first;
-    uint64_t rate;
+    uint64_t rate, data_day, data_month;
     char *hours;
     uint64_t answer_timeout;
     uint64_t report, idle_report;

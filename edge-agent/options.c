@@ -130,6 +130,11 @@ const struct config_row agent_table[] = {
      "Deliver the newest first within a class, not the oldest."},
     {"rate", CONFIG_SIZE, AT(rate), NULL, 0, 0, "SIZE",
      "Most bytes a second to deliver with; 0: no bound."},
+    {"data-day", CONFIG_SIZE, AT(data_day), NULL, 0, 0, "SIZE",
+     "Stop delivering after this much traffic in a day (UTC). The last tenth "
+     "is for class 9. 0: no limit."},
+    {"data-month", CONFIG_SIZE, AT(data_month), NULL, 0, 0, "SIZE",
+     "The same for a calendar month."},
     {"hours", CONFIG_STRING, AT(hours), NULL, 0, 0, "FROM-TO",
      "Deliver in these hours of the day alone (UTC): 22-6. Class 9 goes "
      "always."},

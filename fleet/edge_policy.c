@@ -361,6 +361,52 @@ static int read_metered(struct edge_policy *p, const struct json_node *n,
                : bad(err, "metered.file", "which file says so?");
 }
 
+static int read_data_member(struct edge_data_budget *b,
+                            const struct json_node *n, struct err *err)
+{
+    bool is_day = strcmp(n->name, "day") == 0;
+    uint64_t v;
+
+    if (is_day || strcmp(n->name, "month") == 0) {
+        return take_size(n, EDGE_DATA_MIN, INT64_MAX,
+                         is_day ? &b->day : &b->month)
+                   ? 0
+                   : bad(err, n->name, "must be a size of at least 64KiB");
+    }
+    if (strcmp(n->name, "reserved") == 0) {
+        if (!take_number(n, 0, EDGE_RESERVED_MAX, &v)) {
+            return bad(err, n->name, "must be a percentage from 0 to 90");
+        }
+        b->reserved = (uint8_t)v;
+    } else if (strcmp(n->name, "priority") == 0) {
+        if (!take_number(n, 0, EDGE_CLASSES - 1, &v)) {
+            return bad(err, n->name, "a number from 0 to 9");
+        }
+        b->priority = (uint8_t)v;
+    } else {
+        return err_set(err, ERR_BAD_INPUT, "%.64s: not known", n->name);
+    }
+    return 0;
+}
+
+static int read_data_budget(struct edge_policy *p, const struct json_node *n,
+                            struct err *err)
+{
+    if (n->kind != JSON_OBJECT) {
+        return bad(err, n->name, "not an object");
+    }
+    p->data_budget_said = true;
+    p->data_budget = (struct edge_data_budget){.reserved = EDGE_DATA_RESERVED,
+                                               .priority = EDGE_CLASSES - 1};
+    for (const struct json_node *m = n->first; m != NULL; m = m->next) {
+        int code = read_data_member(&p->data_budget, m, err);
+        if (code != 0) {
+            return under(err, code, n->name);
+        }
+    }
+    return 0;
+}
+
 /* ---- redaction ---- */
 
 /* Adds to those that are there. */
@@ -467,6 +513,7 @@ static int read_policy(const struct json_node *root, struct edge_policy *out,
                                             {"rate", read_rate},
                                             {"hours", read_hours},
                                             {"metered", read_metered},
+                                            {"data_budget", read_data_budget},
                                             {"report", read_report},
                                             {"idle_report", read_idle_report},
                                             {"redact", read_redact},

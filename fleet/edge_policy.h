@@ -65,6 +65,16 @@ struct edge_policy_class {
     uint64_t deadline_ms; /* 0: none */
 };
 
+#define EDGE_DATA_MIN ((uint64_t)64 << 10) /* a few connections */
+#define EDGE_DATA_RESERVED 10              /* percent, by default */
+
+/* A limit on the traffic of a device. */
+struct edge_data_budget {
+    uint64_t day, month; /* bytes; 0: unlimited */
+    uint8_t reserved;    /* the last percent of each are reserved for */
+    uint8_t priority;    /* objects of at least this priority */
+};
+
 /* A field that the policy omits is zero or NULL, except for priorities. */
 struct edge_policy {
     enum edge_full when_full;
@@ -75,6 +85,8 @@ struct edge_policy {
     uint64_t report_ms, idle_report_ms; /* with and without changes to report */
     bool zstd_said, zstd;
     bool local_read_said, local_read;
+    bool data_budget_said;
+    struct edge_data_budget data_budget;
     uint64_t flash_budget; /* bytes per day */
     char *metered_file;    /* tells whether the link is metered */
     uint8_t metered_class; /* lowest priority sent on a metered link */

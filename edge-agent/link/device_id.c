@@ -426,6 +426,9 @@ void sync_memory_load(const char *data, struct sync_memory *out)
         out->seen_ms = json_u64(text, "seen_ms");
         out->sequence = json_u64(text, "sequence");
         out->refused = json_u64(text, "refused");
+        out->data = (struct data_used){
+            json_u64(text, "day"), json_u64(text, "month"),
+            json_u64(text, "day_bytes"), json_u64(text, "month_bytes")};
     }
     buf_free(&json);
     free(path);
@@ -440,10 +443,15 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
 
     buf_printf(&json,
                "{\"number\":%llu,\"skew_ms\":%lld,\"seen_ms\":%llu,"
-               "\"sequence\":%llu,\"refused\":%llu}\n",
+               "\"sequence\":%llu,\"refused\":%llu,",
                (unsigned long long)m->number, (long long)m->skew_ms,
                (unsigned long long)m->seen_ms, (unsigned long long)m->sequence,
                (unsigned long long)m->refused);
+    put_json_u64(&json, "day", m->data.day, false);
+    put_json_u64(&json, "month", m->data.month, false);
+    put_json_u64(&json, "day_bytes", m->data.day_bytes, false);
+    put_json_u64(&json, "month_bytes", m->data.month_bytes, true);
+    buf_str(&json, "}\n");
     code = fs_write(path, json.data, json.len, 0600, err);
     buf_free(&json);
     free(path);

@@ -83,12 +83,19 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
 
 /* ---- memory of the cluster ---- */
 
+/* The traffic of the current day and month (edge-agent/sync/data_budget.h). */
+struct data_used {
+    uint64_t day, month; /* which ones; 0 until the time is known */
+    uint64_t day_bytes, month_bytes;
+};
+
 struct sync_memory {
     uint64_t number;   /* the device's; of another one nothing counts */
     int64_t skew_ms;   /* cluster's time - the system's clock */
     uint64_t seen_ms;  /* the cluster's time, when last heard */
     uint64_t sequence; /* at least this one was used */
     uint64_t refused;  /* objects that the cluster refused for good */
+    struct data_used data;
 };
 void sync_memory_load(const char *data, struct sync_memory *out); /* or zeros */
 int sync_memory_save(const char *data, const struct sync_memory *m,

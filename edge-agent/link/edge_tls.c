@@ -43,6 +43,7 @@ struct edge_tls_trust {
 };
 
 struct edge_tls {
+    uint64_t wire_bytes;
     mbedtls_ssl_context ssl;
     struct edge_tls_trust *trust;
     int fd;
@@ -335,26 +336,33 @@ static const char *why_refused(uint32_t flags)
 
 static int on_send(void *arg, const unsigned char *p, size_t len)
 {
-    const struct edge_tls *s = arg;
+    struct edge_tls *s = arg;
     ssize_t n = send(s->fd, p, len, MSG_NOSIGNAL);
 
     if (n < 0) {
         return errno == EAGAIN || errno == EINTR ? MBEDTLS_ERR_SSL_WANT_WRITE
                                                  : MBEDTLS_ERR_SSL_CONN_EOF;
     }
+    s->wire_bytes += (uint64_t)n;
     return (int)n;
 }
 
 static int on_recv(void *arg, unsigned char *p, size_t len)
 {
-    const struct edge_tls *s = arg;
+    struct edge_tls *s = arg;
     ssize_t n = recv(s->fd, p, len, 0);
 
     if (n < 0) {
         return errno == EAGAIN || errno == EINTR ? MBEDTLS_ERR_SSL_WANT_READ
                                                  : MBEDTLS_ERR_SSL_CONN_EOF;
     }
+    s->wire_bytes += (uint64_t)n;
     return n == 0 ? MBEDTLS_ERR_SSL_CONN_EOF : (int)n;
+}
+
+uint64_t edge_tls_wire_bytes(const struct edge_tls *s)
+{
+    return s != NULL ? s->wire_bytes : 0;
 }
 
 int edge_tls_new(struct edge_tls_trust *t, int fd, const char *host,

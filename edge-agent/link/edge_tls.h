@@ -69,6 +69,8 @@ int edge_tls_read(struct edge_tls *s, void *p, size_t len, size_t *n,
                   enum edge_tls_want *want, struct err *err);
 int edge_tls_write(struct edge_tls *s, const void *p, size_t len, size_t *n,
                    enum edge_tls_want *want, struct err *err);
+/* Returns the bytes sent and received on the socket so far; 0 for NULL. */
+uint64_t edge_tls_wire_bytes(const struct edge_tls *s);
 
 /* Append the certificate of this fingerprint that the server sent. ERR_DENIED:
  * it sent none such. */

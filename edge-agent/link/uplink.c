@@ -23,6 +23,11 @@
 
 #define RUN (16U * 1024) /* bytes of one read or write: a TLS record */
 #define PACE_MS 20
+/* Headers of TCP and IP: of a full packet and its acknowledgement, as a share
+ * of its bytes; and of the small packets of an exchange and of a connection. */
+#define HEADER_SHARE 16
+#define EXCHANGE_BYTES 200
+#define CONNECTION_BYTES 600
 
 enum phase { CLOSED, RESOLVE, CONNECT, TUNNEL, HANDSHAKE, READY, EXCHANGE };
 
@@ -68,6 +73,7 @@ struct uplink {
     struct buf body_in;
 
     uint64_t sent_bytes;
+    uint64_t traffic; /* without that of the present TLS session */
 };
 
 static void run(struct uplink *l);
@@ -88,6 +94,7 @@ static void watch(struct uplink *l, uint32_t events)
 
 static void drop_socket(struct uplink *l)
 {
+    l->traffic += edge_tls_wire_bytes(l->tls);
     edge_tls_free(l->tls);
     l->tls = NULL;
     buf_free(&l->tunnel.in);
@@ -309,6 +316,7 @@ static int read_run(struct uplink *l, uint8_t *p, size_t *n, bool *again,
                                 strerror(errno));
     }
     *n = (size_t)got;
+    l->traffic += *n;
     return 0;
 }
 
@@ -323,6 +331,7 @@ static int write_run(struct uplink *l, const uint8_t *p, size_t len, size_t *n,
     }
     sent = send(l->fd.fd, p, len, MSG_NOSIGNAL);
     *n = sent > 0 ? (size_t)sent : 0;
+    l->traffic += *n;
     return sent >= 0 || errno == EAGAIN || errno == EINTR
                ? 0
                : err_set(err, ERR_CLOSED, "the connection broke: %s",
@@ -381,6 +390,7 @@ static int send_more(struct uplink *l, struct err *err)
         }
         l->out_at += n;
         l->sent_bytes += n;
+        l->traffic += l->out_at == n ? EXCHANGE_BYTES : 0;
         if (!l->answering) {
             loop_timer_set(l->loop, &l->timer, UPLINK_STALL_MS);
         }
@@ -510,6 +520,7 @@ static void reached(struct uplink *l)
     struct err err = {{0}};
     int code;
 
+    l->traffic += CONNECTION_BYTES;
     if (!l->url.tls) {
         begin_exchange(l);
         return;
@@ -770,6 +781,13 @@ const char *uplink_state_name(enum uplink_state s)
 uint64_t uplink_sent_bytes(const struct uplink *l)
 {
     return l->sent_bytes;
+}
+
+uint64_t uplink_traffic(const struct uplink *l)
+{
+    uint64_t bytes = l->traffic + edge_tls_wire_bytes(l->tls);
+
+    return bytes + bytes / HEADER_SHARE;
 }
 
 int uplink_peer_find(struct uplink *l, const uint8_t *fingerprint,

@@ -101,6 +101,9 @@ enum uplink_state { UPLINK_DOWN, UPLINK_CONNECTING, UPLINK_UP };
 enum uplink_state uplink_state(const struct uplink *l);
 const char *uplink_state_name(enum uplink_state s); /* "up" */
 uint64_t uplink_sent_bytes(const struct uplink *l); /* bodies and heads, ever */
+/* Estimates the traffic so far, in both directions and with the headers of
+ * packets. Retransmissions are not included. */
+uint64_t uplink_traffic(const struct uplink *l);
 
 /* Append the CA of this fingerprint that the server showed: only right in the
  * done of an exchange, or after ERR_DENIED. ERR_DENIED: none such. */

@@ -263,6 +263,9 @@ static int enroll_locked(struct enrolment *e, const char *data,
         code = backlog_judge(data, e->backlog, &e->id, err);
     }
     if (code == 0) {
+        struct sync_memory old;
+        sync_memory_load(data, &old);
+        e->memory.data = old.data; /* the link's bill goes on */
         e->memory.number = e->id.number;
         code = device_id_save(data, &e->id, err);
     }

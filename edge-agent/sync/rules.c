@@ -56,6 +56,9 @@ void rules_make(const struct rules *flags, const struct edge_policy *p,
     if (p->rate_said) {
         out->sync.rate = p->rate;
     }
+    if (p->data_budget_said) {
+        out->sync.budget = p->data_budget;
+    }
     if (p->hours != NULL) {
         (void)sync_hours_parse(p->hours, &out->sync.hours, NULL); /* judged */
     }

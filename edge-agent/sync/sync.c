@@ -590,15 +590,24 @@ static uint8_t priority_min(struct sync *s, uint64_t now)
     if (metered_now(&s->metered, now)) {
         s->metered_min = s->metered_priority;
     }
+    if (s->allowance.priority_min > s->metered_min) {
+        s->metered_min = s->allowance.priority_min;
+    }
     return s->metered_min > min ? s->metered_min : min;
 }
 
 void sync_pump(struct sync *s)
 {
     uint64_t now = clock_mono_ms();
-    uint8_t min = priority_min(s, now);
-    size_t flights = sync_is_slow(s) ? 1 : SYNC_FLIGHTS;
+    size_t flights = SYNC_FLIGHTS;
+    uint8_t min;
 
+    sync_traffic_note(s);
+    min = priority_min(s, now);
+    /* Near the end of the budget, two requests would both use its rest. */
+    if (sync_is_slow(s) || s->allowance.bytes < SYNC_FLIGHTS * SYNC_PART) {
+        flights = 1;
+    }
     s->landed = UINT64_MAX; /* what fails now is not by an answer */
     s->landed_kind = FLIGHT_NONE;
     s->other_gateway = false;
@@ -711,7 +720,8 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     *id = (struct device_id){0};
     if (s->memory.number != s->id.number) {
         s->memory = (struct sync_memory){.skew_ms = s->memory.skew_ms,
-                                         .seen_ms = s->memory.seen_ms};
+                                         .seen_ms = s->memory.seen_ms,
+                                         .data = s->memory.data};
     }
     s->data = mem_strdup(o->data);
     sync_plan_init(&s->plan, o->newest_first);
@@ -736,7 +746,8 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r)
         set_rate(s, r->rate);
     }
     s->hours = r->hours;
-    s->reports.every_ms = r->report_ms;
+    s->budget = r->budget;
+    s->report_ms = s->reports.every_ms = r->report_ms;
     s->reports.idle_ms = r->idle_report_ms;
     metered_set(&s->metered, r->metered_file);
     s->metered_priority = r->metered_priority;
@@ -748,6 +759,7 @@ void sync_free(struct sync *s)
     if (s == NULL) {
         return;
     }
+    sync_traffic_note(s);
     loop_timer_clear(&s->wake);
     for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
         uplink_free(s->flights[i].uplink);
@@ -800,4 +812,5 @@ void sync_status(struct sync *s, struct buf *out)
         s->plan.busy_count, (unsigned long long)s->memory.refused,
         (unsigned long long)s->repeated, (unsigned long long)s->batches,
         (unsigned long long)sent, (long long)s->memory.skew_ms);
+    sync_traffic_put(s, out);
 }

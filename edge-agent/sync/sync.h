@@ -26,6 +26,7 @@
 
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/sync/sync_plan.h"
+#include "fleet/edge_policy.h"
 
 struct buf;
 struct err;
@@ -76,6 +77,7 @@ struct sync_rules {
     uint64_t report_ms, idle_report_ms; /* edge-agent/sync/report_plan.h */
     const char *metered_file;           /* copied; NULL: none */
     uint8_t metered_priority;           /* at least, while it says so */
+    struct edge_data_budget budget;
 };
 
 /* Call sync_set_rules before the loop runs. Takes @id, on success.

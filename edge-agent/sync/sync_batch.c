@@ -292,7 +292,8 @@ static uint64_t fill(struct flight *f, struct batch_writer *w,
     struct sync *s = f->sync;
     size_t bytes = 0;
 
-    while (f->count < SYNC_BATCH_OBJECTS && bytes < s->request_max) {
+    while (f->count < SYNC_BATCH_OBJECTS &&
+           bytes < sync_request_max(s, s->request_max)) {
         const struct index_entry *e =
             sync_plan_next(&s->plan, spool_held(s->spool), priority_min,
                            s->large != NULL ? small_max(s) : UINT32_MAX);

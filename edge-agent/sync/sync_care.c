@@ -58,6 +58,7 @@ static void put_report(struct sync *s, struct buf *b)
     buf_printf(b, "\"skew_ms\":%lld,\"time_ms\":%llu",
                (long long)s->memory.skew_ms,
                (unsigned long long)clock_real_ms());
+    sync_traffic_put(s, b);
     if (s->on_report != NULL) {
         s->on_report(s->arg, b);
     }

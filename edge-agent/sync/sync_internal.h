@@ -13,6 +13,7 @@
 #include "edge-agent/link/rate.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/spool/spool.h"
+#include "edge-agent/sync/data_budget.h"
 #include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync.h"
 
@@ -76,6 +77,10 @@ struct sync {
     struct sync_hours hours;
     struct metered metered;
     uint8_t metered_priority, metered_min; /* when it costs; now */
+    struct edge_data_budget budget;
+    struct data_allowance allowance;
+    uint64_t traffic, traffic_saved; /* since the start; at the last save */
+    uint64_t report_ms; /* between reports, while the budget lasts */
     void (*on_settings)(void *arg, const struct buf *json);
     void (*on_report)(void *arg, struct buf *out);
     void *arg;
@@ -173,6 +178,14 @@ size_t sync_gateway_aim(struct sync *s, struct uplink *l);
 /* Notes how an exchange went. Returns true if the gateway was @down and another
  * is to be tried at once. */
 bool sync_gateway_judge(struct sync *s, size_t gateway, bool down);
+
+/* sync_traffic.c: counts the traffic since the last call, and updates
+ * s->allowance. */
+void sync_traffic_note(struct sync *s);
+/* Returns @max, or less if the data budget has less room for a request. */
+size_t sync_request_max(const struct sync *s, size_t max);
+/* Appends JSON members that each begin with a comma. */
+void sync_traffic_put(const struct sync *s, struct buf *out);
 
 /* sync_batch.c: begin one; false when there is nothing to send, or when the
  * next one is a large object, which is busy now: *@large is its id. */

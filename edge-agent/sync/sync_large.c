@@ -485,9 +485,11 @@ static size_t part_size(const struct sync *s)
 
     if (l->done < l->listed) {
         size = l->parts[l->done].size;
-    } else if (s->store == NULL && sync_is_slow(s)) {
+    } else if (s->store == NULL) {
         least = left / (PARTS_MAX - l->done) + 1;
-        size = s->request_max > least ? s->request_max : least;
+        size =
+            sync_request_max(s, sync_is_slow(s) ? s->request_max : l->part_max);
+        size = size > least ? size : least;
     }
     return left < size ? (size_t)left : (size_t)size;
 }

@@ -238,7 +238,8 @@ static void fill(struct flight *f, uint8_t priority_min, char **bucket)
 {
     struct sync *s = f->sync;
 
-    while (f->count < SYNC_BATCH_OBJECTS && f->body.len < s->request_max) {
+    while (f->count < SYNC_BATCH_OBJECTS &&
+           f->body.len < sync_request_max(s, s->request_max)) {
         const struct index_entry *e = sync_plan_next(
             &s->plan, spool_held(s->spool), priority_min, SMALL_MAX);
         uint64_t id = e != NULL ? e->id : 0;

@@ -27,9 +27,7 @@ bool fleet_is_overdue(const struct meta_device *d, uint64_t now_ms);
     X(shed_objects, "shed", "Objects dropped before their delivery.")   \
     X(rejected_objects, "rejected", "Objects that were not accepted.")  \
     X(damaged_objects, "damaged", "Objects lost to a damaged disk.")    \
-    X(data_month_bytes, "data_month",                                   \
-      "Traffic counted against this month's "                           \
-      "data budget.")
+    X(data_month_bytes, "data_month", "Estimated traffic in this month.")
 
 enum fleet_figure {
     FLEET_DEVICES,

@@ -1,0 +1,72 @@
+/* sync_traffic.c: counts the traffic of all connections, and holds deliveries
+ * to the data budget (data_budget.h). */
+#include "base/json.h"
+#include "base/log.h"
+#include "edge-agent/sync/sync_internal.h"
+
+static void count(struct sync *s)
+{
+    struct data_used *used = &s->memory.data;
+    uint64_t total = uplink_traffic(s->reader);
+    bool known;
+    uint64_t now = sync_now(s, &known);
+
+    for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
+        total += uplink_traffic(s->flights[i].uplink);
+    }
+    if (known) {
+        data_budget_turn(used, now);
+    }
+    used->day_bytes += total - s->traffic;
+    used->month_bytes += total - s->traffic;
+    s->traffic = total;
+}
+
+void sync_traffic_note(struct sync *s)
+{
+    uint8_t before = s->allowance.priority_min;
+
+    count(s);
+    s->allowance = data_budget_allows(&s->budget, &s->memory.data);
+    if (s->allowance.priority_min > before) {
+        log_line(LOG_WARN,
+                 s->allowance.priority_min == DATA_BUDGET_USED_UP
+                     ? "the data budget is used up; objects wait"
+                     : "the data budget is nearly used up; only objects of a "
+                       "high priority are sent",
+                 NULL);
+        s->reports.sent = false; /* so that the operator sees it */
+    }
+    if (s->allowance.priority_min > before ||
+        s->traffic - s->traffic_saved >= data_budget_step(&s->budget)) {
+        s->traffic_saved = s->traffic;
+        sync_remember(s, true);
+    }
+    /* Otherwise reports of the growing backlog would use up the budget. */
+    s->reports.every_ms =
+        s->allowance.priority_min > 0 && s->reports.idle_ms > s->report_ms
+            ? s->reports.idle_ms
+            : s->report_ms;
+}
+
+size_t sync_request_max(const struct sync *s, size_t max)
+{
+    uint64_t left = s->allowance.bytes > SYNC_REQUEST_MIN ? s->allowance.bytes
+                                                          : SYNC_REQUEST_MIN;
+
+    return list_empty(&s->waiters) && left < max ? (size_t)left : max;
+}
+
+void sync_traffic_put(const struct sync *s, struct buf *out)
+{
+    uint8_t min = s->allowance.priority_min;
+
+    buf_char(out, ',');
+    put_json_u64(out, "data_day", s->memory.data.day_bytes, false);
+    put_json_u64(out, "data_month", s->memory.data.month_bytes, min == 0);
+    if (min > 0) {
+        put_json_member(out, "data_budget",
+                        min == DATA_BUDGET_USED_UP ? "used up" : "reserve",
+                        true);
+    }
+}

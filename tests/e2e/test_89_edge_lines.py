@@ -1,0 +1,216 @@
+"""Goal: lines from growing files, syslog and commands reach the store, redacted
+and, from files, exactly once; a device keeps to its data budget.
+
+Method: agents at a real store that opens what they seal.
+"""
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import time
+
+import pytest
+
+import edge_device
+import test_26_edge_store
+import util
+from edge_device import AGE
+
+KIB = 1024
+store = test_26_edge_store.store
+
+
+@pytest.fixture
+def make_device(tmp_path, store):
+    devices = []
+
+    def make(*flags):
+        devices.append(test_26_edge_store.Device(tmp_path, store, *flags,
+                                                 seal="cluster"))
+        return devices[-1]
+
+    yield make
+    for d in devices:
+        d.kill()
+
+
+def stored(device, name):
+    """The lines of a source in the store, without the time of their arrival."""
+    device.ask("POST", "/-/flush")
+    lines = []
+    for key in sorted(device.versions(name + "/"), key=lambda k: k[-16:]):
+        body = device.store.boto.get_object(
+            Bucket="sensors", Key=device.key(key))["Body"].read()
+        lines += map(json.loads, body.splitlines())
+    assert all(line.pop("time") for line in lines)
+    return lines
+
+
+def wait_for(device, name, count):
+    lines = []
+
+    def arrived():
+        lines[:] = stored(device, name)
+        return len(lines) >= count
+
+    util.eventually(arrived, timeout=120, every=0.3)
+    return lines
+
+
+def append(path, text):
+    with open(path, "ab") as file:
+        file.write(text if isinstance(text, bytes) else text.encode())
+
+
+def set_policy(device, tmp_path, policy):
+    (tmp_path / "policy").write_text(json.dumps(policy))
+    version = int(edge_device.edge(device.store, "policy", device.name, "--set",
+                                   str(tmp_path / "policy")).split()[-1])
+    util.eventually(lambda: device.ask("POST", "/-/flush") and
+                    device.status()["policy_version"] == version, timeout=120)
+
+
+def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    append(f"{log}.9", "from long ago\n")
+    os.utime(f"{log}.9", (1, 1))
+    d = make_device("--tail", f"app={log}", "--lines-count", "2")
+    wanted = []
+
+    def write(path, *words):
+        append(path, "".join(word + "\n" for word in words))
+        wanted.extend({"line": word} for word in words)
+
+    def check():
+        assert wait_for(d, "app", len(wanted)) == wanted
+
+    write(log, "one", "two", "three")
+    check()
+    os.rename(log, f"{log}.1")  # the writer goes on in the old file for a while
+    write(f"{log}.1", "late")
+    append(f"{log}.1", "no newline")
+    wanted.append({"line": "no newline"})
+    write(log, "four")
+    check()
+    write(log, "five")
+    shutil.copy(log, f"{log}.2")  # as logrotate's copytruncate
+    os.truncate(log, 0)
+    write(log, "six, which is longer than the file was")
+    check()
+    d.kill()
+    for number, word in (3, "seven"), (4, "eight"):
+        write(log, word)
+        os.rename(log, f"{log}.{number}")
+        os.utime(f"{log}.{number}", (0, time.time() + number))
+    write(log, "nine")
+    d.start()
+    check()
+
+
+def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
+    log = tmp_path / "log"
+    wanted = [{"n": n} for n in range(300)]
+    append(log, "".join(json.dumps(line) + "\n" for line in wanted))
+    hour = (time.gmtime().tm_hour + 12) % 24
+    d = make_device("--tail", f"f={log}", "--lines-count", "20",
+                    "--max-objects", "2", "--hours", f"{hour}-{hour + 1}")
+    util.eventually(lambda: "lines wait because" in d.text(), timeout=120)
+    d.flags = d.flags[:4]
+    for _ in range(4):
+        d.kill()
+        d.start()
+    assert wait_for(d, "f", 300) == wanted
+
+
+def test_syslog_by_udp_tcp_and_a_socket(make_device, tmp_path):
+    path = str(tmp_path / "s")
+    d = make_device("--syslog", "udp://127.0.0.1:0", "--syslog",
+                    "tcp://127.0.0.1:0", "--syslog", path)
+    udp, tcp = (("127.0.0.1", int(port)) for port in
+                re.findall(r'for syslog".*port=(\d+)', d.text()))
+    with socket.socket(type=socket.SOCK_DGRAM) as s:
+        s.sendto(b'<165>1 2003-10-11T22:14:15Z box app 7 ID47 [a b="c"] hi', udp)
+    assert wait_for(d, "syslog", 1) == [{
+        "facility": 20, "severity": 5, "timestamp": "2003-10-11T22:14:15Z",
+        "host": "box", "app": "app", "procid": "7", "msgid": "ID47",
+        "data": '[a b="c"]', "message": "hi"}]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+        s.sendto(b"<13>su: \xff", path)
+    wait_for(d, "syslog", 2)
+    with socket.create_connection(tcp) as s:
+        for piece in b"7 <1>a", b"\nbc<2>plain\n2000", b"3 <3>" + b"x" * 20000:
+            s.sendall(piece)
+        s.sendall(b"<4>last")
+    lines = wait_for(d, "syslog", 7)[1:]
+    assert [line["message"] for line in lines] == [
+        "su: \ufffd", "a\nbc", "plain", "x" * 16381, "x" * 3619, "last"]
+    assert [line.get("split") for line in lines[3:]] == [True, True, None]
+
+
+def test_commands_run_for_ever_or_on_a_timer(make_device):
+    d = make_device("--command", "long=echo one; echo '{\"a\":2}'; "
+                    "while echo; do sleep 1; done", "--lines-wait", "100ms",
+                    "--command", "tick@500ms=printf '{\\n \"t\": 1\\n}\\n'; exit 3")
+    util.eventually(lambda: d.versions("long/"), timeout=120)  # without a flush
+    assert wait_for(d, "long", 2) == [{"line": "one"}, {"a": 2}]
+    assert wait_for(d, "tick", 2)[:2] == [{"t": 1}] * 2
+    assert re.search(r'a command failed.*tick.*exit status 3', d.text())
+
+
+def test_lines_are_redacted_one_by_one(make_device, tmp_path):
+    log, path = tmp_path / "log", str(tmp_path / "s")
+    d = make_device("--tail", f"f={log}", "--syslog", path)
+    set_policy(d, tmp_path, {"redact": {"json": ["gps", "host"]}})
+    append(log, '{"gps":1,"a":1}\n{"gps":2,"a\n[{"gps":3}]\n'
+           + '{"x":"' + "x" * 20000 + '","gps":4}\nplain\n')
+    assert wait_for(d, "f", 3) == [{"a": 1}, {"line": "[{}]"}, {"line": "plain"}]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+        s.sendto(b'<8>1 - box - - - - {"gps":5,"b":1}', path)
+    assert wait_for(d, "syslog", 1) == [
+        {"facility": 1, "severity": 0, "message": '{"b":1}'}]
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"], "unreadable": "refuse"}})
+    append(log, 'plain\n{"c":1}\n')
+    assert wait_for(d, "f", 4)[3:] == [{"c": 1}]
+    status = d.status()
+    assert (status["rejected_objects"], status["unredacted_objects"]) == (4, 1)
+
+
+@pytest.mark.parametrize("flags, reason", [
+    (("--tail", "a=relative"), "absolute path"),
+    (("--tail", "/no/name"), "must begin with a name"),
+    (("--tail", "a=/x", "--command", "a=true"), "another source is named a"),
+    (("--command", "a@1ms=true"), "100ms to 30d"),
+    (("--syslog", "514"), "udp://ADDR:PORT"),
+    (("--syslog", "udp://192.0.2.1:0"), "--syslog-remote"),
+])
+def test_wrong_sources_are_refused(tmp_path, flags, reason):
+    out = subprocess.run([test_26_edge_store.EDGE, "run", "--data", tmp_path,
+                          "--recipient", AGE, *flags],
+                         capture_output=True, text=True, timeout=60)
+    assert out.returncode == 2 and reason in out.stderr
+
+
+def test_the_end_of_the_data_budget_is_for_alarms(make_device, tmp_path):
+    d = make_device()
+    month = time.gmtime().tm_mon
+    set_policy(d, tmp_path, {"data_budget": {
+        "month": "512KiB", "reserved": 50, "priority": 8}})
+    for i in range(8):
+        d.give(f"reading{i}", util.blob(60 * KIB, i))
+    util.eventually(lambda: d.status().get("data_budget") or
+                    time.gmtime().tm_mon != month, timeout=120)
+    d.kill()
+    d.start()
+    d.give("alarm", b"!", x_godwit_class="8")
+    util.eventually(lambda: "alarm" in d.versions(), timeout=120)
+    d.give("clip", util.blob(600 * KIB), x_godwit_class="8")
+    util.eventually(lambda: d.status().get("data_budget") == "used up" or
+                    time.gmtime().tm_mon != month, timeout=120)
+    status, versions = d.status(), d.versions()
+    if time.gmtime().tm_mon == month:
+        assert status["data_month"] < 580 * KIB
+        assert len(versions) <= 6 and "clip" not in versions
+    d.flush()  # the owner's word counts more
+    assert len(d.versions()) == 10

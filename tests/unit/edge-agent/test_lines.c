@@ -1,0 +1,133 @@
+/* test_lines.c: the pure parts of the sources of lines.
+ *
+ * Goal: any bytes become lines and valid JSON strings, syslog messages lose
+ * nothing, and a position counts only once its object is durable.
+ * Method: tables, every prefix of a message, and a folder.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "edge-agent/source/lines.h"
+#include "edge-agent/source/syslog_message.h"
+#include "edge-agent/source/tail_place.h"
+#include "policy/json_tree.h"
+#include "tests/lib/temp_dir.h"
+
+static void lines_are_cut_between_characters(void **state)
+{
+    char *long_line = mem_alloc(LINES_TEXT_MAX + 2);
+    struct line line;
+
+    (void)state;
+    assert_int_equal(lines_cut("ab\r\ncd", 6, false, &line), 4);
+    assert_int_equal(line.len, 2);
+    assert_int_equal(lines_cut("cd", 2, false, &line), 0);
+    assert_int_equal(lines_cut("cd", 2, true, &line), 2);
+    long_line[LINES_TEXT_MAX] = '\n';
+    assert_int_equal(lines_cut(long_line, LINES_TEXT_MAX + 1, false, &line),
+                     LINES_TEXT_MAX + 1);
+    assert_false(line.split);
+    memcpy(long_line + LINES_TEXT_MAX - 1, "\xe2\x82\xac", 3);
+    assert_int_equal(lines_cut(long_line, LINES_TEXT_MAX + 2, false, &line),
+                     LINES_TEXT_MAX - 1);
+    assert_true(line.split);
+    free(long_line);
+}
+
+static void any_bytes_make_a_json_string(void **state)
+{
+    struct buf b = {0};
+
+    (void)state;
+    lines_put_string(&b, "\"\\\t\xc3\xa4\xc3", 6);
+    assert_string_equal(b.data, "\"\\\"\\\\\\t\xc3\xa4\xef\xbf\xbd\"");
+    for (unsigned i = 0; i < 65536; i += 7) {
+        const char bytes[] = {(char)(i >> 8), (char)i, (char)0x80};
+        struct json_tree *tree;
+        buf_clear(&b);
+        lines_put_string(&b, bytes, sizeof bytes);
+        assert_in_range(b.len, 2, 3 * sizeof bytes + 2);
+        assert_int_equal(json_tree_read(b.data, b.len, &tree, NULL), 0);
+        json_tree_free(tree);
+    }
+    buf_free(&b);
+}
+
+static void assert_parsed(const char *text, const char *wanted)
+{
+    struct syslog_message m;
+    struct buf b = {0};
+
+    for (size_t len = 1; len <= strlen(text); len++) {
+        char *exact = mem_dup(text, len); /* for the sanitizer */
+        syslog_parse(exact, len, &m);
+        buf_clear(&b);
+        buf_printf(&b, "%d", m.priority);
+        for (int f = 0; f < SYSLOG_FIELDS; f++) {
+            buf_char(&b, '|');
+            buf_append(&b, m.fields[f].text, m.fields[f].len);
+        }
+        free(exact);
+    }
+    assert_string_equal(b.data, wanted);
+    buf_free(&b);
+}
+
+static void syslog_messages_are_parsed_or_kept_whole(void **state)
+{
+    (void)state;
+    assert_parsed(
+        "<34>1 2003-10-11T22:14:15.003Z box su - ID47 - \xef\xbb\xbf"
+        "no root\n",
+        "34|2003-10-11T22:14:15.003Z|box|su||ID47||no root");
+    assert_parsed("<0>1 - - - 7 - [a x=\"\\\"] \"][b]",
+                  "0||||7||[a x=\"\\\"] \"][b]|");
+    assert_parsed("<13>1 - - - - - [open", "13|||||||1 - - - - - [open");
+    assert_parsed("<13>Oct 11 22:14:15 su: x",
+                  "13|||||||Oct 11 22:14:15 su: x");
+    assert_parsed("<192>x", "-1|||||||<192>x");
+    assert_parsed("><>x", "-1|||||||><>x");
+}
+
+static uint64_t offset_after_start(const char *data, uint64_t coming_id)
+{
+    struct tail_place place;
+
+    tail_places_settle(data, coming_id);
+    tail_place_load(data, "log", coming_id, &place);
+    return place.offset;
+}
+
+static void a_place_counts_once_its_object_is_durable(void **state)
+{
+    const struct tail_place before = {.offset = 10}, after = {.offset = 20};
+    char *data = temp_dir_new();
+
+    (void)state;
+    assert_int_equal(offset_after_start(data, 1), 0);
+    tail_place_save(data, "log", &before, 7, &after);
+    assert_int_equal(offset_after_start(data, 8), 20);
+    assert_int_equal(offset_after_start(data, 7), 10);
+    assert_int_equal(offset_after_start(data, 8), 10); /* another object's id */
+    temp_dir_free(data);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lines_are_cut_between_characters),
+        cmocka_unit_test(any_bytes_make_a_json_string),
+        cmocka_unit_test(syslog_messages_are_parsed_or_kept_whole),
+        cmocka_unit_test(a_place_counts_once_its_object_is_durable),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
