@@ -92,7 +92,7 @@ static int parse_full(const char *text, enum spool_full *out, struct err *err)
         }
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "--when-full \"%s\": refuse, oldest or class", text);
+                   "--when-full \"%s\": must be refuse, oldest or class", text);
 }
 
 /* By mbedtls ChaCha20 is the faster one even where the processor has AES. */
@@ -105,7 +105,7 @@ static int parse_cipher(const char *text, enum prim_algorithm *out,
         *out = PRIM_CHACHA20_POLY1305;
     } else {
         return err_set(err, ERR_BAD_INPUT,
-                       "--cipher \"%s\": aes, chacha or auto", text);
+                       "--cipher \"%s\": must be aes, chacha or auto", text);
     }
     return 0;
 }
@@ -118,16 +118,15 @@ static int parse_format(const struct agent_config *c, struct intake_options *o,
     o->age = strcmp(c->format, "age") == 0;
     o->no_zstd = o->age || strcmp(c->format, "cluster") == 0;
     if (!o->no_zstd && strcmp(c->format, "godwit") != 0) {
-        return err_set(err, ERR_BAD_INPUT, "--format \"%s\": godwit or age",
-                       c->format);
+        return err_set(err, ERR_BAD_INPUT,
+                       "--format \"%s\": must be godwit or age", c->format);
     }
     if (c->zstd && o->no_zstd) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--zstd goes with --format godwit alone");
+        return err_set(err, ERR_BAD_INPUT, "--zstd requires --format godwit");
     }
     if (o->age && c->local_read) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--local-read goes with --format godwit alone");
+                       "--local-read requires --format godwit");
     }
     return 0;
 }
@@ -155,8 +154,8 @@ static int intake_options(const struct agent_config *c, bool names,
     if (code == 0 && (c->recipient.count == 0 ||
                       c->recipient.count > INTAKE_RECIPIENTS_MAX)) {
         code = err_set(err, ERR_BAD_INPUT,
-                       "--recipient: give 1 to %d keys to seal to (godwit "
-                       "identity makes one), or enrol the device",
+                       "--recipient: give 1 to %d public keys (godwit identity "
+                       "create makes one), or enrol the device",
                        INTAKE_RECIPIENTS_MAX);
     }
     for (size_t i = 0; code == 0 && i < c->recipient.count; i++) {
@@ -179,8 +178,9 @@ static int read_token(const char *path, char **out, struct err *err)
     }
     code = text_file_value(path, TOKEN_MAX, &b, err);
     if (code == 0 && b.len < TOKEN_MIN) {
-        code = err_set(err, ERR_BAD_INPUT, "%s: a token has at least %d bytes",
-                       path, TOKEN_MIN);
+        code = err_set(err, ERR_BAD_INPUT,
+                       "%s: the token must have at least %d bytes", path,
+                       TOKEN_MIN);
     }
     if (code == 0) {
         *out = mem_strndup((char *)b.data, b.len);
@@ -354,7 +354,8 @@ static int listen_all(struct agent *a, const struct agent_config *c,
     /* What the spool holds is delivered even if no socket can be made. */
     if (code != 0 && code != ERR_BAD_INPUT && text_starts(path, c->data) &&
         fs_space(c->data, &free_bytes, &size, NULL) == ERR_READ_ONLY) {
-        log_line(LOG_ERROR, "the disk is read-only: no socket file", "path",
+        log_line(LOG_ERROR,
+                 "cannot create the socket file: the disk is read-only", "path",
                  path, NULL);
         code = 0;
     }
@@ -365,7 +366,7 @@ static int listen_all(struct agent *a, const struct agent_config *c,
         code = address_is_loopback(c->listen.items[i], &loopback, err);
         if (code == 0 && !loopback && a->token == NULL) {
             code = err_set(err, ERR_BAD_INPUT,
-                           "--listen %s: other than loopback needs "
+                           "--listen %s: an address other than loopback needs "
                            "--token-file",
                            c->listen.items[i]);
         }
@@ -504,8 +505,7 @@ static int use_settings(struct agent *a, struct err *err)
         c->prefix = s->prefix;
     } else if (s->prefix != NULL && !text_starts(c->prefix, s->prefix)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--prefix %s: the cluster lets this device put below "
-                       "%s alone",
+                       "--prefix %s: this device may only write below %s",
                        c->prefix, a->below);
     }
     if (c->recipient.count == 0) {
@@ -614,12 +614,13 @@ static int open_cache(struct agent *a, struct err *err)
         return 0;
     }
     if (a->id.key.len == 0 || c->s3_endpoint != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--cache: of a cluster that the device is enrolled "
-                       "with");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--cache requires a device that is enrolled with a cluster");
     }
     if (c->cache < CACHE_BYTES_MIN) {
-        return err_set(err, ERR_BAD_INPUT, "--cache: at least 1MiB, or 0");
+        return err_set(err, ERR_BAD_INPUT,
+                       "--cache: must be at least 1MiB, or 0");
     }
     code = parse_cipher(c->cipher, &algorithm, err);
     if (code == 0) {

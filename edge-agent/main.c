@@ -151,8 +151,8 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
     } else if (c->backlog != NULL && strcmp(c->backlog, "drop") == 0) {
         o.backlog = BACKLOG_DROP;
     } else if (c->backlog != NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--backlog \"%s\": move or drop",
-                       c->backlog);
+        return err_set(err, ERR_BAD_INPUT,
+                       "--backlog \"%s\": must be move or drop", c->backlog);
     }
     o.proxy = c->proxy != NULL ? &proxy : NULL;
     code = c->proxy != NULL ? proxy_parse(c->proxy, &proxy, err) : 0;
@@ -312,7 +312,8 @@ static int cmd_status(const struct agent_config *c, char **args, int count,
     int code;
 
     if (count > 0 && strcmp(args[0], "--json") != 0) {
-        return err_set(err, ERR_BAD_INPUT, "status: \"%s\"?", args[0]);
+        return err_set(err, ERR_BAD_INPUT, "status: unexpected argument \"%s\"",
+                       args[0]);
     }
     code = ask_path(c, &a, "/-/status", &body, NULL, err);
     if (code == 0 && count > 0) {
@@ -387,15 +388,15 @@ static int cmd_verify(const struct agent_config *c, char **args, int count,
 }
 
 static const struct command commands[] = {
-    {"run", "", "take objects and keep them safe", 0, 0, cmd_run},
-    {"enroll", "", "become a device of a cluster (--gateway, --code)", 0, 0,
+    {"run", "", "accept, buffer and deliver objects", 0, 0, cmd_run},
+    {"enroll", "", "enrol with a cluster (--gateway, --code)", 0, 0,
      cmd_enroll},
-    {"put", "FILE [NAME | BUCKET/KEY]", "put a file; done when it is safe", 1,
-     2, cmd_put},
+    {"put", "FILE [NAME | BUCKET/KEY]",
+     "store a file, and wait until it is durable", 1, 2, cmd_put},
     {"get", "NAME | BUCKET/KEY [FILE]",
      "read back what is buffered (--local-read)", 1, 2, cmd_get},
     {"ls", "[BUCKET[/PREFIX]]", "list what is buffered", 0, 1, cmd_ls},
-    {"status", "[--json]", "show what is held, delivered, shed, written", 0, 1,
+    {"status", "[--json]", "show the backlog, the link and the counters", 0, 1,
      cmd_status},
     {"flush", "", "deliver now", 0, 0, cmd_flush},
     {"verify", "", "check every byte of a stopped agent's spool", 0, 0,
@@ -499,7 +500,9 @@ static int run_command(const struct command *cmd, int argc, char **argv)
     }
     code = read_config(&c, argc, argv, &rest, &err);
     if (code == 0 && !log_level_parse(c.log_level, &level)) {
-        code = err_set(&err, ERR_BAD_INPUT, "--log-level \"%s\"?", c.log_level);
+        code = err_set(&err, ERR_BAD_INPUT,
+                       "--log-level \"%s\": must be error, warn, info or debug",
+                       c.log_level);
     }
     for (int i = 0; code == 0 && i < rest; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {

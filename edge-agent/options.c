@@ -11,16 +11,15 @@ const struct config_row agent_table[] = {
     {"data", CONFIG_STRING, AT(data), "/var/lib/godwit-edge", 0, 0, "DIR",
      "Folder of the agent: spool, socket and lock."},
     {"listen", CONFIG_LIST, AT(listen), NULL, 0, 0, "ADDR:PORT",
-     "Also take requests at this address, in numbers. Other than loopback "
-     "needs --token-file."},
+     "Also accept requests at this numeric address. Any but loopback needs "
+     "--token-file."},
     {"socket", CONFIG_STRING, AT(socket), NULL, 0, 0, "PATH",
-     "Socket file to take requests at; DATA/socket unless set."},
+     "Socket file for local requests. Default: DATA/socket."},
     {"watch", CONFIG_LIST, AT(watch), NULL, 0, 0, "DIR",
-     "Take the files that come into this folder and delete each once it is "
-     "safe."},
+     "Store the files that appear in this folder, and delete each once it is "
+     "durable."},
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
-     "Take files in folders below the watched ones, too; their keys have the "
-     "names of the folders."},
+     "Also store files in subfolders, whose path becomes part of the key."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},
@@ -44,58 +43,59 @@ const struct config_row agent_table[] = {
     {"lines-class", CONFIG_UINT, AT(sources.class_id), "5", 0,
      SPOOL_CLASSES - 1, "N", "The class of objects of lines."},
     {"recipient", CONFIG_LIST, AT(recipient), NULL, 0, 0, "age1...",
-     "Seal to the owner of this key, before the first write to the disk."},
+     "Encrypt (seal) objects for this public key before writing them to the "
+     "disk."},
     {"cipher", CONFIG_STRING, AT(cipher), "auto", 0, 0, "aes|chacha|auto",
-     "Cipher of the sealed bytes; auto is chacha, the faster one here."},
+     "Cipher for sealing. auto chooses chacha, which is faster."},
     {"format", CONFIG_STRING, AT(format), "godwit", 0, 0, "godwit|age",
-     "Form of the sealed objects: Godwit's envelopes, or standard files of age "
-     "v1, which any age opens and which cost each object some milliseconds."},
+     "Format of sealed objects: Godwit's envelopes, or standard age v1 files, "
+     "which take some milliseconds more for each object."},
     {"max-bytes", CONFIG_SIZE, AT(max_bytes), "256MiB", SPOOL_BYTES_MIN,
-     SPOOL_BYTES_MAX, "SIZE", "Most that the spool takes on the disk."},
+     SPOOL_BYTES_MAX, "SIZE", "Maximum size of the spool on the disk."},
     {"max-objects", CONFIG_UINT, AT(max_objects), "1000000", 1, 10000000, "N",
-     "Most objects that the spool holds."},
+     "Maximum number of objects in the spool."},
     {"when-full", CONFIG_STRING, AT(when_full), "refuse", 0, 0,
      "refuse|oldest|class",
-     "What gives way when the spool is full: the newest is refused, the oldest "
-     "is shed, or the oldest of the lowest class is shed."},
+     "When the spool is full: refuse new objects, drop the oldest, or drop the "
+     "oldest of the lowest class."},
     {"commit-delay", CONFIG_DURATION, AT(commit_delay), NULL, 0, 30000, "TIME",
      "Wait up to this long for more small objects before writing and "
      "acknowledging them. Each write takes at least 4 KiB of flash."},
     {"local-read", CONFIG_BOOL, AT(local_read), NULL, 0, 0, NULL,
-     "Keep a key in memory, so that what came since the start can be read back "
-     "on this device."},
+     "Keep a key in memory, so that objects accepted since the start can be "
+     "read back on this device."},
     {"cache", CONFIG_SIZE, AT(cache), NULL, 0, 0, "SIZE",
-     "Give what is not held here any more from the cluster, and keep up to so "
-     "much of it on the disk, sealed, to be read without a link. At least "
-     "1MiB; 0: nothing. The device must be enrolled with --read."},
+     "Fetch other objects from the cluster, and keep up to this much of them "
+     "on the disk, encrypted, for reading offline. At least 1MiB; 0: no cache. "
+     "The device must be enrolled with --read."},
     {"zstd", CONFIG_BOOL, AT(zstd), NULL, 0, 0, NULL,
      "Compress before sealing, where that makes an object shorter by a "
      "sixteenth. Not with --format age."},
     {"mqtt", CONFIG_STRING, AT(mqtt), NULL, 0, 0, "URL",
-     "Take what is published to this broker: mqtt://127.0.0.1:1883, or with "
-     "TLS "
-     "mqtts://HOST[:8883]. Each message is acknowledged once it is safe here."},
+     "Store messages from this broker: mqtt://127.0.0.1:1883, or with TLS "
+     "mqtts://HOST[:8883]. Each is acknowledged once it is durable."},
     {"mqtt-topic", CONFIG_LIST, AT(mqtt_topic), NULL, 0, 0, "FILTER",
-     "Topics to take, as sensors/#. Their names go into the keys."},
+     "Topics to subscribe to, such as sensors/#. They become part of the "
+     "keys."},
     {"mqtt-client", CONFIG_STRING, AT(mqtt_client), "", 0, 0, "NAME",
-     "Who we are to the broker, which keeps messages for this name while the "
-     "agent is away; godwit-edge-HOST unless set."},
+     "Client identifier, for which the broker keeps messages while the agent "
+     "is away. Default: godwit-edge-HOST."},
     {"mqtt-login-file", CONFIG_STRING, AT(mqtt_login_file), NULL, 0, 0, "FILE",
-     "For a broker that asks: the user in its first line, the password in the "
+     "File with the broker's user in its first line and the password in the "
      "second."},
     {"mqtt-ca", CONFIG_STRING, AT(mqtt_ca),
      "/etc/ssl/certs/ca-certificates.crt", 0, 0, "FILE",
-     "For mqtts: whom to believe (PEM)."},
+     "For mqtts: the CA certificates to trust (PEM)."},
     {"mqtt-cert", CONFIG_STRING, AT(mqtt_cert), NULL, 0, 0, "FILE",
-     "For mqtts, and a broker that asks: our certificate (PEM)."},
+     "For mqtts: a client certificate (PEM)."},
     {"mqtt-key", CONFIG_STRING, AT(mqtt_key), NULL, 0, 0, "FILE",
      "The private key of --mqtt-cert (PEM)."},
     {"token-file", CONFIG_STRING, AT(token_file), NULL, 0, 0, "FILE",
      "Requests from other machines need the token in this file."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
-     "Bucket of what names none: watched files, and put without a key."},
+     "Bucket for watched files, messages, lines, and put without a key."},
     {"prefix", CONFIG_STRING, AT(prefix), "", 0, 0, "TEXT",
-     "What the keys of watched files, and of put without a key, begin with."},
+     "Prefix of the keys of those objects."},
     {"gateway", CONFIG_STRING, AT(gateway), NULL, 0, 0, "URL",
      "enroll: https://HOST[:PORT] of the cluster, or several with commas "
      "between, in order of preference. run: deliver there instead of where the "
@@ -104,18 +104,18 @@ const struct config_row agent_table[] = {
      "Reach the gateway or --s3-endpoint through "
      "http://[USER:PASSWORD@]HOST:PORT, or the same with socks5://."},
     {"s3-endpoint", CONFIG_STRING, AT(s3_endpoint), NULL, 0, 0, "URL",
-     "Deliver to the store that speaks S3 there, which needs no enrolment: "
-     "https://HOST[:PORT]. Objects go to --bucket."},
+     "Deliver to --bucket of the S3 store at https://HOST[:PORT], without "
+     "enrolment."},
     {"access-key-file", CONFIG_STRING, AT(access_key_file), NULL, 0, 0, "FILE",
-     "For --s3-endpoint: the access key in its first line, the secret key in "
-     "the second."},
+     "For --s3-endpoint: file with the access key in its first line and the "
+     "secret key in the second."},
     {"region", CONFIG_STRING, AT(region), "us-east-1", 0, 0, "NAME",
      "For --s3-endpoint: the region to sign for."},
     {"s3-ca", CONFIG_STRING, AT(s3_ca), "/etc/ssl/certs/ca-certificates.crt", 0,
-     0, "FILE", "For --s3-endpoint: whom to believe (PEM)."},
+     0, "FILE", "For --s3-endpoint: the CA certificates to trust (PEM)."},
     {"snowball", CONFIG_BOOL, AT(snowball), NULL, 0, 0, NULL,
-     "For --s3-endpoint: the store unpacks tars that come with "
-     "x-amz-meta-snowball-auto-extract, so send many small objects in one."},
+     "For --s3-endpoint: send small objects in tar archives. The store must "
+     "support x-amz-meta-snowball-auto-extract."},
     {"code", CONFIG_STRING, AT(code), NULL, 0, 0, "gwe1...",
      "enroll: the code that the cluster's operator gave for this device."},
     {"name", CONFIG_STRING, AT(name), NULL, 0, 0, "NAME",
@@ -129,17 +129,17 @@ const struct config_row agent_table[] = {
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
      "Deliver the newest first within a class, not the oldest."},
     {"rate", CONFIG_SIZE, AT(rate), NULL, 0, 0, "SIZE",
-     "Most bytes a second to deliver with; 0: no bound."},
+     "Limit delivery to this many bytes per second; 0: no limit."},
     {"data-day", CONFIG_SIZE, AT(data_day), NULL, 0, 0, "SIZE",
      "Stop delivering after this much traffic in a day (UTC). The last tenth "
      "is for class 9. 0: no limit."},
     {"data-month", CONFIG_SIZE, AT(data_month), NULL, 0, 0, "SIZE",
      "The same for a calendar month."},
     {"hours", CONFIG_STRING, AT(hours), NULL, 0, 0, "FROM-TO",
-     "Deliver in these hours of the day alone (UTC): 22-6. Class 9 goes "
-     "always."},
+     "Deliver only in these hours (UTC), such as 22-6. Class 9 is delivered at "
+     "any hour."},
     {"answer-timeout", CONFIG_DURATION, AT(answer_timeout), "60s", 100, 3600000,
-     "TIME", "For a whole answer of the gateway."},
+     "TIME", "How long to wait for a complete answer from the gateway."},
     {"report", CONFIG_DURATION, AT(report), "1m", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
      "Time between reports to the cluster while objects come or go."},

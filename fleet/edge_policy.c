@@ -188,7 +188,7 @@ static int read_class_member(struct edge_policy_class *c,
     } else if (strcmp(n->name, "deadline") == 0) {
         if (n->kind != JSON_STRING || !text_duration_ms(n->text, &v) ||
             v == 0) {
-            return bad(err, n->name, "a time, as 30s, 10m, 24h or 7d");
+            return bad(err, n->name, "a time, such as 30s, 10m, 24h or 7d");
         }
         c->deadline_ms = v;
     } else {
@@ -263,7 +263,7 @@ static int read_rate(struct edge_policy *p, const struct json_node *n,
                      struct err *err)
 {
     if (!take_size(n, 0, INT64_MAX, &p->rate)) {
-        return bad(err, n->name, "bytes a second, as 64K; 0: no bound");
+        return bad(err, n->name, "bytes per second, such as 64K; 0: no limit");
     }
     p->rate_said = true;
     return 0;
@@ -322,7 +322,7 @@ static int read_metered_file(struct edge_policy *p, const struct json_node *n,
 {
     if (n->kind != JSON_STRING || n->text[0] != '/' ||
         strlen(n->text) > EDGE_PATH_MAX) {
-        return bad(err, n->name, "the path of a file, from / on");
+        return bad(err, n->name, "must be an absolute path");
     }
     p->metered_file = mem_strdup(n->text);
     return 0;
@@ -356,9 +356,8 @@ static int read_metered(struct edge_policy *p, const struct json_node *n,
     if (code != 0) {
         return under(err, code, n->name);
     }
-    return p->metered_file != NULL
-               ? 0
-               : bad(err, "metered.file", "which file says so?");
+    return p->metered_file != NULL ? 0
+                                   : bad(err, "metered.file", "is required");
 }
 
 static int read_data_member(struct edge_data_budget *b,
@@ -581,10 +580,11 @@ static int open_root(const struct json_node *root, const char *device,
         return err_set(err, ERR_BAD_INPUT, "version: a number from 1 on");
     }
     if (name == NULL || strcmp(name->text, device) != 0) {
-        return err_set(err, ERR_DENIED, "device: it is for another one");
+        return err_set(err, ERR_DENIED,
+                       "device: the policy is for another device");
     }
     if (policy == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "policy: there is none");
+        return err_set(err, ERR_BAD_INPUT, "policy: is missing");
     }
     code = read_policy(policy, out, err);
     if (code == 0 && redact != NULL) {

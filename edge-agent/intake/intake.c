@@ -29,7 +29,7 @@
 #define COUNTERS_MS (10 * 60 * 1000)
 
 static const char *const event_messages[INTAKE_EVENTS] = {
-    [INTAKE_UNREDACTED] = "sealed an object that redact cannot read",
+    [INTAKE_UNREDACTED] = "sealed an object without redaction",
     [INTAKE_REJECTED] = "rejected an object",
     [INTAKE_SHED] = "shed an object for room",
     [INTAKE_EXPIRED] = "shed an object for its deadline",
@@ -157,7 +157,7 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
     int code;
 
     if (o->recipient_count == 0 || o->recipient_count > INTAKE_RECIPIENTS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "1 to %d recipients to seal to",
+        return err_set(err, ERR_BAD_INPUT, "1 to %d recipients are required",
                        INTAKE_RECIPIENTS_MAX);
     }
     in = mem_alloc(sizeof *in);
@@ -365,7 +365,7 @@ int intake_judge_key(const struct intake *in, const char *key, size_t len,
     size_t own = slash != NULL ? len - (size_t)(slash - key) - 1 : 0;
 
     if (len == 0 || len > SPOOL_KEY_MAX || own > OBJECT_KEY_MAX) {
-        return err_set(err, ERR_LIMIT, "a key has 1 to %d bytes",
+        return err_set(err, ERR_LIMIT, "a key must have 1 to %d bytes",
                        OBJECT_KEY_MAX);
     }
     if (in->names && own > 0 &&
@@ -377,7 +377,7 @@ int intake_judge_key(const struct intake *in, const char *key, size_t len,
     }
     return text_utf8(key, len)
                ? 0
-               : err_set(err, ERR_BAD_INPUT, "the key is no UTF-8");
+               : err_set(err, ERR_BAD_INPUT, "the key is not valid UTF-8");
 }
 
 int intake_delete(struct intake *in, const char *key, size_t key_len,

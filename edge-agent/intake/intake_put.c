@@ -67,8 +67,9 @@ static int put_pair(struct buf *b, const char *name, const char *value,
     if (small == NULL || !metadata_value_ok(value)) {
         free(small);
         return err_set(err, ERR_BAD_INPUT,
-                       "metadata are a-z, 0-9, '-', '_', '.' (not beginning "
-                       "with " METADATA_OWN ") and UTF-8");
+                       "metadata: a name may only have a-z, 0-9, '-', '_' and "
+                       "'.', and must not begin with " METADATA_OWN
+                       "; a value must be UTF-8");
     }
     put_text(b, small);
     put_text(b, value);
@@ -92,8 +93,9 @@ static int put_header(struct buf *b, const char *name, const char *value,
     char *marked;
 
     if (!metadata_value_ok(value) || strlen(value) > INTAKE_HEADER_BYTES_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "%s is UTF-8 of at most %d bytes",
-                       name, INTAKE_HEADER_BYTES_MAX);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s must be UTF-8 of at most %d bytes", name,
+                       INTAKE_HEADER_BYTES_MAX);
     }
     marked = mem_printf("%c%s", INTAKE_HEADER_MARK, name);
     put_text(b, marked);
@@ -109,11 +111,12 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     int code = 0;
 
     if (what->meta_count > INTAKE_META_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d metadata",
+        return err_set(err, ERR_LIMIT, "more than %d metadata fields",
                        INTAKE_META_MAX);
     }
     if (what->content_type != NULL && !metadata_value_ok(what->content_type)) {
-        return err_set(err, ERR_BAD_INPUT, "the content type is no UTF-8");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the content type is not valid UTF-8");
     }
     put_text(b, what->content_type);
     for (size_t i = 0; i < what->meta_count; i++) {
@@ -148,7 +151,8 @@ int intake_judge_large(const struct intake *in, struct err *err)
 {
     return in->large < INTAKE_LARGE_MAX
                ? 0
-               : err_set(err, ERR_BUSY, "%d large objects come already",
+               : err_set(err, ERR_BUSY,
+                         "%d large uploads are already in progress",
                          INTAKE_LARGE_MAX);
 }
 
@@ -161,8 +165,8 @@ int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
     }
     in->budget.refused++;
     return err_set(err, ERR_BUSY,
-                   "the flash budget of today (%llu bytes) is used up: only "
-                   "classes with reserved room are taken",
+                   "today's flash budget (%llu bytes) is used up: only classes "
+                   "with reserved room are accepted",
                    (unsigned long long)in->budget.per_day);
 }
 
@@ -176,12 +180,12 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
         return code;
     }
     if (what->class_id >= SPOOL_CLASSES) {
-        return err_set(err, ERR_BAD_INPUT, "a class is 0 to %d",
+        return err_set(err, ERR_BAD_INPUT, "the class must be 0 to %d",
                        SPOOL_CLASSES - 1);
     }
     if (what->size > spool_object_max(in->spool)) {
         /* Before others are shed for it in vain. */
-        return err_set(err, ERR_FULL, "the spool has never so much room");
+        return err_set(err, ERR_FULL, "the object is larger than the spool");
     }
     code = intake_judge_budget(in, what->class_id, err);
     if (code != 0) {
@@ -420,7 +424,7 @@ static int keep(struct intake_put *p, const void *bytes, size_t len,
 
     p->size += len;
     if (p->size > INTAKE_OBJECT_MAX) {
-        return err_set(err, ERR_LIMIT, "an object has at most 5 GiB");
+        return err_set(err, ERR_LIMIT, "an object may have at most 5 GiB");
     }
     if (!p->large && p->text.len + len <= INTAKE_SMALL) {
         buf_append(&p->text, bytes, len);

@@ -98,7 +98,7 @@ int intake_envelope_open(struct intake *in, uint64_t id,
     int code = spool_get(in->spool, id, &o, &text, err);
 
     if (code == 0 && o.kind != SPOOL_OBJECT) {
-        code = err_set(err, ERR_NOT_FOUND, "a delete has no bytes");
+        code = err_set(err, ERR_NOT_FOUND, "a deleted object has no content");
     }
     if (code == 0 && (o.flags & SPOOL_FLAG_ENVELOPE) == 0) {
         code = spool_segment_of(in->spool, id, &sequence, &header, err);
@@ -154,16 +154,14 @@ int intake_read_open(struct intake *in, uint64_t id, struct intake_read **out,
     int code;
 
     if (!in->local_read) {
-        return err_set(
-            err, ERR_DENIED,
-            "what is buffered is sealed to the owner: this device "
-            "keeps no key (--local-read, or local_read in its policy, "
-            "keeps one in memory)");
+        return err_set(err, ERR_DENIED,
+                       "this device has no key for its buffered objects; "
+                       "enable --local-read, or local_read in its policy");
     }
     if (id < in->first_id) {
         return err_set(err, ERR_DENIED,
-                       "it was sealed before the agent's last start, whose key "
-                       "is gone");
+                       "the object was sealed before the agent's last start, "
+                       "so the key to read it is gone");
     }
     r = mem_alloc(sizeof *r);
     code = intake_envelope_open(in, id, &r->envelope, &size, err);

@@ -93,7 +93,7 @@ int redact_json(const void *json, size_t len, const struct config_list *names,
     int code = json_tree_read(json, len, &tree, err);
 
     if (code != 0) {
-        return err_wrap(err, code, "its fields cannot be left out");
+        return err_wrap(err, code, "the object cannot be redacted");
     }
     if (has_named(json_tree_root(tree), names)) {
         buf_append(&text, json, len); /* a NUL follows */

@@ -71,12 +71,12 @@ static int lose_track(struct redact_stream *r, int code, struct buf *out,
 
     if (code == ERR_LIMIT) {
         err_set(&why, code,
-                "a JSON object of which fields are left out has at most %u "
-                "bytes",
+                "the object cannot be redacted: a JSON object in it has more "
+                "than %u bytes",
                 REDACT_RECORD_MAX);
     } else {
         err_set(&why, code,
-                "its fields cannot be left out: it is not JSON at byte %zu",
+                "the object cannot be redacted: it is not JSON at byte %zu",
                 r->seen);
     }
     r->place = LOST;

@@ -127,7 +127,8 @@ int unshrink_update(struct unshrink *u, const void *p, size_t len,
         ZSTD_outBuffer to = {NULL, PIECE, 0};
         size_t left;
         if (u->ended) {
-            return err_set(err, ERR_CORRUPT, "zstd: bytes behind the end");
+            return err_set(err, ERR_CORRUPT,
+                           "zstd: data after the end of the frame");
         }
         buf_reserve(out, PIECE + 1);
         to.dst = out->data + out->len;

@@ -40,7 +40,7 @@ int address_parse(const char *address, struct sockaddr_storage *out,
             return 0;
         }
     }
-    return err_set(err, ERR_BAD_INPUT, "\"%s\": not an address in numbers",
+    return err_set(err, ERR_BAD_INPUT, "\"%s\": not a numeric IP address",
                    address);
 }
 

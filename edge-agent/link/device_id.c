@@ -72,7 +72,7 @@ static int load_device(const char *data, struct device_id *id, struct err *err)
             id->moved_to = json_text((char *)json.data, "moved_to");
         }
         if (*id->gateway == '\0' || id->number == 0) {
-            code = err_set(err, ERR_CORRUPT, "device.json says no gateway");
+            code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
         }
     }
     buf_free(&json);
@@ -321,8 +321,8 @@ int device_id_open_prefix(const struct device_id *id,
     }
     if (id->names.len != SEAL_NAMES_KEY) {
         return err_set(err, ERR_BAD_INPUT,
-                       "the cluster wants names sealed, and this device has "
-                       "no names key: enrol it anew");
+                       "the cluster requires sealed names, but this device has "
+                       "no names key: enrol it again");
     }
     seal_names_init(id->names.data, names);
     code = seal_name_open(names, sealed, strlen(sealed), &plain, err);
@@ -389,7 +389,7 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
         (has_names &&
          !from_url(code + CODE_LEN + 1, KEY_TEXT, key, sizeof key))) {
         return err_set(err, ERR_BAD_INPUT,
-                       "the enrolment code has a character too many or wrong");
+                       "the enrolment code has an extra or invalid character");
     }
     memcpy(secret, rest, DEVICE_ID_SECRET_TEXT);
     secret[DEVICE_ID_SECRET_TEXT] = '\0';

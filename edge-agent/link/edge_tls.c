@@ -99,7 +99,8 @@ static int parse_key(const struct buf *pem, mbedtls_pk_context *out,
     }
     return mbedtls_pk_can_do(out, MBEDTLS_PK_ECKEY)
                ? 0
-               : err_set(err, ERR_BAD_INPUT, "the key is not of a curve");
+               : err_set(err, ERR_BAD_INPUT,
+                         "the key is not an elliptic-curve key");
 }
 
 /* ---- trust ---- */
@@ -313,9 +314,8 @@ static const char *why_refused(uint32_t flags)
         const char *why;
     } rows[] = {
         {MBEDTLS_X509_BADCERT_NOT_TRUSTED,
-         "its certificate is not by the CA that is believed (the cluster's): "
-         "an "
-         "impostor, or another cluster"},
+         "its certificate is not signed by the trusted CA: an impostor, or "
+         "another cluster"},
         {MBEDTLS_X509_BADCERT_CN_MISMATCH,
          "its certificate does not name the host of the gateway's URL"},
         {MBEDTLS_X509_BADCERT_EXPIRED,
@@ -329,7 +329,7 @@ static const char *why_refused(uint32_t flags)
             return rows[i].why;
         }
     }
-    return "its certificate is not good";
+    return "its certificate is invalid";
 }
 
 /* ---- sessions ---- */
@@ -564,7 +564,7 @@ int edge_tls_request_new(const struct buf *key, struct buf *request,
         if (mbed == 0) {
             buf_append(request, text, strlen((char *)text));
         } else {
-            code = from_mbed(err, ERR_IO, mbed, "request for a certificate");
+            code = from_mbed(err, ERR_IO, mbed, "certificate request");
         }
     }
     mbedtls_x509write_csr_free(&csr);
@@ -614,7 +614,7 @@ int edge_tls_cert_check(const struct buf *cert, const struct buf *key,
     if (mbedtls_x509_crt_verify(&t->cert, &t->ca, NULL, NULL, &flags,
                                 ignore_time, NULL) != 0) {
         code = err_set(err, ERR_DENIED,
-                       "the certificate is not by the cluster's CA");
+                       "the certificate is not signed by the cluster's CA");
     }
     edge_tls_trust_free(t);
     return code;

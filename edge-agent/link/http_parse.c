@@ -69,7 +69,8 @@ static int request_line(char *line, struct http_head *h, bool *newer,
     char *query;
 
     if (version == NULL) {
-        return bad(status, 400, err, "the request line is not three words");
+        return bad(status, 400, err,
+                   "the request line must have a method, a path and a version");
     }
     *target++ = '\0';
     *version++ = '\0';
@@ -77,15 +78,16 @@ static int request_line(char *line, struct http_head *h, bool *newer,
         return bad(status, 400, err, "the request line names no version");
     }
     if (strcmp(version, "HTTP/1.1") != 0 && strcmp(version, "HTTP/1.0") != 0) {
-        return bad(status, 505, err, "only HTTP/1.1 and HTTP/1.0 are spoken");
+        return bad(status, 505, err,
+                   "only HTTP/1.1 and HTTP/1.0 are supported");
     }
     *newer = version[7] == '1';
     if (!is_token(line)) {
-        return bad(status, 400, err, "the method is no token");
+        return bad(status, 400, err, "the method is invalid");
     }
     if (*target != '/' || !is_clean(target, false) ||
         strchr(target, '#') != NULL) {
-        return bad(status, 400, err, "the target is no path");
+        return bad(status, 400, err, "the request target is not a path");
     }
     query = strchr(target, '?');
     if (query != NULL) {
@@ -117,7 +119,7 @@ static int header_line(char *line, struct http_head *h, int *status,
     }
     *end = '\0';
     if (!is_token(line)) {
-        return bad(status, 400, err, "a header's name is no token");
+        return bad(status, 400, err, "a header's name is invalid");
     }
     if (!is_clean(value, true)) {
         return bad(status, 400, err, "a header's value has control bytes");
@@ -152,10 +154,11 @@ static int framing(struct http_head *h, bool newer, int *status,
         return bad(status, 400, err, "Transfer-Encoding in HTTP/1.0");
     }
     if (coding != NULL && strcasecmp(coding, "chunked") != 0) {
-        return bad(status, 501, err, "Transfer-Encoding other than chunked");
+        return bad(status, 501, err,
+                   "only Transfer-Encoding: chunked is supported");
     }
     if (length != NULL && !text_u64(length, &h->content_length)) {
-        return bad(status, 400, err, "Content-Length is no number");
+        return bad(status, 400, err, "Content-Length is not a number");
     }
     if (h->content_length > HTTP_BODY_MAX) {
         return bad(status, 413, err, "the body is too long");
@@ -175,10 +178,10 @@ static int request_fields(struct http_head *h, bool newer, int *status,
     const char *expect = http_field(h, "Expect");
 
     if (times(h, "Host") > 1 || (newer && times(h, "Host") == 0)) {
-        return bad(status, 400, err, "there must be one Host");
+        return bad(status, 400, err, "there must be exactly one Host header");
     }
     if (expect != NULL && strcasecmp(expect, "100-continue") != 0) {
-        return bad(status, 417, err, "Expect other than 100-continue");
+        return bad(status, 417, err, "only Expect: 100-continue is supported");
     }
     h->expect_continue = expect != NULL && newer;
     return 0;
@@ -196,7 +199,7 @@ static int parse(char *text, size_t len, first_line read_first,
 
     memset(h, 0, sizeof *h);
     if (len < 4 || memchr(text, '\0', len) != NULL) {
-        return bad(status, 400, err, "the head has a NUL");
+        return bad(status, 400, err, "the headers contain a NUL byte");
     }
     for (char *line = text; code == 0;) {
         char *cr = memchr(line, '\r', (size_t)(end - line));
@@ -240,7 +243,7 @@ static int status_line(char *line, struct http_head *h, bool *newer,
     (void)h;
     if (strncmp(line, "HTTP/1.1 ", 9) != 0 &&
         strncmp(line, "HTTP/1.0 ", 9) != 0) {
-        return bad(status, 0, err, "the answer is no HTTP/1.1");
+        return bad(status, 0, err, "the answer is not HTTP/1.1");
     }
     if (strlen(line) < 12 || !text_u64_n(line + 9, 3, &n) || n < 100 ||
         n > 599 || (line[12] != ' ' && line[12] != '\0') ||
@@ -297,7 +300,7 @@ static int chunk_size(struct http_chunks *c, struct err *err)
         size = size << 4 | (uint64_t)hex_digit(c->line[i]);
     }
     if (i == 0 || (i < c->line_len && c->line[i] != ';')) {
-        return err_set(err, ERR_BAD_INPUT, "a chunk's size is no number");
+        return err_set(err, ERR_BAD_INPUT, "a chunk's size is not a number");
     }
     c->total += size;
     if (c->total > HTTP_BODY_MAX) {
@@ -376,7 +379,7 @@ int http_chunks_read(struct http_chunks *c, const uint8_t *p, size_t len,
         if (c->state == DATA_CR || c->state == DATA_LF) {
             if (p[i] != (c->state == DATA_CR ? '\r' : '\n')) {
                 code = err_set(err, ERR_BAD_INPUT,
-                               "a chunk is longer than it says");
+                               "a chunk is longer than its declared size");
             }
             c->state = c->state == DATA_CR ? DATA_LF : SIZE;
         } else {

@@ -43,8 +43,8 @@ int proxy_parse(const char *text, struct proxy *out, struct err *err)
     free(url);
     if (!ok) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--proxy: http://[USER:PASSWORD@]HOST:PORT, or the same "
-                       "with socks5://");
+                       "--proxy: expected http://[USER:PASSWORD@]HOST:PORT, or "
+                       "the same with socks5://");
     }
     *out = p;
     return 0;

@@ -102,8 +102,10 @@ static int start_thread(struct resolve *r, struct err *err)
     pthread_attr_setstacksize(&attr, 4 * STACK);
     failed = pthread_create(&thread, &attr, run, r);
     pthread_attr_destroy(&attr);
-    return failed == 0 ? 0
-                       : err_set(err, ERR_BUSY, "no thread to look up a name");
+    return failed == 0
+               ? 0
+               : err_set(err, ERR_BUSY,
+                         "could not start a thread to look up the host name");
 }
 
 int resolve_start(struct loop *loop, const char *host, uint16_t port,

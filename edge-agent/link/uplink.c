@@ -199,7 +199,8 @@ static int take_head(struct uplink *l, const uint8_t *p, size_t len,
     if (end == 0 || end > HTTP_HEAD_MAX) {
         *used = len;
         return l->head_in.len >= HTTP_HEAD_MAX
-                   ? err_set(err, ERR_LIMIT, "the answer's head is too long")
+                   ? err_set(err, ERR_LIMIT,
+                             "the answer's headers are too long")
                    : 0;
     }
     *used = end - before;
@@ -211,7 +212,8 @@ static int take_head(struct uplink *l, const uint8_t *p, size_t len,
     if (l->status < 200) {
         buf_clear(&l->head_in);
         return l->status == 101 || ++l->interim > UPLINK_INTERIM_MAX
-                   ? err_set(err, ERR_BAD_INPUT, "the answer does not begin")
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "the gateway sends only interim (1xx) answers")
                    : 0;
     }
     if (l->status == 204 || l->status == 304) {
@@ -610,7 +612,7 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
     }
     l->found = *found;
     l->next = 0;
-    try_next(l, "it has no address");
+    try_next(l, "the host name has no address");
 }
 
 static void start(struct uplink *l)
@@ -668,13 +670,13 @@ static void on_timer(struct loop_timer *t)
                l->next < l->found.count) {
         drop_socket(l);
         loop_timer_set(l->loop, t, UPLINK_CONNECT_MS);
-        try_next(l, "no connection in time");
+        try_next(l, "timed out connecting");
     } else if (l->phase != EXCHANGE) {
-        fail(l, ERR_UNAVAILABLE, "no connection in time");
+        fail(l, ERR_UNAVAILABLE, "timed out connecting");
     } else {
         fail(l, ERR_TIMEOUT,
-             left_to_send(l) > 0 ? "the gateway takes nothing more"
-                                 : "no whole answer in time");
+             left_to_send(l) > 0 ? "timed out sending the request"
+                                 : "timed out waiting for the answer");
     }
 }
 

@@ -89,9 +89,7 @@ int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
     }
     if (!u.tls && !insecure && !is_local(u.host)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: without TLS only to this machine (or with "
-                       "--insecure)",
-                       text);
+                       "%s: another machine requires TLS, or --insecure", text);
     }
     snprintf(u.authority, sizeof u.authority,
              strchr(u.host, ':') != NULL ? "[%s]:%u" : "%s:%u", u.host, u.port);

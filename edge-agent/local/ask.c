@@ -19,7 +19,8 @@ static int connect_to(const char *path, int *out, struct err *err)
     int fd, code;
 
     if (strlen(path) >= sizeof a.sun_path) {
-        return err_set(err, ERR_BAD_INPUT, "%s: too long for a socket", path);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: the path is too long for a socket", path);
     }
     strcpy(a.sun_path, path);
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -50,7 +51,8 @@ static int send_all(int fd, const void *p, size_t len, struct err *err)
         }
         if (n < 0) {
             return errno == EPIPE || errno == ECONNRESET
-                       ? err_set(err, ERR_CLOSED, "the agent hung up")
+                       ? err_set(err, ERR_CLOSED,
+                                 "the agent closed the connection")
                        : err_errno(err, "send");
         }
         from += n;
@@ -101,7 +103,7 @@ static int read_head(int fd, struct buf *b, int *status, uint64_t *length,
     *end = '\0';
     if (b->len < 12 || strncmp((char *)b->data, "HTTP/1.1 ", 9) != 0 ||
         !text_u64_n((char *)b->data + 9, 3, &n)) {
-        return err_set(err, ERR_IO, "the agent's answer is no HTTP");
+        return err_set(err, ERR_IO, "the agent's answer is not HTTP");
     }
     *status = (int)n;
     *length = 0;
@@ -142,7 +144,8 @@ static int read_body(int fd, struct buf *b, uint64_t left, struct buf *body,
         buf_reserve(b, RUN);
         got = recv(fd, b->data, RUN, 0);
         if (got <= 0) {
-            return err_set(err, ERR_IO, "the agent hung up in its answer");
+            return err_set(err, ERR_IO,
+                           "the agent closed the connection during its answer");
         }
         b->len = (size_t)got;
     }

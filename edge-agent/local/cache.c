@@ -493,7 +493,7 @@ int cache_write_add(struct cache_write *w, const void *p, size_t len,
                     struct err *err)
 {
     if (len > w->left) {
-        return err_set(err, ERR_BAD_INPUT, "more bytes than were told");
+        return err_set(err, ERR_BAD_INPUT, "more bytes than announced");
     }
     w->left -= len;
     return len > 0 ? seal_more(w, p, len, err) : 0;
@@ -512,7 +512,7 @@ int cache_write_commit(struct cache_write *w, struct err *err)
     w->sealed.len += made;
     code = flush(w, err);
     if (code == 0 && w->left > 0) {
-        code = err_set(err, ERR_BAD_INPUT, "fewer bytes than were told");
+        code = err_set(err, ERR_BAD_INPUT, "fewer bytes than announced");
     }
     if (code == 0) {
         old = find(c, w->id);

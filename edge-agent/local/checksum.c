@@ -105,13 +105,14 @@ static int add_claim(struct checksum *c, const struct http_field *f,
     if (claim.algorithm == NULL) {
         return is_of_object(f->name)
                    ? err_set(err, ERR_UNSUPPORTED,
-                             "%.64s: an agent does not know this algorithm",
+                             "%.64s: the agent does not support this algorithm",
                              f->name)
                    : 0;
     }
     if (text_starts(f->value, "STREAMING-")) {
         return err_set(err, ERR_UNSUPPORTED,
-                       "aws-chunked bodies are not read here: send them plain");
+                       "the agent does not support aws-chunked bodies: send "
+                       "the body as it is");
     }
     if (!read_value(&claim)) {
         return err_set(err, ERR_BAD_INPUT, "%s is not a checksum of %zu bytes",
@@ -207,7 +208,7 @@ const char *checksum_judge(struct checksum *c, struct err *err)
     for (size_t i = 0; c != NULL && i < c->count; i++) {
         const char *header = c->claims[i].algorithm->header;
         if (!holds(&c->claims[i])) {
-            err_set(err, ERR_MISMATCH, "%s is not that of the bytes that came",
+            err_set(err, ERR_MISMATCH, "%s does not match the received bytes",
                     header);
             return strcmp(header, CONTENT_SHA256) == 0
                        ? "XAmzContentSHA256Mismatch"

@@ -280,7 +280,7 @@ static void take_bytes(struct fetch *f, const struct uplink_answer *a)
     int code = 0;
 
     if (!read_total(a, f->at, &total) || http_field(a->head, "ETag") == NULL) {
-        end_down(f, "the gateway gave another range than it was asked for");
+        end_down(f, "the gateway sent a different range than requested");
         return;
     }
     if (f->write == NULL) {
@@ -318,7 +318,7 @@ static void begin_again(struct fetch *f, bool whole)
 
     end_exchange(f);
     if (changes > CHANGES_MAX) {
-        end(f, ERR_UNAVAILABLE, "the object changes while it is read");
+        end(f, ERR_UNAVAILABLE, "the object changed while it was read");
         return;
     }
     f->busy = true;
@@ -387,7 +387,8 @@ void fetch_get(struct fetch *f, const char *name, size_t len, bool head,
     struct ask *a;
 
     if (f->count == FETCH_WAITING_MAX) {
-        done(arg, ERR_BUSY, "too many wait for the cluster", NULL, NULL, false);
+        done(arg, ERR_BUSY, "too many requests are waiting for the cluster",
+             NULL, NULL, false);
         return;
     }
     a = mem_alloc(sizeof *a);

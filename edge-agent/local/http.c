@@ -320,7 +320,7 @@ static size_t take_head(struct connection *c, const uint8_t *p, size_t len)
     if (end == 0 || end > HTTP_HEAD_MAX) {
         if (len >= HTTP_HEAD_MAX) {
             c->answered = false;
-            refuse(c, 431, "the head is too long");
+            refuse(c, 431, "the headers are too long");
             return len;
         }
         return 0;
@@ -680,9 +680,8 @@ int http_listen_path(struct http_server *s, const char *path, struct err *err)
 
     if (strlen(path) >= sizeof a.sun_path) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: a socket's path has at most %zu"
-                       " bytes",
-                       path, sizeof a.sun_path - 1);
+                       "%s: a socket's path may have at most %zu bytes", path,
+                       sizeof a.sun_path - 1);
     }
     strcpy(a.sun_path, path);
     if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode)) {

@@ -214,8 +214,7 @@ int local_list(struct intake *in, const struct local_list *q, struct buf *out,
     int code = 0;
 
     if (*q->token != '\0' && !text_unbase64(q->token, token_len, after, &len)) {
-        code = err_set(err, ERR_BAD_INPUT,
-                       "the continuation token is none of this agent's");
+        code = err_set(err, ERR_BAD_INPUT, "the continuation token is invalid");
     }
     after[len] = '\0';
     if (code == 0) {

@@ -164,7 +164,7 @@ static int begin_part(struct request *r, struct err *err)
 
     if (code == 0 && (!text_u64(number, &p->number) || p->number < 1 ||
                       p->number > MULTIPART_PARTS_MAX)) {
-        code = err_set(err, ERR_BAD_INPUT, "partNumber is 1 to %d",
+        code = err_set(err, ERR_BAD_INPUT, "partNumber must be 1 to %d",
                        MULTIPART_PARTS_MAX);
     }
     free(number);
@@ -347,7 +347,7 @@ void local_parts_body(struct request *r, const uint8_t *bytes, size_t len)
         code = stage_write(p->stage, bytes, len, &err);
     } else if (p->size > XML_MAX) {
         code = err_set(&err, ERR_LIMIT,
-                       "the list of parts has at most %u bytes", XML_MAX);
+                       "the list of parts may have at most %u bytes", XML_MAX);
     } else {
         buf_append(&p->xml, bytes, len);
     }

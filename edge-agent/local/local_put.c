@@ -43,7 +43,7 @@ static int refused_header(const struct http_head *h, struct err *err)
     }
     return refused == NULL ? 0
                            : err_set(err, ERR_UNSUPPORTED,
-                                     "%s is not for an agent", refused);
+                                     "the agent does not support %s", refused);
 }
 
 static int read_class(const struct http_head *h, uint8_t *out, struct err *err)
@@ -52,7 +52,7 @@ static int read_class(const struct http_head *h, uint8_t *out, struct err *err)
     uint64_t n = INTAKE_CLASS;
 
     if (text != NULL && (!text_u64(text, &n) || n >= SPOOL_CLASSES)) {
-        return err_set(err, ERR_BAD_INPUT, "x-godwit-class is 0 to %d",
+        return err_set(err, ERR_BAD_INPUT, "x-godwit-class must be 0 to %d",
                        SPOOL_CLASSES - 1);
     }
     *out = (uint8_t)n;
@@ -98,7 +98,7 @@ int local_describe(struct request *r, struct local_object *out, struct err *err)
             continue;
         }
         if (what->meta_count == INTAKE_META_MAX) {
-            return err_set(err, ERR_LIMIT, "more than %d metadata",
+            return err_set(err, ERR_LIMIT, "more than %d metadata fields",
                            INTAKE_META_MAX);
         }
         out->meta[2 * what->meta_count] =
@@ -115,9 +115,10 @@ bool local_has_length(struct request *r)
 
     if (!h->has_length && !h->chunked) {
         local_error(r, 411, "MissingContentLength",
-                    "a PUT needs Content-Length or chunks");
+                    "a PUT needs Content-Length or chunked encoding");
     } else if (h->content_length > INTAKE_OBJECT_MAX) {
-        local_error(r, 400, "EntityTooLarge", "an object has at most 5 GiB");
+        local_error(r, 400, "EntityTooLarge",
+                    "an object may have at most 5 GiB");
     }
     return !http_answered(r->x);
 }

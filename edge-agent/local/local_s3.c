@@ -224,9 +224,9 @@ static void list_objects(struct request *r)
 
     if (bad || (*keys != '\0' && !text_u64(keys, &max))) {
         local_error(r, 400, "InvalidArgument",
-                    "a parameter of the list cannot be read");
+                    "a parameter of the listing is invalid");
     } else if (strcmp(type, "2") != 0) {
-        local_error(r, 501, "NotImplemented", "only list-type=2 is known");
+        local_error(r, 501, "NotImplemented", "only list-type=2 is supported");
     } else {
         struct local_list q = {
             .bucket = bucket,
@@ -334,7 +334,7 @@ static void flush(struct request *r)
 
     if (o->flush == NULL) {
         local_fail(r, ERR_UNAVAILABLE,
-                   "this device delivers nowhere: it is not enrolled");
+                   "this device cannot deliver: it is not enrolled");
         return;
     }
     r->flushing = true;
@@ -366,7 +366,7 @@ static void own_path(struct request *r)
                strcmp(h->path, "/-/flush") == 0) {
         flush(r);
     } else {
-        local_error(r, 404, "NoSuchKey", "no such path of the agent");
+        local_error(r, 404, "NoSuchKey", "the agent has no such path");
     }
     buf_free(&b);
 }
@@ -400,13 +400,13 @@ static bool admit(struct request *r)
     }
     if (!known && !r->x->local) {
         local_error(r, 403, "AccessDenied",
-                    "from another machine it takes the agent's token");
+                    "requests from other machines need the agent's token");
         return false;
     }
     if (!known && (http_field(&r->x->head, "Origin") != NULL ||
                    is_foreign(http_field(&r->x->head, "Host")))) {
         local_error(r, 403, "AccessDenied",
-                    "requests of web pages are not for an agent");
+                    "the agent refuses requests from web pages");
         return false;
     }
     return true;
@@ -430,7 +430,8 @@ static int parse_path(struct request *r, struct err *err)
         r->name.len--; /* "/BUCKET/" */
     }
     if (r->bucket_len < BUCKET_MIN || r->bucket_len > BUCKET_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "a bucket has %d to %d characters",
+        return err_set(err, ERR_BAD_INPUT,
+                       "a bucket's name must have %d to %d characters",
                        BUCKET_MIN, BUCKET_MAX);
     }
     for (size_t i = 0; i < r->bucket_len; i++) {
@@ -438,8 +439,9 @@ static int parse_path(struct request *r, struct err *err)
         bool fine = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
                     ((c == '-' || c == '.') && i > 0);
         if (!fine) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "a bucket has a-z, 0-9, '-' and '.' alone");
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "a bucket's name may only have a-z, 0-9, '-' and '.'");
         }
     }
     return 0;
@@ -451,7 +453,7 @@ static void route_bucket(struct request *r)
         list_objects(r);
     } else {
         local_error(r, 501, "NotImplemented",
-                    "buckets are made and kept at the cluster");
+                    "buckets can only be managed at the cluster");
     }
 }
 
@@ -466,8 +468,8 @@ static bool may_change(struct request *r)
         return true;
     }
     local_error(r, 403, "AccessDenied",
-                "this device may put and delete only below what the cluster "
-                "gave it (godwit-edge status: below)");
+                "this device may only write and delete below its own prefix "
+                "(see `below` in godwit-edge status)");
     return false;
 }
 
@@ -483,7 +485,7 @@ static void route_object(struct request *r)
                                      strchr(h->query, '&') != NULL)) {
         /* SDKs name the operation; all else would ask for another one. */
         local_error(r, 501, "NotImplemented",
-                    "an agent knows no such parameters of objects");
+                    "the agent does not support these query parameters");
     } else if (strcmp(h->method, "PUT") == 0) {
         r->offers = true;
         if (may_change(r)) {
@@ -493,7 +495,7 @@ static void route_object(struct request *r)
                strcmp(h->method, "GET") != 0 &&
                strcmp(h->method, "HEAD") != 0) {
         local_error(r, 405, "MethodNotAllowed",
-                    "an agent knows PUT, GET, HEAD and DELETE");
+                    "the agent supports only PUT, GET, HEAD and DELETE");
     } /* the rest once the request is whole */
 }
 

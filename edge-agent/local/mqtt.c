@@ -428,7 +428,7 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
     if (p->type == MQTT_CONNACK && m->phase == GREET && p->code == 0) {
         subscribe(m);
     } else if (p->type == MQTT_CONNACK && m->phase == GREET) {
-        snprintf(why, sizeof why, "the broker refused us: %s",
+        snprintf(why, sizeof why, "the broker refused the connection: %s",
                  mqtt_refusal(p->code));
         fail(m, why);
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE &&
@@ -441,7 +441,7 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
         fail(m, "the broker refused a --mqtt-topic");
     } else if (p->type != MQTT_PINGRESP) {
-        fail(m, "the broker sent a packet out of turn");
+        fail(m, "the broker sent an unexpected packet");
     }
 }
 
@@ -466,10 +466,10 @@ static bool take(struct mqtt *m)
         if (used > 0 && p.type != MQTT_PUBLISH) {
             take_answer(m, &p);
         } else if (used > 0 && m->phase < SUBSCRIBE) {
-            fail(m, "the broker sent a packet out of turn");
+            fail(m, "the broker sent an unexpected packet");
         } else if (used > 0 && p.bytes_left > MQTT_MESSAGE_MAX) {
             m->skip = p.bytes_left;
-            refuse(m, &p, "it is too long");
+            refuse(m, &p, "the message is too long");
         } else if (used > 0 && m->in.len - used >= p.bytes_left) {
             take_message(m, &p, m->in.data + used);
             used += p.bytes_left;
@@ -563,7 +563,7 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
 
     m->resolve = NULL;
     if (code != 0 || found->count == 0) {
-        fail(m, code != 0 ? why : "it has no address");
+        fail(m, code != 0 ? why : "the host name has no address");
         return;
     }
     i = m->address % found->count;
@@ -606,7 +606,7 @@ static void on_timer(struct loop_timer *t)
     if (m->phase == AWAY) {
         start(m);
     } else if (m->phase != UP || !m->heard) {
-        fail(m, "no answer of the broker");
+        fail(m, "the broker does not answer");
     } else {
         m->heard = false;
         mqtt_put_ping(&m->out);
@@ -628,9 +628,10 @@ static int parse_url(struct mqtt *m, const struct mqtt_options *o,
     int code;
 
     if (!tls && !text_starts(o->url, "mqtt://")) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--mqtt %s: mqtt://HOST[:PORT] or mqtts://HOST[:PORT]",
-                       o->url);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--mqtt %s: expected mqtt://HOST[:PORT] or mqtts://HOST[:PORT]",
+            o->url);
     }
     host = strstr(o->url, "//") + 2;
     http = mem_printf("%s//%s", tls ? "https:" : "http:", host);
@@ -663,19 +664,20 @@ static int read_login(struct mqtt *m, const char *path, struct err *err)
     }
     text = text_file_trim_line(text);
     m->login.user = text;
-    return *text != '\0' ? 0
-                         : err_set(err, ERR_BAD_INPUT,
-                                   "--mqtt-login-file: the user in its first "
-                                   "line, the password in its second");
+    return *text != '\0'
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "--mqtt-login-file: must have the user in its first "
+                         "line, the password in its second");
 }
 
 static int present(struct mqtt *m, const struct mqtt_options *o,
                    struct err *err)
 {
     if (o->cert_file == NULL || o->key_file == NULL || m->trust == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--mqtt-cert and --mqtt-key go together, and with "
-                       "mqtts://");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--mqtt-cert and --mqtt-key require each other, and mqtts://");
     }
     return edge_tls_trust_present(m->trust, o->cert_file, o->key_file, err);
 }
@@ -683,14 +685,14 @@ static int present(struct mqtt *m, const struct mqtt_options *o,
 static int judge_topics(const struct config_list *topics, struct err *err)
 {
     if (topics->count == 0 || topics->count > MQTT_TOPICS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "--mqtt-topic: give 1 to %d",
+        return err_set(err, ERR_BAD_INPUT, "--mqtt-topic: give 1 to %d topics",
                        MQTT_TOPICS_MAX);
     }
     for (size_t i = 0; i < topics->count; i++) {
         if (!mqtt_topic_valid(topics->items[i])) {
             return err_set(err, ERR_BAD_INPUT,
-                           "--mqtt-topic \"%s\": + and # stand alone between "
-                           "slashes, # at the end",
+                           "--mqtt-topic \"%s\": + and # must each be a whole "
+                           "level, and # the last one",
                            topics->items[i]);
         }
     }

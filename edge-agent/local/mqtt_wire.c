@@ -40,7 +40,7 @@ static int read_length(const uint8_t *p, size_t len, uint32_t *out,
             return 0;
         }
     }
-    return bad(err, "a packet of no length");
+    return bad(err, "a packet with an invalid length");
 }
 
 /* @p: behind the fixed header; *@used 0: more must come. */
@@ -55,7 +55,7 @@ static int read_publish(uint8_t flags, const uint8_t *p, size_t len,
     out->retained = (flags & 1) != 0;
     out->qos = flags >> 1 & 3;
     if (out->qos > 1 || (out->qos == 0 && out->repeated)) {
-        return bad(err, "a message of a quality that was not asked for");
+        return bad(err, "a message with a higher QoS than requested");
     }
     if (all < 2) {
         return bad(err, "a message without a topic");
@@ -77,10 +77,10 @@ static int read_publish(uint8_t flags, const uint8_t *p, size_t len,
         memchr(out->topic, '\0', out->topic_len) != NULL ||
         memchr(out->topic, '+', out->topic_len) != NULL ||
         memchr(out->topic, '#', out->topic_len) != NULL) {
-        return bad(err, "a topic that is none");
+        return bad(err, "an invalid topic");
     }
     if (out->qos > 0 && out->id == 0) {
-        return bad(err, "a message without its number");
+        return bad(err, "a message without a packet identifier");
     }
     out->bytes_left = all - (uint32_t)head;
     *used = head;
@@ -151,9 +151,9 @@ int mqtt_read(const uint8_t *p, size_t len, struct mqtt_packet *out,
 const char *mqtt_refusal(uint8_t code)
 {
     static const char *const rows[] = {
-        "it took us",
-        "it speaks no MQTT 3.1.1",
-        "it does not like the client's name",
+        "accepted",
+        "it does not support MQTT 3.1.1",
+        "it rejects the client identifier",
         "it is not available",
         "wrong user or password",
         "not authorized",

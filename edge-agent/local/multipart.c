@@ -157,7 +157,8 @@ static int choose(struct multipart *m, const char *xml, struct err *err)
     return last > 0 && strstr(xml, "</CompleteMultipartUpload>") != NULL
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "the body is no CompleteMultipartUpload with a Part");
+                         "the body must be a CompleteMultipartUpload with at "
+                         "least one Part");
 }
 
 /* Sets the size of the object, and writes the ETag that S3 would give it. */

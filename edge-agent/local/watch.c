@@ -230,7 +230,8 @@ static void refused(struct watched *f, int code, const char *why)
     bool room = code == ERR_FULL || code == ERR_BUSY;
 
     w->status.refused++;
-    tell(f, "a watched file has to wait", err_name(code), why);
+    tell(f, "could not accept a watched file; trying again later",
+         err_name(code), why);
     wait_again(f, room ? WATCH_RETRY_MS : WATCH_RESCAN_MS);
     list_remove(&f->node);
     list_push(&w->files, &f->node);

@@ -177,7 +177,7 @@ static bool scan_root(struct watch_tree *t, unsigned i)
         log_line(LOG_WARN, "a watched folder cannot be read", "dir", r->dir,
                  "err", strerror(errno), NULL);
     } else if (fd >= 0 && r->missing) {
-        log_line(LOG_INFO, "a watched folder is there again", "dir", r->dir,
+        log_line(LOG_INFO, "a watched folder is available again", "dir", r->dir,
                  NULL);
     }
     r->missing = fd < 0;

@@ -257,11 +257,13 @@ static enum progress read_some(struct tail *t)
     size_t back = check_len(t->at.offset);
     char *bytes = mem_alloc(back + READ_BYTES);
     enum progress progress = READ_BLOCKED;
-    struct candidate now;
-    ssize_t n =
-        pread(t->fd, bytes, back + READ_BYTES, (off_t)(t->at.offset - back));
+    struct candidate now = {.fd = -1};
+    /* The time comes first, so that it is never that of a later truncation. */
+    ssize_t n = describe(t->fd, &now) ? pread(t->fd, bytes, back + READ_BYTES,
+                                              (off_t)(t->at.offset - back))
+                                      : -1;
 
-    if (n < 0 || !describe(t->fd, &now)) {
+    if (n < 0) {
         note_error(t, errno);
         progress = t->error == ESTALE ? READ_LOST : READ_BLOCKED;
     } else if ((size_t)n < back ||

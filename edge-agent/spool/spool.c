@@ -525,22 +525,24 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
     CHECK(s->begun_len == 0 && class_id < SPOOL_CLASSES);
     if (key_len > SPOOL_KEY_MAX || meta_len > SPOOL_META_MAX ||
         payload_len > SPOOL_PAYLOAD_MAX) {
-        return err_set(err, ERR_LIMIT, "key, metadata or bytes are too long");
+        return err_set(err, ERR_LIMIT,
+                       "the key, the metadata or the content is too long");
     }
     while (spool_index_count(s->index) + s->pending_count >=
            s->rules.max_objects) {
         if (!spool_shed_one(s, class_id)) {
-            return err_set(err, ERR_FULL, "the spool holds %llu objects",
+            return err_set(err, ERR_FULL,
+                           "the spool has reached its limit of %llu objects",
                            (unsigned long long)s->rules.max_objects);
         }
     }
     need = spool_record_size(key_len, meta_len, payload_len);
     while (!spool_may_take(s, class_id, need)) {
         if (!spool_shed_segment(s, class_id)) {
-            return err_set(err, ERR_FULL,
-                           "the rest of the spool is reserved for other "
-                           "classes than %u",
-                           class_id);
+            return err_set(
+                err, ERR_FULL,
+                "the rest of the spool is reserved for classes other than %u",
+                class_id);
         }
     }
     code = make_room(s, need, class_id, err);
@@ -689,7 +691,9 @@ static int begin_of(struct spool *s, const struct spool_upload *u,
     code = spool_begin(s, key_len, meta_len, len, class_id, payload, err);
     s->unsized = false;
     return code == ERR_FULL && u->unsized
-               ? err_wrap(err, code, "nothing is shed for an unknown length")
+               ? err_wrap(
+                     err, code,
+                     "no objects are dropped for an upload of unknown length")
                : code;
 }
 

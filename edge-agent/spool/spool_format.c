@@ -70,7 +70,7 @@ int spool_head_read(const uint8_t *p, struct spool_head *out, struct err *err)
     }
     if (load_u32(p) != MAGIC_HEAD || header_len > SPOOL_HEADER_MAX ||
         load_u32(p + 4) != crc32c(0, p + 8, SPOOL_HEAD - 8 + header_len)) {
-        return err_set(err, ERR_CORRUPT, "the segment has no valid head");
+        return err_set(err, ERR_CORRUPT, "the segment has no valid header");
     }
     if (p[8] != SPOOL_VERSION && p[8] != SPOOL_VERSION_MOVED) {
         return err_set(err, ERR_VERSION,
@@ -143,7 +143,7 @@ int spool_record_peek(const uint8_t *p, size_t room, uint64_t sequence,
         r.payload_len > SPOOL_SEGMENT || r.kind < SPOOL_OBJECT ||
         r.kind > SPOOL_ORIGIN || r.class_id >= SPOOL_CLASSES ||
         spool_record_size(r.key_len, r.meta_len, r.payload_len) > room) {
-        return err_set(err, ERR_CORRUPT, "no valid record of the spool");
+        return err_set(err, ERR_CORRUPT, "a record of the spool is invalid");
     }
     memcpy(r.etag, p + 72, sizeof r.etag);
     *out = r;

@@ -90,7 +90,7 @@ int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
     int code;
 
     if (slot >= s->slot_count || at > SPOOL_SEGMENT - SPOOL_RECORD) {
-        return err_set(err, ERR_CORRUPT, "no such place in the spool");
+        return err_set(err, ERR_CORRUPT, "a position is outside the spool");
     }
     code = read_at(s, slot, at, fixed, sizeof fixed, err);
     return code == 0 ? spool_record_peek(fixed, SPOOL_SEGMENT - at,
@@ -248,7 +248,9 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
         code = spool_peek(s, e->slot, e->at, &r, err);
     }
     if (code == 0 && (r.id != id || r.kind != e->kind)) {
-        code = err_set(err, ERR_CORRUPT, "another record stands there");
+        code = err_set(
+            err, ERR_CORRUPT,
+            "the spool has a different record at the object's position");
     }
     if (code != 0) {
         return code;
@@ -379,7 +381,9 @@ static int read_origin(struct spool *s, uint32_t slot, uint32_t at,
 
     if (code == 0 && (r.kind != SPOOL_ORIGIN || r.key_len + r.meta_len > 0 ||
                       r.payload_len > SPOOL_HEADER_MAX)) {
-        code = err_set(err, ERR_CORRUPT, "another record stands there");
+        code = err_set(
+            err, ERR_CORRUPT,
+            "the spool has a different record at the object's position");
     }
     if (code == 0) {
         *sequence = r.id;
@@ -492,7 +496,9 @@ int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
     code = spool_read_record(r->spool, r->parts[r->next].slot,
                              r->parts[r->next].at, &r->record, &rec, err);
     if (code == 0 && (rec.kind == SPOOL_PART) == r->whole) {
-        code = err_set(err, ERR_CORRUPT, "another record stands there");
+        code = err_set(
+            err, ERR_CORRUPT,
+            "the spool has a different record at the object's position");
     }
     if (code != 0) {
         return code;
@@ -526,7 +532,8 @@ int spool_payload(struct spool *s, uint64_t id, size_t max, struct buf *out,
     while (code == 0 && more) {
         code = spool_stream_next(r, out, &more, err);
         if (code == 0 && out->len - start > max) {
-            code = err_set(err, ERR_LIMIT, "an object of over %zu bytes", max);
+            code = err_set(err, ERR_LIMIT, "the object has more than %zu bytes",
+                           max);
         }
     }
     if (code != 0) {

@@ -32,7 +32,7 @@ static void damaged(struct spool *s, uint32_t slot, const char *what)
     s->cursor.damaged_objects++;
     s->found_damaged++;
     snprintf(number, sizeof number, "%u", slot);
-    log_line(LOG_ERROR, "a flaw in the spool", "segment", number, "what", what,
+    log_line(LOG_ERROR, "the spool is damaged", "segment", number, "what", what,
              NULL);
 }
 
@@ -149,7 +149,8 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
         if (code == ERR_CORRUPT) {
             char number[16];
             snprintf(number, sizeof number, "%u", slot);
-            log_line(LOG_WARN, "a segment without a valid head is free",
+            log_line(LOG_WARN,
+                     "a segment has no valid header, and will be reused",
                      "segment", number, NULL);
         }
         if (code == ERR_NOT_FOUND || code == ERR_CORRUPT) {

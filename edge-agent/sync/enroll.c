@@ -221,7 +221,7 @@ static int read_answer(struct enrolment *e, struct err *err)
         take_pem(json, "certificate", &e->id.cert) != 0 ||
         take_pem(json, "ca", &e->id.ca) != 0) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s answered something else than an enrolment",
+                       "%s did not answer with a valid enrolment",
                        e->url.authority);
     }
     buf_append(&e->id.settings, found, len);
@@ -241,8 +241,8 @@ static int read_answer(struct enrolment *e, struct err *err)
     }
     if (code == 0 && settings.names && e->id.names.len == 0) {
         code = err_set(err, ERR_BAD_INPUT,
-                       "this device is to seal names, and the code has no "
-                       "names key: copy all of it");
+                       "this device must seal names, but the code has no names "
+                       "key: copy the whole code");
     }
     device_id_settings_free(&settings);
     return code;

@@ -43,7 +43,7 @@ static bool sheet_read(const char *json, struct sheet *out, struct err *err)
     out->version = json_u64(json, "version");
     out->document = json_text(json, "document");
     if (!ok) {
-        err_set(err, ERR_BAD_INPUT, "signature: not one in base64");
+        err_set(err, ERR_BAD_INPUT, "signature: not valid base64");
     }
     return ok;
 }
@@ -63,7 +63,7 @@ static int judge(const struct orders *o, const struct sheet *s,
     if (code == 0 && *version <= o->version) {
         edge_policy_free(out);
         code = err_set(err, ERR_DENIED,
-                       "version: %llu counts, and there is no way back",
+                       "version: not newer than the current version %llu",
                        (unsigned long long)o->version);
     }
     return code;
@@ -83,8 +83,7 @@ static void save(const struct orders *o, const struct sheet *s)
                     text_base64(s->signature, s->signature_len, text), true);
     buf_str(&b, "}\n");
     if (fs_write(o->path, b.data, b.len, 0600, &err) != 0) {
-        log_line(LOG_ERROR, "the policy was not written", "err", err.text,
-                 NULL);
+        log_line(LOG_ERROR, "could not save the policy", "err", err.text, NULL);
     }
     buf_free(&b);
 }
@@ -97,7 +96,7 @@ static void refuse(struct orders *o, uint64_t version, const struct err *why)
              (unsigned long long)version, why->text);
     if (strcmp(text, o->refused) != 0) {
         memcpy(o->refused, text, sizeof text);
-        log_line(LOG_ERROR, "a policy does not count", "err", text, NULL);
+        log_line(LOG_ERROR, "refused a policy", "err", text, NULL);
     }
 }
 
@@ -118,7 +117,7 @@ static bool take(struct orders *o, const char *json, bool keep)
         o->version = version;
         o->refused[0] = '\0';
         snprintf(text, sizeof text, "%llu", (unsigned long long)version);
-        log_line(LOG_INFO, "the cluster's policy counts", "version", text,
+        log_line(LOG_INFO, "applied the cluster's policy", "version", text,
                  NULL);
         if (keep) {
             save(o, &s);

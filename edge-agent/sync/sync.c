@@ -89,7 +89,7 @@ void sync_remember(struct sync *s, bool now)
         return;
     }
     if (sync_memory_save(s->data, &s->memory, &err) != 0) {
-        log_line(LOG_WARN, "sync.json was not written", "err", err.text, NULL);
+        log_line(LOG_WARN, "could not write sync.json", "err", err.text, NULL);
     }
     s->stored = s->memory;
     s->memory_saved_ms = clock_mono_ms();
@@ -143,8 +143,8 @@ static void tell_waiters(struct sync *s)
         struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
         if (oldest == 0 || oldest > w->through) {
             settle(w, s->memory.refused > w->refused ? ERR_DENIED : 0,
-                   "all is delivered but what the cluster refused (see the "
-                   "log)");
+                   "the cluster refused some objects (see the log); all others "
+                   "are delivered");
         }
         if (w->settled) {
             list_remove(node);
@@ -208,7 +208,8 @@ static void note_failure(struct sync *s, const char *text)
     }
     s->pause_until_ms = clock_mono_ms() + ms;
     snprintf(pause, sizeof pause, "%llu", (unsigned long long)ms);
-    log_line(LOG_WARN, "no delivery", "err", s->error, "retry_ms", pause, NULL);
+    log_line(LOG_WARN, "delivery failed", "err", s->error, "retry_ms", pause,
+             NULL);
 }
 
 void sync_failed(struct sync *s, const char *fmt, ...)
@@ -238,7 +239,7 @@ void sync_succeeded(struct sync *s)
         return; /* what failed was a delivery */
     }
     if (s->failures > 0) {
-        log_line(LOG_INFO, "delivery goes on", NULL);
+        log_line(LOG_INFO, "delivery resumed", NULL);
     }
     s->failures = 0;
     s->error[0] = '\0';
@@ -302,10 +303,11 @@ void sync_denied(struct sync *s, uint64_t id)
 void sync_copied(struct sync *s, uint64_t id)
 {
     s->copied = true;
-    sync_failed(s,
-                "the cluster has number %llu of this device already: DATA is "
-                "a copy, or was put back; enrol it anew",
-                (unsigned long long)id);
+    sync_failed(
+        s,
+        "the cluster already has another object with this device's sequence "
+        "number %llu: DATA was copied or restored; enrol it again",
+        (unsigned long long)id);
     s->memory.sequence = INT64_MAX; /* check_spool refuses it */
     sync_remember(s, true);
 }
@@ -651,11 +653,12 @@ static int check_spool(const struct sync *s, struct err *err)
         s->memory.sequence < coming) {
         return 0;
     }
-    return err_set(err, ERR_CORRUPT,
-                   "this spool is not the one that %s delivered from (%llu "
-                   "after %llu): enrol the device anew",
-                   s->id.device, (unsigned long long)coming,
-                   (unsigned long long)s->memory.sequence);
+    return err_set(
+        err, ERR_CORRUPT,
+        "this spool is not the one that %s delivered from (its next sequence "
+        "number is %llu, but %llu was used): enrol the device again",
+        s->id.device, (unsigned long long)coming,
+        (unsigned long long)s->memory.sequence);
 }
 
 static void make_flights(struct sync *s, const struct sync_options *o)

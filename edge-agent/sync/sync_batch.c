@@ -122,7 +122,7 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             sync_denied(s, id);
             break;
         case BATCH_BAD:
-            sync_refused(s, id, "the cluster cannot read it");
+            sync_refused(s, id, "the cluster considers it invalid");
             break;
         case BATCH_RETRY:
         case BATCH_STATUS_END:
@@ -147,7 +147,8 @@ static int check_answer(const struct flight *f, const struct uplink_answer *a,
         uint64_t sequence;
         batch_answer_row(out, i, &sequence, &status);
         if (sequence != f->ids[i]) {
-            code = err_set(err, ERR_BAD_INPUT, "an answer to other objects");
+            code =
+                err_set(err, ERR_BAD_INPUT, "the answer names other objects");
         }
     }
     return code;
@@ -251,7 +252,7 @@ static void on_batch(void *arg, int code, const struct uplink_answer *a,
         sync_failed_answer(s, a);
         all_again(f);
     } else if (check_answer(f, a, &answer, &err) != 0) {
-        sync_failed(s, "%s: no answer to a batch: %s", s->url.authority,
+        sync_failed(s, "%s: invalid answer to a batch: %s", s->url.authority,
                     err.text);
         all_again(f);
     } else if ((strange = find_strange(f, a, &answer)) != 0) {

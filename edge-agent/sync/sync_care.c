@@ -145,11 +145,12 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
     }
     if (device_id_save_settings(s->data, &json, &err) == 0) {
         log_line(LOG_WARN,
-                 "new settings: but for a policy they count from the next "
-                 "start",
+                 "received new settings; a policy applies now, other changes "
+                 "at the next start",
                  NULL);
     } else {
-        log_line(LOG_ERROR, "settings were not written", "err", err.text, NULL);
+        log_line(LOG_ERROR, "could not save the settings", "err", err.text,
+                 NULL);
     }
     buf_free(&s->id.settings);
     s->id.settings = json;
@@ -258,8 +259,8 @@ static bool renew(struct flight *f)
         return false;
     }
     if (edge_tls_request_new(&s->id.key, &pem, &err) != 0) {
-        log_line(LOG_ERROR, "no request for a certificate", "err", err.text,
-                 NULL);
+        log_line(LOG_ERROR, "could not make a certificate request", "err",
+                 err.text, NULL);
         return false;
     }
     buf_clear(&f->body);

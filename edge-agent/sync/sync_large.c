@@ -99,7 +99,7 @@ static void keep_upload(struct sync *s)
     put_json_text(&b, s->large->path);
     buf_str(&b, "}\n");
     if (fs_write(path, b.data, b.len, 0600, &err) != 0) {
-        log_line(LOG_WARN, "upload.json was not written", "err", err.text,
+        log_line(LOG_WARN, "could not write upload.json", "err", err.text,
                  NULL);
     }
     buf_free(&b);
@@ -293,14 +293,17 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a)
         sync_copied(s, l->id);
     } else if (a->status == 404 && says(a, "NoSuchUpload")) {
         begin_anew(s);
-        sync_failed(s, "the upload of a large object is gone: it begins anew");
+        sync_failed(
+            s,
+            "the store has lost the upload of a large object; starting again");
     } else if (a->status == 400 && says(a, "<Code>InvalidPart")) {
         uint64_t id = l->id;
         abandon(s);
         sync_plan_end(&s->plan, id, true);
-        sync_failed(s, "parts of a large object are gone: it begins anew");
+        sync_failed(
+            s, "the store has lost parts of a large object; starting again");
     } else if (a->status == 403 && says(a, "<Code>AccessDenied</Code>")) {
-        sync_failed(s, "the cluster denies a large object");
+        sync_failed(s, "the cluster denied access for a large object");
         give_up(s, true, "");
     } else {
         sync_failed_answer(s, a);
@@ -364,7 +367,7 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
                      "UploadId", &len);
         if (id == NULL || len == 0 || len > UPLOAD_ID_MAX ||
             memchr(id, '&', len) != NULL) {
-            sync_failed(s, "the gateway began no upload");
+            sync_failed(s, "the gateway's answer has no valid upload id");
         } else {
             sync_succeeded(s);
             s->large->upload = mem_strndup(id, len);
@@ -450,7 +453,7 @@ static void on_listed(void *arg, int code, const struct uplink_answer *a,
         size_t before = s->large->listed;
         bool more = false;
         if (!read_list(s->large, a, &more)) {
-            sync_failed(s, "the gateway lists no parts");
+            sync_failed(s, "the gateway's list of parts is invalid");
         } else {
             sync_succeeded(s);
             if (!more || s->large->listed == before) {
@@ -549,7 +552,7 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
         const char *text = http_field(a->head, "ETag");
         uint8_t etag[PRIM_MD5];
         if (text == NULL || !read_etag(text, strlen(text), etag)) {
-            sync_failed(s, "the gateway took a part without an ETag");
+            sync_failed(s, "the gateway's answer to a part has no ETag");
         } else {
             sync_succeeded(s);
             s->large->strikes = 0;
@@ -752,7 +755,7 @@ static void drop_large(struct sync *s, int code, const struct err *why)
         sync_damaged(s, id, why);
     } else {
         sync_plan_end(&s->plan, id, true);
-        sync_failed(s, "a large object was not read: %s", why->text);
+        sync_failed(s, "could not read a large object: %s", why->text);
     }
 }
 

@@ -256,8 +256,9 @@ int sync_hours_parse(const char *text, struct sync_hours *out, struct err *err)
         return 0;
     }
     if (!edge_hours(text, &from, &to)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--hours \"%s\": two hours of the day, as 22-6", text);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--hours \"%s\": must be two hours of the day, such as 22-6", text);
     }
     *out = (struct sync_hours){true, from, to};
     return 0;

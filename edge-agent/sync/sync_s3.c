@@ -103,7 +103,9 @@ static void judge(struct flight *f, const struct uplink_answer *a)
         sync_denied(s, f->ids[0]); /* twice, and it is given up */
         f->count = 0;
     } else if (is_refusal(a->status) && s->store->snowball) {
-        log_line(LOG_WARN, "the store takes no tars: one PUT each from now on",
+        log_line(LOG_WARN,
+                 "the store refuses tar archives; sending each object by "
+                 "itself from now on",
                  "err", s->error, NULL);
         s->store_is.snowball = false;
     }

@@ -243,7 +243,7 @@ def test_reads_need_a_local_key(make_agent):
     a = make_agent()
     a.put("bucket/key", b"x")
     status, body, _ = a.ask("GET", "/bucket/key")
-    assert status == 403 and b"keeps no key" in body
+    assert status == 403 and b"has no key" in body
     a.stop()
     a.flags = ["--local-read"]
     a.start()

@@ -141,7 +141,7 @@ def test_enrolment_says_what_is_wrong(gateway, tmp_path):
     for url, code, word, status in [
             (gateway.url, "gwj1" + good[4:], "gwe1.", 2),
             (gateway.url, good[:-1], "characters", 2),
-            (gateway.url, good[:20] + "!" + good[21:], "wrong", 2),
+            (gateway.url, good[:20] + "!" + good[21:], "invalid character", 2),
             ("http://example.org", good, "--insecure", 2),
             ("https://127.0.0.1:1", good, "Connection refused", 1),
             (f"http://127.0.0.1:{gateway.port}", good, "", 1)]:
@@ -155,7 +155,7 @@ def test_enrolment_says_what_is_wrong(gateway, tmp_path):
             lambda h, body: h.answer(200, b"<html>Please log in</html>"))
     gateway.fault = html
     out = enroll(data, gateway.url, good)
-    assert out.returncode == 2 and "something else" in out.stderr
+    assert out.returncode == 2 and "valid enrolment" in out.stderr
     assert not (data / "identity").exists()
     gateway.fault = None
     assert enroll(data, gateway.url, good).returncode == 0
@@ -349,19 +349,19 @@ def renumbered(out):
     (cut, "closed"),
     (half, "ended early"),
     (stored_then_cut, "closed"),
-    (answers(200, b"<html>Log in to the hotel's network</html>"), "no answer"),
+    (answers(200, b"<html>Log in to the hotel's network</html>"), "invalid answer"),
     (answers(302, b"", Location="https://elsewhere/"), "302"),
     (answers(204), "204"),
     (answers(500, b"oops"), "500"),
     (answers(503, b'{"error":"too busy"}'), "too busy (503)"),
     (answers(403, b'{"error":"the device was revoked"}'), "revoked (403)"),
-    (right_but(lambda out: out[:-1]), "no answer"),
-    (right_but(lambda out: out + b"x"), "no answer"),
-    (right_but(lambda out: out[:-1] + bytes([out[-1] ^ 1])), "no answer"),
+    (right_but(lambda out: out[:-1]), "invalid answer"),
+    (right_but(lambda out: out + b"x"), "invalid answer"),
+    (right_but(lambda out: out[:-1] + bytes([out[-1] ^ 1])), "invalid answer"),
     (right_but(lambda out: out[:12] + bytes([out[12] ^ 64]) + out[13:]),
-     "no answer"),
+     "invalid answer"),
     (right_but(renumbered), "other objects"),
-    (right_but(lambda out: out[:4] + b"\0\0\0\0" + out[8:]), "no answer"),
+    (right_but(lambda out: out[:4] + b"\0\0\0\0" + out[8:]), "invalid answer"),
 ], ids=lambda v: v if isinstance(v, str) else "")
 def test_what_is_no_answer_delivers_nothing(make_device, gateway, fault, word):
     d = make_device()
@@ -390,7 +390,7 @@ def test_a_slow_drip_is_left(make_device, gateway):
     gateway.fault = lambda h, path: drip if path.endswith("batch") else None
     sent = fill(d, 3)
     out = d.command("flush")
-    assert out.returncode == 1 and "in time" in out.stderr
+    assert out.returncode == 1 and "timed out" in out.stderr
     gateway.fault = None
     d.flush()
     d.proper(sent)
@@ -563,10 +563,10 @@ def test_a_copy_of_data_gives_up_nothing(make_device, gateway, size):
     d.put("inbox/two", util.blob(size, 2))
     for _ in range(3):
         out = d.command("flush")
-        assert out.returncode == 1 and "enrol it anew" in out.stderr
+        assert out.returncode == 1 and "enrol it again" in out.stderr
     assert d.holds() == 1 and "inbox/two" not in gateway.objects
     d.stop()
-    with pytest.raises(RuntimeError, match="enrol the device anew"):
+    with pytest.raises(RuntimeError, match="enrol the device again"):
         d.start()
     assert enroll(d.data, gateway.url, gateway.code()).returncode == 0
     d.start()
@@ -930,7 +930,7 @@ def test_another_spool_is_not_taken_for_the_one_before(make_device, gateway):
     spool = os.path.join(d.data, "spool")
     for name in os.listdir(spool):
         os.unlink(os.path.join(spool, name))
-    with pytest.raises(RuntimeError, match="enrol the device anew"):
+    with pytest.raises(RuntimeError, match="enrol the device again"):
         d.start()
     assert enroll(d.data, gateway.url, gateway.code()).returncode == 0
     d.start()

@@ -141,7 +141,7 @@ def test_a_policy_counts_from_the_start_without_a_link(device):
     device.flags = ["--gateway", "https://127.0.0.1:1"]
     device.start()
     assert device.status()["policy_version"] == 1
-    refused(device, "x", b"no json", 400, "cannot be left out",
+    refused(device, "x", b"no json", 400, "cannot be redacted",
             Content_Type="application/json")
 
 
@@ -183,7 +183,7 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
 
     gateway.order_policy(4, {"order": "oldest"})
     assert told(device, gateway) == (
-        5, "policy 4 refused: version: 5 counts, and there is no way back")
+        5, "policy 4 refused: version: not newer than the current version 5")
     gateway.order_policy(6, {}, ca=edge_gateway.Ca(tmp_path))
     assert told(device, gateway) == (
         5, "policy 6 refused: the signature is not by the cluster's CA")
@@ -198,7 +198,7 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
     gateway.order_policy(3, {})
     gateway.settings["policy"]["version"] = 9
     assert told(device, gateway) == (
-        5, "policy 3 refused: version: 5 counts, and there is no way back")
+        5, "policy 3 refused: version: not newer than the current version 5")
     gateway.order_policy(10, {})
     gateway.settings["policy"]["document"] += " "
     assert told(device, gateway)[0] == 5
@@ -263,11 +263,11 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
                 "x-amz-meta-site": "north"})
     device.give("b", b'{"gps":1}', Content_Type="text/plain")
     assert b"SECRET-SERIAL" not in device.spool()
-    refused(device, "c", b'{"gps":1', 400, "cannot be left out",
+    refused(device, "c", b'{"gps":1', 400, "cannot be redacted",
             Content_Type="application/json")
-    refused(device, "c", b'{"gps":1,"gps":2}', 400, "cannot be left out",
+    refused(device, "c", b'{"gps":1,"gps":2}', 400, "cannot be redacted",
             Content_Type="application/json")
-    refused(device, "c", b'{"a":"' + b"x" * 70000 + b'"}', 400, "at most",
+    refused(device, "c", b'{"a":"' + b"x" * 70000 + b'"}', 400, "more than",
             Content_Type="application/json")
     device.flush()
     body, o = device.read("a")
@@ -310,9 +310,9 @@ def test_what_redact_cannot_read_is_refused_or_counted(device):
     image, cut = b"\xff\xd8" + os.urandom(100 * KIB), b'{"gps":1,"t'
     give(device, {"redact": {"json": ["gps"]}})
     device.give("image", image)
-    refused(device, "cut", cut, 400, "cannot be left out")
+    refused(device, "cut", cut, 400, "cannot be redacted")
     assert device.status()["unredacted_objects"] == 1
-    assert "sealed an object that redact cannot read" in device.text()
+    assert "sealed an object without redaction" in device.text()
     give(device, {"redact": {"json": ["gps"], "unreadable": "refuse"}})
     refused(device, "other", image[:100], 400, "not JSON")
     give(device, {"redact": {"json": ["gps"], "unreadable": "seal"}})
@@ -353,12 +353,12 @@ def test_the_days_flash_is_for_reserved_classes_once_it_is_used_up(device):
     device.give("a", b"1")  # its segment of 1 MiB is zeroed first
     give(device, {"flash_budget": "1MiB",
                   "classes": {"8": {"reserved": 10}}})
-    refused(device, "b", b"2", 503, "SlowDown", "flash budget of today")
+    refused(device, "b", b"2", 503, "SlowDown", "flash budget (")
     device.give("c", b"3", x_godwit_class="8")
     assert device.status()["budget_refused_objects"] == 1
     device.stop()
     device.start()
-    refused(device, "b", b"2", 503, "flash budget of today")
+    refused(device, "b", b"2", 503, "flash budget (")
     give(device, {"flash_budget": "100MiB"})
     device.give("b", b"2")
     device.flush()

@@ -293,7 +293,7 @@ def test_a_store_that_takes_no_tars_gets_one_put_each(tmp_path, odd):
     assert Odd.seen[0][0].startswith("/box/godwit-edge-")
     stored = [p for p, _, _, s in Odd.seen if s == 200]
     assert sorted(stored) == [f"/box/k{i}" for i in range(10)]
-    assert "one PUT each" in agent.text()
+    assert "refuses tar archives" in agent.text()
     agent.stop()
 
 

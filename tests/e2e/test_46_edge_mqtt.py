@@ -152,7 +152,7 @@ def test_messages_come_by_tls_from_whom_we_believe(tmp_path, make_agent):
         a.start()
         util.eventually(lambda: "no messages" in a.text())
         assert a.status()["mqtt"] == "down"
-        assert "not by the CA that is believed" in a.text()
+        assert "not signed by the trusted CA" in a.text()
     finally:
         b.stop()
 
@@ -280,7 +280,7 @@ def test_a_repeat_is_taken_once(make_agent, tmp_path):
         # What is no MQTT ends the connection, and no more.
         wires[1].socket.sendall(b"\x34\x05\0\x01ab\0")
         assert wires[1].socket.recv(1) == b""
-        util.eventually(lambda: "quality" in a.text())
+        util.eventually(lambda: "QoS" in a.text())
 
 
 def test_acknowledgements_come_in_the_order_of_the_messages(make_agent):

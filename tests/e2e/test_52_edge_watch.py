@@ -202,7 +202,7 @@ def test_a_full_spool_says_so_and_no_more(make_agent, tmp_path):
         (folder / f"{i:03}.tmp").rename(folder / f"{i:03}")
     wait_for(lambda: a.status()["watch_refused"] > 2)
     time.sleep(12)
-    assert a.text().count("has to wait") == 1
+    assert a.text().count("could not accept") == 1
     taken = a.status()["watch_taken"]
     assert taken == len(a.keys("files")) > 100
     wait_for(lambda: len(list(folder.iterdir())) == 400 - taken)

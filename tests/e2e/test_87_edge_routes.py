@@ -120,7 +120,7 @@ def test_the_next_gateway_is_tried_at_once(make_device, gateway, dead):
     d.flush()
     d.proper(sent)
     assert gateway.url.endswith(d.status()["gateway"])
-    assert "no delivery" not in d.text()
+    assert "delivery failed" not in d.text()
     gateway.stop()
     d.put("inbox/kept", b"x")
     assert d.command("flush").returncode == 1 and d.holds() == 1

@@ -110,7 +110,7 @@ def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
 
 
 def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
-    log = tmp_path / "log"
+    log = tmp_path / "app.log"
     wanted = [{"n": n} for n in range(300)]
     append(log, "".join(json.dumps(line) + "\n" for line in wanted))
     hour = (time.gmtime().tm_hour + 12) % 24
@@ -160,7 +160,7 @@ def test_commands_run_for_ever_or_on_a_timer(make_device):
 
 
 def test_lines_are_redacted_one_by_one(make_device, tmp_path):
-    log, path = tmp_path / "log", str(tmp_path / "s")
+    log, path = tmp_path / "app.log", str(tmp_path / "s")
     d = make_device("--tail", f"f={log}", "--syslog", path)
     set_policy(d, tmp_path, {"redact": {"json": ["gps", "host"]}})
     append(log, '{"gps":1,"a":1}\n{"gps":2,"a\n[{"gps":3}]\n'

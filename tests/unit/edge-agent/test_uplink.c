@@ -172,18 +172,18 @@ static void what_is_no_whole_answer_is_a_failure(void **state)
         {"HTTP/1.1 200 OK\nContent-Length: 2\n\nhi\r\n\r\n", ERR_BAD_INPUT,
          "a line does not end in CR LF"},
         {"SSH-2.0-OpenSSH_9.2\r\n\r\n", ERR_BAD_INPUT,
-         "the answer is no HTTP/1.1"},
+         "the answer is not HTTP/1.1"},
         {"HTTP/1.1 2x0 OK\r\n\r\n", ERR_BAD_INPUT, "the answer has no status"},
         {"HTTP/1.1 20 OK\r\n\r\n", ERR_BAD_INPUT, "the answer has no status"},
         {"HTTP/1.1 2000 OK\r\n\r\n", ERR_BAD_INPUT, "the answer has no status"},
         {"HTTP/1.1 101 Switching\r\n\r\n", ERR_BAD_INPUT,
-         "the answer does not begin"},
+         "the gateway sends only interim (1xx) answers"},
         {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxx\r\n",
-         ERR_BAD_INPUT, "a chunk's size is no number"},
+         ERR_BAD_INPUT, "a chunk's size is not a number"},
         {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab",
          ERR_CLOSED, "the answer ended early"},
         {"HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip\r\n\r\n", ERR_BAD_INPUT,
-         "Transfer-Encoding other than chunked"},
+         "only Transfer-Encoding: chunked is supported"},
         {"HTTP/1.1 200 OK\r\nContent-Length: 1048577\r\n\r\n", ERR_LIMIT,
          "the answer (200) is too long"},
         {NULL, ERR_CLOSED, "the gateway closed the connection"},
@@ -413,7 +413,7 @@ static void a_server_that_says_nothing_is_left(void **state)
              ntohs(to.sin_port));
     open_world(&w, endpoint, 50);
     assert_int_equal(ask(&w, &get), ERR_TIMEOUT);
-    assert_string_equal((char *)w.why.data, "no whole answer in time");
+    assert_string_equal((char *)w.why.data, "timed out waiting for the answer");
     close_world(&w);
     close(fd);
 }
