@@ -143,11 +143,14 @@ def test_the_order_of_a_key_is_kept_and_deletes_are_told(make, store, flags):
 
 def parts(store, bucket):
     """How many the uploads under way have."""
-    return sum(
-        len(store.boto.list_parts(Bucket=bucket, Key=u["Key"],
-                                  UploadId=u["UploadId"]).get("Parts", []))
-        for u in store.boto.list_multipart_uploads(Bucket=bucket).get(
-            "Uploads", []))
+    try:
+        return sum(
+            len(store.boto.list_parts(Bucket=bucket, Key=u["Key"],
+                                      UploadId=u["UploadId"]).get("Parts", []))
+            for u in store.boto.list_multipart_uploads(Bucket=bucket).get(
+                "Uploads", []))
+    except store.boto.exceptions.NoSuchUpload:  # completed between the requests
+        return 0
 
 
 def test_kills_lose_nothing_and_a_large_one_goes_on(make, store):
