@@ -356,6 +356,19 @@ static uint64_t segments_short(const struct spool *s, uint32_t slots_max)
     return wanted > slots_max ? wanted - slots_max : 0;
 }
 
+/* Packing a segment that is more than half full writes more than it frees. That
+ * pays only for records that would otherwise waste most of their blocks. */
+static bool has_small_records(const struct spool_slot *slot)
+{
+    return slot->weight <= (uint64_t)slot->live * (SPOOL_BLOCK / 2);
+}
+
+static bool is_worth_moving(const struct spool_slot *slot, uint64_t limit)
+{
+    return slot->weight <= limit &&
+           (slot->weight <= SPOOL_SEGMENT / 2 || has_small_records(slot));
+}
+
 /* Adds further segments to a move of @weight while they fit. One full segment
  * is cheaper to write than several that are packed again and again, and it
  * keeps objects of one age together, which are shed together. */
@@ -365,7 +378,7 @@ static void pack_more(struct spool *s, const struct order *o,
 {
     for (int i = 0; i < PACK_MORE_MAX; i++) {
         uint32_t slot = lightest(s, slots, NULL);
-        if (slot == SPOOL_NONE ||
+        if (slot == SPOOL_NONE || !has_small_records(&slots[slot]) ||
             weight + slots[slot].weight > PACK_WEIGHT_MAX ||
             !add_survivors(s, o, slot, slots[slot].live, m)) {
             return;
@@ -396,7 +409,7 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
         const struct index_entry *next = order_first(s, &order);
         /* Once objects must be shed, do not move those that would go next. */
         bool ready =
-            slot != SPOOL_NONE && slots[slot].weight <= limit &&
+            slot != SPOOL_NONE && is_worth_moving(&slots[slot], limit) &&
             (e == NULL || next == NULL || records_in(s, next, slot) == 0);
         if (ready && add_survivors(s, &order, slot, slots[slot].live, out)) {
             slots[slot].sequence = 0; /* lightest passes over it */
