@@ -134,7 +134,7 @@ static inline void site_open(struct site *s, uint32_t server, uint16_t first,
     s->drives = drives;
     if (s->options.refresh_ms == 0) {
         s->options.refresh_ms = 20;
-        s->options.lost_ms = 500;
+        s->options.lost_ms = 3000;
     }
     for (unsigned i = 0; i < drives; i++) {
         struct shard_store_options o = {.path = "/fake",

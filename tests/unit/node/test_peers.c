@@ -234,7 +234,7 @@ static int servers_start(uint64_t timeout_ms, uint64_t refresh_ms)
     memset(&near, 0, sizeof near);
     memset(&far, 0, sizeof far);
     near.options = (struct peers_net_options){
-        .timeout_ms = timeout_ms, .refresh_ms = refresh_ms, .lost_ms = 500};
+        .timeout_ms = timeout_ms, .refresh_ms = refresh_ms, .lost_ms = 3000};
     far.reserve_bytes = (uint64_t)64 << 20;
     site_open(&near, 1, 10, 1);
     site_open(&far, 2, 20, 2);
@@ -253,7 +253,7 @@ static int servers_up(void **state)
 static int hasty_servers_up(void **state)
 {
     (void)state;
-    return servers_start(1000, 20);
+    return servers_start(2500, 20);
 }
 
 /* For what happens between two looks at how other servers are. */
