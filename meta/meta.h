@@ -308,8 +308,10 @@ struct meta_list_entry {
     uint8_t upload[META_UPLOAD_ID]; /* only in a listing of uploads */
     /* Only in a listing of versions: */
     uint64_t version; /* META_VERSION_NULL or a number */
-    uint64_t order; /* higher than for all earlier versions in its partition */
-    bool is_marker, is_latest;
+    /* Higher than for all earlier versions in its partition, unless it is a
+     * replica that arrived after a newer version of its key. */
+    uint64_t order;
+    bool is_marker, is_latest, is_replica;
 };
 
 struct meta_list {

@@ -198,12 +198,12 @@ void s3_put_bucket_versioning(struct request *r)
 }
 
 /* Tells another Godwit that it may send replicas (gateway/s3/s3_replica.h). */
-static void reply_site(struct request *r)
+static void reply_site(struct request *r, const struct meta_bucket *bucket)
 {
     if (meta_format(r->store->meta) >= META_FORMAT_REPLICAS) {
         reply_header(
             r, REPLICA_SITE_HEADER, "%llu",
-            (unsigned long long)replica_site(r->store->cluster_id, r->bucket));
+            (unsigned long long)replica_site(r->store->cluster_id, bucket));
     }
 }
 
@@ -226,7 +226,7 @@ void s3_get_bucket_versioning(struct request *r)
                                                             : "Suspended");
         }
         xml_close(b, root);
-        reply_site(r);
+        reply_site(r, &bucket);
     }
     meta_bucket_free(&bucket);
     request_done(r);

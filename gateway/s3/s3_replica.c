@@ -27,13 +27,22 @@ bool s3_replica_asked(const struct request *r)
 static bool take_name(struct request *r, struct command_replica *out)
 {
     const char *text = request_header(r, REPLICA_HEADER);
+    struct meta_bucket bucket = {0};
+    struct err err = {{0}};
+    int rc;
 
     if (text == NULL || !replica_name_parse(text, out)) {
         reply_error(r, S3_InvalidArgument,
                     REPLICA_HEADER ": must be SITE/NUMBER/MILLISECONDS");
         return false;
     }
-    out->here = replica_site(r->store->cluster_id, r->bucket);
+    rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+        return false;
+    }
+    out->here = replica_site(r->store->cluster_id, &bucket);
+    meta_bucket_free(&bucket);
     return true;
 }
 
@@ -168,7 +177,7 @@ static void set_retention(struct request *r, struct command_more *more)
     if (mode == NULL || !s3_lock_mode_parse(mode, &more->lock)) {
         reply_error(r, S3_InvalidArgument,
                     "mode: must be GOVERNANCE or COMPLIANCE");
-    } else if (request_param_u64(r, "until", 0, 1, REPLICA_TIME_MAX,
+    } else if (request_param_u64(r, "until", 0, 1, INT64_MAX,
                                  &more->retain_ms)) {
         set(r, COMMAND_OBJECT_RETAIN, more);
     }

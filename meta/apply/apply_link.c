@@ -341,6 +341,7 @@ int apply_remote_put(struct step *s)
     bind_text(q, 6, c->by.p, c->by.len);
     bind_u64(q, 7, c->time_ms);
     s->a->owed++;
+    s->a->access_changes++;
     return step_run(s, STMT_REMOTE_PUT, q);
 }
 

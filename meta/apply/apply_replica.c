@@ -130,18 +130,24 @@ static int read_older(struct step *s, uint64_t bucket,
     return rc;
 }
 
-/* Sets *@newer to whether @v comes after the command's replica. */
+/* Sets *@newer to whether the version @of comes after the command's replica. A
+ * lifecycle rule's marker counts as the version that it has expired, so that it
+ * hides no later write of another site. */
 static int is_newer(struct step *s, uint64_t bucket,
-                    const struct version_row *v, bool *newer)
+                    const struct version_row *of, bool *newer)
 {
     const struct command_replica *c = &s->c->replica;
+    struct version_row row = *of, *v = &row;
     struct replica_row r;
     uint64_t site;
-    int rc;
+    int rc = 0;
 
+    while (rc == 0 && v->there && (v->flags & VERSION_IS_EXPIRY) != 0) {
+        rc = read_older(s, bucket, &s->c->key, v->seq, v);
+    }
     *newer = v->there && v->modified_ms > c->modified_ms;
-    if (!v->there || v->modified_ms != c->modified_ms) {
-        return 0;
+    if (rc != 0 || !v->there || v->modified_ms != c->modified_ms) {
+        return rc;
     }
     rc = read_of(s, bucket, &s->c->key, v, &r);
     site = r.site != 0 ? r.site : c->here;

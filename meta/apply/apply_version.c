@@ -373,6 +373,7 @@ static int put_marker(struct step *s, uint64_t bucket,
 {
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_PUT);
     bool keeps = bucket_is(s, BUCKET_VERSIONED);
+    bool expiry = s->c->type == COMMAND_EXPIRE && bucket_is(s, BUCKET_ORDERED);
     int rc;
 
     bind_u64(q, 1, bucket);
@@ -381,6 +382,7 @@ static int put_marker(struct step *s, uint64_t bucket,
     bind_u64(q, 4, s->place.modified_ms);
     bind_u64(q, 5,
              VERSION_IS_MARKER | (keeps ? 0 : VERSION_IS_NULL) |
+                 (expiry ? VERSION_IS_EXPIRY : 0) |
                  (s->c->replica.site != 0 ? VERSION_IS_REPLICA : 0));
     s->version =
         (keeps ? s->place.number : META_VERSION_NULL) | META_VERSION_MARKER;
@@ -675,14 +677,36 @@ static void judge_retention(struct step *s, const struct version_row *v)
     }
 }
 
-/* Another site may extend a retention, but never shorten or weaken it. */
-static bool is_stricter(const struct step *s, const struct version_row *v)
+static uint64_t later(uint64_t a, uint64_t b)
 {
-    const struct command *c = s->c;
+    return a > b ? a : b;
+}
 
-    return c->retain_ms >= v->retain_ms &&
-           (c->lock >= v->lock || !is_retained(s, v)) &&
-           (c->retain_ms > v->retain_ms || c->lock > v->lock);
+/* Adds another site's retention to that of @v, so that each mode lasts until
+ * the later of its dates. Returns false if that changes nothing. */
+static bool add_retention(const struct command *c, struct version_row *v)
+{
+    uint64_t until[] = {
+        [META_LOCK_GOVERNANCE] = v->flags >> VERSION_GOVERNED_SHIFT,
+        [META_LOCK_COMPLIANCE] = 0};
+    uint64_t governed;
+
+    until[v->lock] = later(until[v->lock], v->retain_ms);
+    if (c->lock == META_LOCK_NONE ||
+        c->retain_ms <= later(until[c->lock], until[META_LOCK_COMPLIANCE])) {
+        return false;
+    }
+    until[c->lock] = c->retain_ms;
+    v->lock = until[META_LOCK_COMPLIANCE] > 0 ? META_LOCK_COMPLIANCE
+                                              : META_LOCK_GOVERNANCE;
+    v->retain_ms = until[v->lock];
+    governed = until[META_LOCK_GOVERNANCE];
+    governed =
+        governed < VERSION_GOVERNED_MAX ? governed : VERSION_GOVERNED_MAX;
+    v->flags &= VERSION_FLAGS;
+    v->flags |=
+        governed > v->retain_ms ? governed << VERSION_GOVERNED_SHIFT : 0;
+    return true;
 }
 
 /* Leaves @v->there false, without a status, if a replica changes nothing. */
@@ -708,7 +732,7 @@ static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
     } else if ((v->flags & VERSION_IS_MARKER) != 0) {
         s->status = ERR_IS_MARKER;
     } else if (c->type == COMMAND_OBJECT_RETAIN && replica) {
-        v->there = is_stricter(s, v);
+        v->there = add_retention(c, v);
     } else if (c->type == COMMAND_OBJECT_RETAIN) {
         judge_retention(s, v);
     }
@@ -737,7 +761,7 @@ int apply_object_set(struct step *s)
     if (c->type == COMMAND_OBJECT_HOLD) {
         v.flags = (v.flags & ~(uint64_t)VERSION_HELD) | VERSION_HOLD_SAID |
                   (c->hold ? VERSION_HELD : 0);
-    } else if (c->type == COMMAND_OBJECT_RETAIN) {
+    } else if (c->type == COMMAND_OBJECT_RETAIN && c->replica.site == 0) {
         v.lock = (uint8_t)c->lock;
         v.retain_ms = c->retain_ms;
         v.flags &= c->bypass ? VERSION_FLAGS : UINT64_MAX;

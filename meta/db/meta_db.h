@@ -363,6 +363,7 @@ enum {
     VERSION_HOLD_SAID = 8,   /* the legal hold was set explicitly, on or off */
     VERSION_IS_REPLICA = 16, /* another site made it: apply_replica.c */
     VERSION_IS_STAMPED = 32, /* made here, with a row in the table replica */
+    VERSION_IS_EXPIRY = 64, /* a lifecycle rule's marker, with BUCKET_ORDERED */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */

@@ -257,6 +257,7 @@ static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
     e->attrs = meta_column_bytes(t->s, 4, &e->attrs_len);
     e->version = (flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL : t->seq;
     e->order = t->seq;
+    e->is_replica = (flags & VERSION_IS_REPLICA) != 0;
     e->is_marker = (flags & VERSION_IS_MARKER) != 0;
     e->is_latest = w->seen == NULL || !is_key(t, w->seen, w->seen_len);
     if (e->is_latest) {

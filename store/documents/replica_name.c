@@ -4,14 +4,20 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/command/command_link.h"
+#include "meta/meta.h"
 
-uint64_t replica_site(const uint8_t cluster_id[16], const char *bucket)
+uint64_t replica_site(const uint8_t cluster_id[16],
+                      const struct meta_bucket *bucket)
 {
     uint64_t sum = crc64nvme(0, cluster_id, 16);
+    uint8_t created[sizeof(uint64_t)];
 
-    return (crc64nvme(sum, bucket, strlen(bucket)) & INT64_MAX) | 2;
+    store_u64(created, bucket->created_ms);
+    sum = crc64nvme(sum, bucket->name, strlen(bucket->name));
+    return (crc64nvme(sum, created, sizeof created) & INT64_MAX) | 2;
 }
 
 const char *replica_name_text(const struct command_replica *r,

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 struct command_replica;
+struct meta_bucket;
 
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_SUBRESOURCE "godwit-replica"
@@ -24,8 +25,11 @@ struct command_replica;
 #define REPLICA_UNKNOWN "unknown\n"
 #define REPLICA_NAME_MAX 64
 
-/* Returns the site that @bucket of this cluster is, which is at least 2. */
-uint64_t replica_site(const uint8_t cluster_id[16], const char *bucket);
+/* Returns the site that @bucket of this cluster is, which is at least 2. A
+ * bucket that is created again is a new site, so it gets back the versions that
+ * the old one made. */
+uint64_t replica_site(const uint8_t cluster_id[16],
+                      const struct meta_bucket *bucket);
 
 const char *replica_name_text(const struct command_replica *r,
                               char out[REPLICA_NAME_MAX]);

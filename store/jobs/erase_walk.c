@@ -39,6 +39,9 @@ static bool was_there(const struct erase_walk *w,
     if (e->selector == META_ERASE_VERSION) {
         return true; /* it was named */
     }
+    if (entry->is_replica && entry->modified_ms > e->created_ms) {
+        return false; /* it may have been inserted below the place since */
+    }
     return place != 0 ? entry->order < place
                       : entry->modified_ms <= e->created_ms;
 }

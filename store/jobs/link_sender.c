@@ -31,9 +31,11 @@
 #include "base/rng.h"
 #include "base/workers.h"
 #include "client/s3_client.h"
+#include "crypto/digest.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_user.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/link_transfer.h"
@@ -63,7 +65,9 @@ struct lane {
     /* The looker's while nobody runs, else read by all. */
     struct s3_client *client; /* NULL: what is owed is let go of */
     struct s3_replication rules;
-    uint64_t revision;    /* of the catalogue when they were read */
+    uint64_t own_site;
+    uint64_t digest;      /* of the rules and the remote: read_target */
+    uint64_t revision;    /* of the catalogue when that was read */
     uint64_t term, begun; /* others may have sent what is older */
     atomic_ullong site;   /* see struct link_transfer */
 
@@ -148,6 +152,7 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
                               .client = l->client,
                               .rules = &l->rules,
                               .bucket = l->bucket,
+                              .own_site = l->own_site,
                               .site = &l->site,
                               .owed = row,
                               .tried = tried};
@@ -278,50 +283,88 @@ static void lane_free(struct lane *l)
 
 /* ---- where to ---- */
 
-static int open_client(struct lane *l, struct err *err)
-{
-    struct link_sender *s = l->sender;
-    struct meta_remote remote = {.name = NULL};
-    struct s3_client *client = NULL;
-    int rc = meta_remote_get(s->store->meta, l->rules.remote, &remote, err);
+/* What a bucket is linked to. */
+struct target {
+    struct s3_replication rules;
+    struct meta_remote remote;
+    uint64_t own_site;
+    uint64_t digest; /* changes with the rules or the remote */
+};
 
-    if (rc == 0) {
-        rc = remote_client(s->store, &remote, STALL_MS, &client, err);
-    }
-    meta_remote_free(&remote);
-    if (rc == 0) {
-        pthread_mutex_lock(&s->mutex);
-        l->client = client;
-        if (s->stopping) {
-            s3_client_break(client);
-        }
-        pthread_mutex_unlock(&s->mutex);
-    }
-    return rc;
-}
-
-/* Read anew what the bucket is linked to, when something has changed. */
-static int open_target(struct lane *l, struct err *err)
+static int read_target(const struct lane *l, struct target *t, struct err *err)
 {
-    struct meta *m = l->sender->store->meta;
-    uint64_t revision = meta_access_revision(m);
+    struct store *store = l->sender->store;
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
-    int rc;
+    int rc = meta_bucket_get(store->meta, l->bucket, &bucket, err);
 
-    if (l->client != NULL && l->revision == revision) {
-        return 0;
-    }
-    close_target(l);
-    rc = meta_bucket_get(m, l->bucket, &bucket, err);
-    if (rc == 0 && !s3_replication_read(c->value, c->len, &l->rules)) {
+    *t = (struct target){.digest = 0};
+    if (rc == 0 && !s3_replication_read(c->value, c->len, &t->rules)) {
         rc = err_set(err, ERR_PRECONDITION, "%s is not linked", l->bucket);
     }
     if (rc == 0) {
-        l->revision = revision;
-        rc = open_client(l, err);
+        rc = meta_remote_get(store->meta, t->rules.remote, &t->remote, err);
+    }
+    if (rc == 0) { /* every remote add seals the secret with a new nonce */
+        t->digest = crc64nvme(crc64nvme(0, c->value, c->len), t->remote.secret,
+                              t->remote.secret_len);
+        t->own_site = replica_site(store->cluster_id, &bucket);
     }
     meta_bucket_free(&bucket);
+    return rc;
+}
+
+/* No worker runs. It takes over the rules of @t. */
+static int open_target(struct lane *l, struct target *t, struct err *err)
+{
+    struct link_sender *s = l->sender;
+    struct s3_client *client = NULL;
+    int rc = remote_client(s->store, &t->remote, STALL_MS, &client, err);
+
+    close_target(l);
+    if (rc != 0) {
+        return rc;
+    }
+    l->rules = t->rules;
+    t->rules = (struct s3_replication){.count = 0};
+    l->own_site = t->own_site;
+    l->digest = t->digest;
+    pthread_mutex_lock(&s->mutex);
+    l->client = client;
+    if (s->stopping) {
+        s3_client_break(client);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return 0;
+}
+
+/* Follows a change of the link or its remote. Returns ERR_BUSY if transfers
+ * that began before the change must end first. */
+static int follow_target(struct lane *l, bool linked, bool running,
+                         struct err *err)
+{
+    uint64_t revision = meta_access_revision(l->sender->store->meta);
+    struct target t;
+    int rc;
+
+    if (!linked) {
+        if (!running) {
+            close_target(l);
+        }
+        return l->client != NULL ? ERR_BUSY : 0;
+    }
+    if (l->client != NULL && l->revision == revision) {
+        return 0;
+    }
+    rc = read_target(l, &t, err);
+    if (rc == 0 && (l->client == NULL || t.digest != l->digest)) {
+        rc = running ? ERR_BUSY : open_target(l, &t, err);
+    }
+    if (rc == 0) {
+        l->revision = revision;
+    }
+    s3_replication_free(&t.rules);
+    meta_remote_free(&t.remote);
     return rc;
 }
 
@@ -484,23 +527,23 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
                          uint64_t term)
 {
     struct err err = {{0}};
-    int rc = 0;
+    bool running = is_running(l);
+    int rc;
 
-    if (!is_running(l)) {
-        if (l->term != term) {
-            l->term = term;
-            l->begun = UINT64_MAX;
-            meta_position(l->part, &l->begun, NULL);
-        }
-        if (link->linked) {
-            rc = open_target(l, &err);
-        } else {
-            close_target(l);
-        }
+    if (!running && l->term != term) {
+        l->term = term;
+        l->begun = UINT64_MAX;
+        meta_position(l->part, &l->begun, NULL);
     }
+    rc = follow_target(l, link->linked, running, &err);
     if (rc != 0) {
-        log_errf(LOG_WARN, "a link does not work", "%s: %s", l->bucket,
-                 err.text);
+        pthread_mutex_lock(&l->sender->mutex);
+        drop_rows(l);
+        pthread_mutex_unlock(&l->sender->mutex);
+        if (rc != ERR_BUSY) {
+            log_errf(LOG_WARN, "a link does not work", "%s: %s", l->bucket,
+                     err.text);
+        }
         return;
     }
     if (link->linked && is_walking(l, link) && link->owed < WALK_OWED_MAX &&

@@ -31,9 +31,7 @@ static int read_name(const struct link_transfer *t, uint64_t modified_ms,
                              t->owed->version & ~META_OWED_REMOVAL, modified_ms,
                              &n->replica, err);
 
-    name.site = n->replica.site != 0
-                    ? n->replica.site
-                    : replica_site(t->store->cluster_id, t->bucket);
+    name.site = n->replica.site != 0 ? n->replica.site : t->own_site;
     name.origin = n->replica.origin;
     n->transfer = t;
     n->header =

@@ -27,6 +27,7 @@ struct link_transfer {
     struct s3_client *client;
     const struct s3_replication *rules;
     const char *bucket; /* here */
+    uint64_t own_site;  /* of that bucket */
     /* The remote bucket's site (replica_name.h), or LINK_SITE_*. The transfers
      * of a link share it, so that they need not each ask. */
     atomic_ullong *site;

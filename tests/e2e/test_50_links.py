@@ -169,6 +169,21 @@ def test_a_change_during_a_transfer_does_not_send_it_twice(pair, plain):
     assert pair.other.get_object_tagging(Bucket="copy", Key="k")["TagSet"] == tags
 
 
+def test_a_link_that_is_removed_during_a_transfer_sends_no_more(pair):
+    """R12. The backlog is dropped, and only the transfer under way ends."""
+    pair.add("--accept", "ids,times")
+    pair.link()
+    pair.line.open.clear()
+    for body in (b"1", b"2", b"3"):
+        pair.s3.put_object(Bucket="photos", Key="k", Body=body)
+    eventually(lambda: pair.line.waiting == 1 and
+               pair.here.metrics()["godwit_link_owed"] == 3)
+    pair.s3.delete_bucket_replication(Bucket="photos")
+    pair.line.open.set()
+    eventually(lambda: pair.here.metrics()["godwit_link_owed"] == 0)
+    assert len(pair.versions(pair.other, "copy")["k"]) == 1
+
+
 @both_kinds
 def test_erasures_get_there_and_removals_if_asked_for(pair, plain):
     pair.line.plain = plain

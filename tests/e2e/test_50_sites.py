@@ -160,6 +160,44 @@ def test_locks_of_a_replica_go_back_and_keep_it(sites):
     eventually(lambda: len(b.rows()) == 2)
 
 
+def test_a_bucket_that_was_lost_is_refilled_from_its_replica(sites):
+    a, b = sites
+    version = a.s3.put_object(Bucket="both", Key="k", Body=b"x")["VersionId"]
+    settle(a, b)
+    for site in sites:
+        site.server.cli("link", "rm", "both")
+    a.s3.delete_object(Bucket="both", Key="k", VersionId=version)
+    a.s3.delete_bucket(Bucket="both")
+    a.s3.create_bucket(Bucket="both", ObjectLockEnabledForBucket=True)
+    for site in sites:
+        site.server.cli("link", "add", "both", "other")
+    settle(a, b)
+    assert a.s3.get_object(Bucket="both", Key="k")["Body"].read() == b"x"
+
+
+def test_an_erasure_spares_a_later_write_that_arrives_late(make_server):
+    site = Site(make_server())
+    site.line.close()
+    where = {"Bucket": "both", "Key": "ann/held"}
+    held = site.s3.put_object(**where, Body=b"x", ObjectLockLegalHoldStatus="ON")
+    site.server.cli("erase", "s3://both/ann/", "--recursive")
+
+    def erasure():
+        return json.loads(site.server.cli("erase", "ls", "--json").stdout)["erasures"][0]
+
+    def arrive(number, ms):
+        assert site.server.raw().request("PUT", "both", "ann/new", body=b"x", headers={
+            NAME: f"1/{number}/{ms}"}).status == 200
+
+    eventually(lambda: erasure()["state"] == "blocked")
+    arrive(3, erasure()["created_ms"] + 2)
+    arrive(2, erasure()["created_ms"] + 1)
+    site.s3.put_object_legal_hold(**where, VersionId=held["VersionId"],
+                                  LegalHold={"Status": "OFF"})
+    eventually(lambda: erasure()["state"] == "done", timeout=120)
+    assert [row["Key"] for row in site.rows()] == ["ann/new"] * 2
+
+
 def test_a_replica_needs_permission_and_a_valid_name(make_server):
     site = Site(make_server())
     site.line.close()

@@ -198,6 +198,24 @@ static void removals_are_forgotten_after_a_week(void **state)
     base_close(&b);
 }
 
+static void an_expiry_hides_no_later_write_of_another_site(void **state)
+{
+    struct command_expiry expiry = {"k", META_VERSION_CURRENT, 200, 3, 0};
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "b", 200);
+    command_expire(&b.command, "b", &expiry, 1, 900);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM owed"), 1);
+    assert_int_equal(arrive(&b, "a", 6, 100), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM version"), 0);
+    assert_int_equal(arrive(&b, "c", 7, 300), 0);
+    assert_int_equal(number(&b, "SELECT modified FROM version"), 300);
+    base_close(&b);
+}
+
 static int retain(struct base *b, enum meta_lock_mode lock, uint64_t until_ms)
 {
     struct command_more more = of_other(6, 100, 0);
@@ -218,10 +236,12 @@ static void another_site_cannot_weaken_a_retention(void **state)
     assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 5000), 0);
     assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 4000), 0);
     assert_int_equal(number(&b, "SELECT retain FROM version"), 5000);
-    assert_int_equal(retain(&b, META_LOCK_COMPLIANCE, 5000), 0);
+    assert_int_equal(retain(&b, META_LOCK_COMPLIANCE, 3000), 0);
+    assert_int_equal(number(&b, "SELECT flags >> 16 FROM version"), 5000);
     assert_int_equal(retain(&b, META_LOCK_GOVERNANCE, 6000), 0);
+    assert_int_equal(number(&b, "SELECT flags >> 16 FROM version"), 6000);
     assert_int_equal(number(&b, "SELECT retain + lock FROM version"),
-                     5000 + META_LOCK_COMPLIANCE);
+                     3000 + META_LOCK_COMPLIANCE);
     assert_int_equal(remove_there(&b, 6, 100), ERR_RETAINED);
     base_close(&b);
 }
@@ -519,6 +539,7 @@ int main(void)
         cmocka_unit_test(no_replica_is_refused_for_lack_of_a_number),
         cmocka_unit_test(what_was_removed_never_arrives_again),
         cmocka_unit_test(removals_are_forgotten_after_a_week),
+        cmocka_unit_test(an_expiry_hides_no_later_write_of_another_site),
         cmocka_unit_test(another_site_cannot_weaken_a_retention),
         cmocka_unit_test(a_bucket_without_versions_takes_no_replica),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),
