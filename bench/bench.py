@@ -596,6 +596,13 @@ def bench_bundles():
         DEFAULTS, ROUNDS, SHORT)
 
 
+def bench_links():
+    """Replication to a second server."""
+    import of_links
+    of_links.measure(Result("links", "Replication to another Godwit", SHORT),
+                     DEFAULTS, ROUNDS, SHORT)
+
+
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
@@ -603,7 +610,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
-           "bundles": bench_bundles}
+           "bundles": bench_bundles, "links": bench_links}
 
 
 def main():
