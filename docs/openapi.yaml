@@ -1608,5 +1608,8 @@ components:
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
         unredacted: {$ref: "#/components/schemas/Count"}
+        data_day: {$ref: "#/components/schemas/Count"}
+        data_month: {$ref: "#/components/schemas/Count"}
+        data_budget: {enum: [reserve, used up], description: "Absent while any object may be sent"}
         skew_ms: {type: integer, description: "The cluster's clock less its own"}
         flash_bytes: {$ref: "#/components/schemas/Count"}
