@@ -4,6 +4,7 @@ else (M4), needs no provider to start (M2), and can end a session at once (M6).
 Method: requests as MinIO's clients and the console send them, with a provider on
 this machine. For docs/SIGNIN.md its tokens have the claims of each real provider.
 """
+import contextlib
 import json
 import os
 
@@ -215,7 +216,8 @@ def test_the_secret_is_stored_sealed_and_never_shown(store, corp):
     assert SECRET.encode() not in shown
     for folder, _, names in os.walk(os.path.join(store.data, "meta")):
         for name in names:
-            with open(os.path.join(folder, name), "rb") as file:
+            with contextlib.suppress(FileNotFoundError), \
+                    open(os.path.join(folder, name), "rb") as file:
                 assert SECRET.encode() not in file.read()
 
 
