@@ -189,7 +189,7 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
         5, "policy 6 refused: the signature is not by the cluster's CA")
     gateway.order_policy(7, {}, device="dev2")
     assert told(device, gateway) == (
-        5, "policy 7 refused: device: it is for another one")
+        5, "policy 7 refused: device: the policy is for another device")
     gateway.order_policy(8, {"classes": {"3": {"deadline": "never"}}})
     version, error = told(device, gateway)
     assert version == 5
