@@ -19,6 +19,7 @@
 #include "gateway/http/request.h"
 #include "policy/json_tree.h"
 #include "store/documents/owner_id.h"
+#include "store/identity/provider.h"
 #include "store/store.h"
 
 #define INLINE_POLICY "default" /* what --policy is called in the IAM API */
@@ -79,7 +80,8 @@ void admin_users(struct request *r)
     buf_str(b, "{\"users\":[");
     for (const struct meta_user *u = users; count > 0 && u < users + count;
          u++) {
-        if (name == NULL || strcmp(row, u->name) == 0) {
+        if (name == NULL ? !provider_is_internal(u->name)
+                         : strcmp(row, u->name) == 0) {
             buf_printf(b, "%s{", comma);
             put_names(r, u->name, b);
             put_json_u64(b, "created_ms", u->created_ms, false);

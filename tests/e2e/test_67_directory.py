@@ -215,6 +215,7 @@ def test_sessions_end_when_the_directory_drops_a_person(store, raw, office):
     office.add(person("deleted"))
     assert session(raw, "deleted").may() == "get"
     assert sessions["deleted"].has_ended() and sessions["moved"].has_ended()
+    assert b"provider:" not in raw.request("GET", path="/-/users").body
     assert iam_of(store).get_account_summary()["SummaryMap"]["Providers"] == 0
 
 
