@@ -24,7 +24,7 @@ def test_the_page_of_options_is_current():
     page = config_page.page(GODWIT)
     assert page == read("docs/CONFIG.md"), \
         "run: tests/config_page.py build/godwit > docs/CONFIG.md"
-    assert re.findall(r"^- `--(\S+)", page, re.M) == \
+    assert re.findall(r"^- `--([^ `]+)", page, re.M) == \
         re.findall(r'\bROW\("([^"]+)"', read("store/options.c"))
 
 
