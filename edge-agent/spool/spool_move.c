@@ -14,8 +14,9 @@
 #include "base/mem.h"
 #include "edge-agent/spool/spool_state.h"
 
-/* For the head, and the padding of five rounds and of the footer. */
-#define OVERHEAD (7 * SPOOL_BLOCK)
+/* For the head, and the padding of seven rounds, the next record and the
+ * footer. */
+#define OVERHEAD (10 * SPOOL_BLOCK)
 /* A move that leaves less room for new records is not worth its writes. */
 #define ROOM_MIN (6 * SPOOL_BLOCK)
 /* A footer has 32 bits for the distance between its ids. */
