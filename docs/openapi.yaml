@@ -1069,7 +1069,7 @@ paths:
               properties:
                 name: {type: string}
                 bucket: {type: string}
-                prefix: {type: string, description: "Each device's name and / are added"}
+                prefix: {type: string, description: "Must not be empty. Each device's name and / are added"}
                 seal: {enum: [end-to-end, age, cluster]}
                 read: {type: boolean}
                 recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
