@@ -422,6 +422,26 @@ static int take_policies(const struct store *store, const char *policies,
                               "policies");
 }
 
+/* Sets the policies of a rule, which keeps its id. None removes the rule. */
+static int put_rule(struct record_row *p, const char *entry,
+                    const char *policies, struct err *err)
+{
+    char id[PROVIDER_RULE_ID + 1];
+    char *text;
+    int rc;
+
+    if (record_row_has(p, entry)) {
+        snprintf(id, sizeof id, "%.*s", PROVIDER_RULE_ID,
+                 record_row_text(p, entry));
+    } else {
+        snprintf(id, sizeof id, "#%08x", (unsigned)(uint32_t)rng_u64());
+    }
+    text = mem_printf("%s,%s", id, policies);
+    rc = put(p, entry, policies[0] != '\0' ? text : "", err);
+    free(text);
+    return rc;
+}
+
 int provider_settings_map(const struct store *store, struct record_row *p,
                           const char *match, const char *policies,
                           struct err *err)
@@ -440,7 +460,7 @@ int provider_settings_map(const struct store *store, struct record_row *p,
     }
     if (rc == 0) {
         give_id(p);
-        rc = put(p, entry, (const char *)names.data, err);
+        rc = put_rule(p, entry, (const char *)names.data, err);
     }
     if (rc == 0 && provider_rule_count(p) > PROVIDER_RULES_MAX) {
         rc = err_set(err, ERR_BAD_INPUT, "a provider has at most %d rules",

@@ -237,15 +237,15 @@ bool provider_next_rule(const struct record_row *p, size_t *at,
     while (*at < l->count) {
         const struct iam_entry *e = &l->entries[(*at)++];
         const char *equals = strchr(e->name, '=');
-        char hash[RECORD_ROW_HASH + 1];
-        if (text_starts(e->name, PROVIDER_RULE) && equals != NULL) {
+        if (text_starts(e->name, PROVIDER_RULE) && equals != NULL &&
+            strlen(e->text) > PROVIDER_RULE_ID) {
             out->match = e->name + strlen(PROVIDER_RULE);
             out->value = equals + 1;
-            out->policies = e->text;
+            out->policies = e->text + PROVIDER_RULE_ID + 1;
             snprintf(out->claim, sizeof out->claim, "%.*s",
                      (int)(equals - out->match), out->match);
-            record_row_hash(e->name, "", hash);
-            snprintf(out->id, sizeof out->id, "#%.8s", hash);
+            snprintf(out->id, sizeof out->id, "%.*s", PROVIDER_RULE_ID,
+                     e->text);
             return true;
         }
     }

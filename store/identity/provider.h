@@ -6,7 +6,9 @@
  * provider that is removed and added again has none of the old sessions.
  *
  * A rule is the entry "rule:CLAIM=VALUE", as it was typed, whose text is a list
- * of policy names. A directory's claims are "group" and "user", with a DN.
+ * of its id and its policy names. The id is random, so a rule that is removed
+ * and added again has none of the old sessions. A directory's claims are
+ * "group" and "user", with a DN.
  *
  * The secret is base64 of: u32 version of the master key "s3", 12 bytes nonce,
  * then AES-256-GCM under the key derived for "godwit provider secret 1", with

@@ -147,6 +147,8 @@ def test_changes_count_at_once(store, raw, iam, corp):
     reader = session(raw, corp, groups=["readers"])
     store.cli("provider", "unmap", "corp", "--claim", "groups=readers")
     assert reader.has_ended()
+    rule(store, "groups=readers", "readonly")  # another rule, though it reads the same
+    assert reader.has_ended()
 
 
 def test_sessions_end_with_their_provider(store, raw, corp):

@@ -32,8 +32,8 @@ static void make_provider(struct record_row *p)
     record_row_set(p, WEB_URL, "https://a");
     record_row_set(p, WEB_CLIENT "c", "1");
     record_row_set(p, PROVIDER_POLICY_CLAIM, "policy");
-    record_row_set(p, PROVIDER_RULE "groups=g", "readonly");
-    record_row_set(p, PROVIDER_RULE "a.b.c=d*", "writeonly");
+    record_row_set(p, PROVIDER_RULE "groups=g", "#00000001,readonly");
+    record_row_set(p, PROVIDER_RULE "a.b.c=d*", "#00000002,writeonly");
 }
 
 static void token(const struct record_row *p, const char *text)
