@@ -213,7 +213,10 @@ void directory_close(struct directory *d)
 
 /* ---- the person ---- */
 
-enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK };
+enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK, LOCKED_SINCE };
+
+/* How OpenLDAP marks an entry that an administrator has locked. */
+#define LOCKED_FOR_EVER "000001010000Z"
 
 struct user_search {
     struct directory_person *who;
@@ -230,7 +233,9 @@ static bool is_disabled(const char *const *values)
            (values[EXPIRES] != NULL && text_u64(values[EXPIRES], &expires) &&
             expires != 0 &&
             expires / AD_TICKS_PER_MS < clock_real_ms() + AD_EPOCH_MS) ||
-           (values[LOCK] != NULL && text_ieq(values[LOCK], "true"));
+           (values[LOCK] != NULL && text_ieq(values[LOCK], "true")) ||
+           (values[LOCKED_SINCE] != NULL &&
+            strcmp(values[LOCKED_SINCE], LOCKED_FOR_EVER) == 0);
 }
 
 static void take_user(void *arg, const char *dn, const char *const *values)
@@ -266,7 +271,8 @@ static int find_user(struct directory *d, const char *login,
                            [UID] = "uid",
                            [CONTROL] = "userAccountControl",
                            [EXPIRES] = "accountExpires",
-                           [LOCK] = "nsAccountLock"},
+                           [LOCK] = "nsAccountLock",
+                           [LOCKED_SINCE] = "pwdAccountLockedTime"},
             .max = 1,
             .found = take_user,
             .arg = s},
@@ -280,6 +286,43 @@ static int find_user(struct directory *d, const char *login,
     }
     buf_free(&filter);
     return rc;
+}
+
+static void take_nothing(void *arg, const char *dn, const char *const *values)
+{
+    (void)arg;
+    (void)dn;
+    (void)values;
+}
+
+/* Policies and the audit log know a person by name, which need not be the login
+ * that was typed. So nobody else may have that name. */
+static int check_name(struct directory *d, const char *login, const char *name,
+                      struct err *err)
+{
+    struct buf filter = {0};
+    int rc;
+
+    if (text_ieq(login, name)) {
+        return 0;
+    }
+    buf_str(&filter, "(|");
+    put_test(&filter, "sAMAccountName", name);
+    put_test(&filter, "uid", name);
+    buf_str(&filter, ")");
+    rc = ldap_link_search(
+        d->link,
+        &(struct ldap_link_search){
+            .base = record_row_text(d->provider, PROVIDER_BASE),
+            .filter = (const char *)filter.data,
+            .max = 1,
+            .found = take_nothing},
+        err);
+    buf_free(&filter);
+    return rc == ERR_LIMIT
+               ? err_set(err, ERR_NOT_FOUND,
+                         "more than one entry has the name %.128s", name)
+               : rc;
 }
 
 /* ---- groups ---- */
@@ -409,6 +452,9 @@ int directory_find(struct directory *d, const char *login, const char *password,
     *out = (struct directory_person){.dn = NULL};
     ldap_link_renew(d->link);
     rc = find_user(d, login, &user, err);
+    if (rc == 0) {
+        rc = check_name(d, login, out->name, err);
+    }
     if (rc == 0 && password != NULL) {
         rc = ldap_link_bind(d->link, out->entry, password, err);
         if (rc == 0) {

@@ -189,6 +189,18 @@ def test_bad_settings_are_refused(store, raw, office, tmp_path):
     assert refusal(by_password(raw, "ann"))[0] == "IDPCommunicationError"
 
 
+def test_two_people_cannot_share_a_name(store, raw, office):
+    entries = [f"cn=double{i},ou=people,{BASE}" for i in range(2)]
+    office.add(person("double", entries[0]))
+    office.replace(entries[0], "title", "first")
+    rule(store, entries[0], "readonly", "--user")
+    store.cli("provider", "set", "office", "--user-filter", "(title=%s)")
+    assert b"readonly" in store.cli("provider", "test", "office", "--user", "first").stdout
+    office.add(person("double", entries[1]))
+    refused = store.cli("provider", "test", "office", "--user", "first", check=False)
+    assert b"more than one entry has the name double" in refused.stdout + refused.stderr
+
+
 def test_sessions_end_when_the_directory_drops_a_person(store, raw, office):
     names = ["deleted", "moved", "disabled", "expired", "filtered", "replaced", "stays"]
     office.add(*map(person, names), group("staff", *map(person_dn, names)))
