@@ -494,6 +494,15 @@ void admin_user_remove(struct request *r)
         return;
     }
     rc = identities_find_user(r, name, row, &err);
+    /* Removing the account ann twice must not remove the user /ann. */
+    if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL) {
+        rc = err_set(&err, ERR_NOT_FOUND,
+                     "%s: there is no such account; to remove the user of "
+                     "root's account, name it %s",
+                     name, row);
+    } else if (rc == 0 && provider_is_internal(row)) {
+        rc = err_set(&err, ERR_NOT_FOUND, "%s: there is no such user", name);
+    }
     if (rc == 0) {
         command_user_remove(&r->command, row);
     }
@@ -538,6 +547,18 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
     return user_keys_add(r, user, a->access_key, a->secret_key, key, err);
 }
 
+static uint64_t lifetime_of(const struct user_key *key)
+{
+    uint64_t end_ms = key->terms.expires_ms, made_ms = key->row.created_ms;
+
+    if (key->terms.lifetime_ms != 0) {
+        return key->terms.lifetime_ms;
+    }
+    return end_ms == 0        ? KEY_ENDLESS_MS
+           : end_ms > made_ms ? end_ms - made_ms
+                              : 1;
+}
+
 /* The new key comes first, so that one of the two is valid at all times. It has
  * the terms of the old one, and the same lifetime. */
 static int rotate_key(struct request *r, const struct asked *a,
@@ -558,10 +579,11 @@ static int rotate_key(struct request *r, const struct asked *a,
     if (rc == 0) {
         rc = key_terms_read(old->row.terms, &key->terms, err);
     }
-    if (rc == 0 && *old_ms > old->row.created_ms) {
-        key->terms.expires_ms = r->time_ms + (*old_ms - old->row.created_ms);
-    }
     if (rc == 0) {
+        uint64_t ms = lifetime_of(old);
+        old->terms.lifetime_ms = ms;
+        key->terms.lifetime_ms = 0;
+        key->terms.expires_ms = ms < KEY_ENDLESS_MS ? r->time_ms + ms : 0;
         rc = add_key(r, a, old->row.user, key, err);
     }
     if (rc != 0 || key_has_expired(*old_ms, end_ms)) {

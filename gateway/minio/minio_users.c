@@ -162,8 +162,13 @@ int minio_add_user(struct minio_call *c, struct err *err)
     }
     has_key = rc == ERR_EXISTS && user_keys_get(c->r, name, &key, NULL) == 0 &&
               strcmp(key.row.user, row) == 0;
-    if (has_key) {
+    if (has_key) { /* it may have been rotated or disabled */
+        key.terms.expires_ms = key.terms.lifetime_ms = 0;
+        key.terms.disabled = false;
         rc = user_keys_change(c->r, &key, secret, err);
+    }
+    if (rc == 0 && has_key) {
+        rc = user_keys_activate(c->r, &key, err);
     }
     if (rc == 0) {
         rc = put_user(c, row, disabled, err);

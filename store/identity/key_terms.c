@@ -34,6 +34,9 @@ static bool read_member(const struct json_node *m, struct key_terms *t)
         t->disabled = true;
         return m->kind == JSON_TRUE;
     }
+    if (strcmp(m->name, "lifetime_ms") == 0) {
+        return m->kind == JSON_NUMBER && text_u64(m->text, &t->lifetime_ms);
+    }
     return strcmp(m->name, "expires_ms") == 0 && m->kind == JSON_NUMBER &&
            text_u64(m->text, &t->expires_ms);
 }
@@ -80,6 +83,9 @@ void key_terms_write(const struct key_terms *t, struct buf *out)
     write_text(&members, "original", t->original);
     if (t->expires_ms != 0) {
         put_json_u64(&members, "expires_ms", t->expires_ms, false);
+    }
+    if (t->lifetime_ms != 0) {
+        put_json_u64(&members, "lifetime_ms", t->lifetime_ms, false);
     }
     if (t->disabled) {
         put_json_bool(&members, "disabled", true, false);

@@ -6,9 +6,10 @@
  *     policy        an IAM policy, as text. The key may do only what both this
  *                   policy and the key's user allow.
  *     expires_ms    the time from which the key is no longer valid
- *     disabled      true while the key is not valid
- *     name, description   labels, which have no effect
- *     original      the policy as a client of MinIO's admin API wrote it
+ *     lifetime_ms   of a rotated key: how long it was meant to last, or 2^53
+ * for no end. A second rotation needs that. disabled      true while the key is
+ * not valid name, description   labels, which have no effect original      the
+ * policy as a client of MinIO's admin API wrote it
  *
  * An unknown member makes the terms unreadable and the key invalid, because it
  * might restrict the key.
@@ -24,9 +25,12 @@
 struct buf;
 struct err;
 
+#define KEY_ENDLESS_MS ((uint64_t)1 << 53)
+
 struct key_terms {
     char *policy, *name, *description, *original; /* NULL: none */
     uint64_t expires_ms;                          /* 0: never */
+    uint64_t lifetime_ms;                         /* 0: it was never rotated */
     bool disabled;
 };
 

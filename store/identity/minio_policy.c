@@ -118,14 +118,23 @@ struct rewriting {
     bool dropped;     /* an allowed action was left out */
 };
 
-static size_t admin_actions(const struct json_node *actions, const char **out)
+/* A Deny keeps Godwit's own actions of administration too, or a user could use
+ * them to take the Deny away. */
+static size_t admin_actions(const struct json_node *actions, bool denies,
+                            const char **out)
 {
+    static const char *const all[] = {"admin:*", "godwit:*", "iam:*", "sts:*"};
     size_t count = 0;
 
+    _Static_assert(sizeof all / sizeof all[0] <= COVERS + 1, "room in @out");
     for (const struct json_node *a = first_of(actions); a != NULL;
          a = next_of(actions, a)) {
-        if (strncasecmp(a->text, "admin:", 6) == 0) {
-            out[count++] = a->text;
+        for (size_t i = 0; i < (denies ? sizeof all / sizeof all[0] : 1); i++) {
+            if (matches(all[i], a->text)) {
+                out[count++] = a->text;
+            } else if (denies && strcmp(a->text, "*") == 0) {
+                out[count++] = all[i];
+            }
         }
     }
     return count;
@@ -179,7 +188,10 @@ static int put_statement(struct rewriting *w, const struct json_node *s,
     kept = mem_calloc((actions->count + 1) * (COVERS + 1), sizeof *kept);
     put_with(&w->text, s, kept, s3_actions(actions, kept, &left_out), false);
     if (w->keeps_admin) {
-        put_with(&w->text, s, kept, admin_actions(actions, kept), true);
+        put_with(
+            &w->text, s, kept,
+            admin_actions(actions, strcmp(effect->text, "Deny") == 0, kept),
+            true);
     }
     w->dropped = w->dropped || (left_out && strcmp(effect->text, "Allow") == 0);
     free(kept);

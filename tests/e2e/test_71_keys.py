@@ -234,7 +234,7 @@ def test_a_key_rotates_under_load_and_then_ends(store, root, user):
         keys.append(new)
         eventually(lambda: answers[-1][0] is new)
         before, after = listed(root, old), listed(root, new)
-        root.make(rotate=old.access, old_for="1s")
+        again = listed(root, root.make(rotate=old.access, old_for="1s"))
         eventually(lambda: old.put("a") == UNKNOWN)  # with no change to the catalogue
     finally:
         stop.set()
@@ -243,7 +243,7 @@ def test_a_key_rotates_under_load_and_then_ends(store, root, user):
     assert write("a") == {UNKNOWN} and listed(root, old)["state"] == "expired"
     day = 86400 * 1000
     assert before["expires_ms"] - after["created_ms"] == 7 * day
-    assert after["expires_ms"] - after["created_ms"] == 90 * day
+    assert [key["expires_ms"] - key["created_ms"] for key in (after, again)] == [90 * day] * 2
     assert new.client("sts").get_caller_identity()["Arn"] == who
     assert code(new.s3.list_buckets) == DENIED
 

@@ -159,6 +159,19 @@ def test_a_policy_reads_back_as_written_and_keeps_minios_meaning(store, root):
         404, "XMinioAdminNoSuchPolicy")
 
 
+def test_a_deny_of_everything_binds_an_administrator(store, root):
+    root("PUT", "add-canned-policy",
+         policy({"Effect": "Deny", "Action": "*", "Resource": "*"}), name="locked")
+    max_ = add_user(store, root, "max", "consoleAdmin")
+    assert max_.s3.request("GET", path="/-/users").status == 200
+    root("PUT", "set-user-or-group-policy", policyName="consoleAdmin,locked",
+         userOrGroup="max", isGroup="false")
+    assert max_.s3.request("GET", path="/-/users").status == 403
+    assert max_.refusal("GET", "groups") == DENIED
+    root("DELETE", "remove-user", accessKey="max")
+    root("DELETE", "remove-canned-policy", name="locked")
+
+
 def test_a_user_manages_only_its_own_service_accounts(store, root):
     joe, kim = add_user(store, root, "joe", "readwrite"), add_user(store, root, "kim")
     made = joe("PUT", "add-service-account", {
