@@ -205,7 +205,7 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
     gateway.settings["policy"] = {"version": 11, "document": "{}",
                                   "signature": "?"}
     assert told(device, gateway) == (
-        5, "policy 11 refused: signature: not one in base64")
+        5, "policy 11 refused: signature: not valid base64")
     assert open(os.path.join(device.data, "policy.json"), "rb").read() == kept
     device.stop()
     device.start()
