@@ -438,6 +438,25 @@ static void print_version(const char *name, const char *json)
            (unsigned long long)json_u64(json, "version"));
 }
 
+/* Prints a line for each device with --all, and their number for a group. */
+static void print_changed(const struct edge_options *o, const char *json)
+{
+    size_t count = 0;
+
+    for (const char *d = json_item(json, "devices", 0); d != NULL;
+         d = json_next(d)) {
+        if (o->all) {
+            char *name = json_text(d, "name");
+            print_version(name, d);
+            free(name);
+        }
+        count++;
+    }
+    if (!o->all) {
+        printf("%s: devices with a new policy: %zu\n", o->group, count);
+    }
+}
+
 /* Sets the policy of @device; if that is NULL, of --group or of all devices. */
 static int tell_policy(const struct edge_options *o, const char *device,
                        const char *policy, size_t len, struct err *err)
@@ -462,16 +481,8 @@ static int tell_policy(const struct edge_options *o, const char *device,
     text = (const char *)json.data;
     if (rc == 0 && device != NULL) {
         print_version(device, text);
-    } else if (rc == 0 && o->all) {
-        for (const char *d = json_item(text, "devices", 0); d != NULL;
-             d = json_next(d)) {
-            char *name = json_text(d, "name");
-            print_version(name, d);
-            free(name);
-        }
     } else if (rc == 0) {
-        printf("%s: devices with a new policy: %zu\n", o->group,
-               json_count(text, "devices"));
+        print_changed(o, text);
     }
     buf_free(&json);
     return rc;
