@@ -94,7 +94,7 @@ void tail_places_settle(const char *data, uint64_t coming_id)
         /* The names of sources have no dot; temporary files do. */
         if (strchr(e->d_name, '.') == NULL &&
             read_place(data, e->d_name, coming_id, &place)) {
-            tail_place_save(data, e->d_name, &place, 0, NULL);
+            tail_place_save(data, e->d_name, &place, 0, &place);
         }
     }
     if (dir != NULL) {

@@ -152,8 +152,9 @@ static int take_census(struct store *store, bool local, struct census *c,
 
     for (size_t count = PAGE; count == PAGE;) {
         struct meta_device *list = NULL;
-        int rc = (local ? meta_devices_local : meta_devices)(
-            store->meta, after, PAGE, &list, &count, err);
+        struct meta *m = store->meta;
+        int rc = local ? meta_devices_local(m, after, PAGE, &list, &count, err)
+                       : meta_devices(m, after, PAGE, &list, &count, err);
         if (rc != 0) {
             return rc;
         }
