@@ -333,7 +333,7 @@ int cli_target(const char *s, bool scheme, struct cli_target *out,
                        s, BUCKET_MAX);
     }
     if (len == 0 && *p != '\0') {
-        return err_set(err, ERR_BAD_INPUT, "%s: names no bucket", s);
+        return err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing", s);
     }
     if (p[len] == '/' && strlen(p + len + 1) > S3_CLIENT_KEY_MAX) {
         return err_set(err, ERR_BAD_INPUT, "a key is at most %d bytes",

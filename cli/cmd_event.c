@@ -90,7 +90,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     int rc = 0;
 
     if (o->url == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--url is needed");
+        return err_set(err, ERR_BAD_INPUT, "--url is required");
     }
     if (o->secret_file != NULL) {
         rc = text_file_value(o->secret_file, SECRET_FILE_MAX, &secret, err);

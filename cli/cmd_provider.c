@@ -45,8 +45,9 @@ static const struct config_row table[] = {
          "The issuer's key set, if it cannot be found through the issuer."),
     TEXT("policy-claim", policy_claim, "CLAIM",
          "Also give the policies that this claim names."),
-    TEXT("scopes", scopes, "TEXT",
-         "What the console asks for. Default: \"openid profile email\"."),
+    TEXT(
+        "scopes", scopes, "TEXT",
+        "Scopes that the console requests. Default: \"openid profile email\"."),
     FLAG("console", console,
          "Show a button in the console. New providers have one unless "
          "--no-console or --jwks is given."),
@@ -60,7 +61,7 @@ static const struct config_row table[] = {
          "Finds a person; %s is the login name. Default: by uid, "
          "sAMAccountName or userPrincipalName."),
     TEXT("group-base", group_base, "DN", "Where to search for groups instead."),
-    FLAG("nested", nested, "Count the groups that a person's groups are in."),
+    FLAG("nested", nested, "Also count nested groups."),
     CLI_ROW(
         struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
         "TIME",

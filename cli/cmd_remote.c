@@ -41,8 +41,8 @@ static const struct config_row table[] = {
             "add: the users whose buckets may be linked to it, separated by "
             "commas, or *. Default: root."),
     CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-            "add: the differences that you accept; add lists them when this is "
-            "missing."),
+            "add: the differences between the stores that you accept. Without "
+            "this option, add lists them."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),

@@ -18,10 +18,10 @@
 struct buf;
 struct err;
 
-#define JWS_KEY 32      /* as crypto/sign.h: private and public */
+#define JWS_KEY 32      /* size of a private or public key */
 #define JWS_KEY_TEXT 44 /* base64url, with its NUL */
 
-/* Append the token; no line end. */
+/* Appends the signed token, without a newline. */
 void jws_sign(const uint8_t seed[JWS_KEY], const void *payload, size_t len,
               struct buf *out);
 /* Verifies a token, appends its payload, and returns the key that signed it.

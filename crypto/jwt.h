@@ -1,7 +1,7 @@
 /* jwt.h: verifies tokens that other parties have signed.
  *
- * JSON Web Signature, compact, by RS256 (RSA of 2,048 to 8,192 bits) or ES256
- * (P-256). What the JSON says is for the caller.
+ * It supports compact JSON Web Signatures with RS256 (RSA of 2,048 to 8,192
+ * bits) or ES256 (P-256). The caller interprets the JSON.
  *
  * Source: RFC 7515 (JWS), RFC 7518 (algorithms), RFC 7519 (JWT).
  * Threads: any; a key is never changed once made.
@@ -20,7 +20,7 @@ struct jwt_key;
 enum jwt_algorithm { JWT_RS256, JWT_ES256 };
 
 struct jwt {
-    struct buf header, payload; /* JSON, each with a NUL behind */
+    struct buf header, payload; /* JSON, each followed by a NUL */
     struct buf signature;
     const char *text; /* the token; borrowed */
     size_t signed_len;

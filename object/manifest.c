@@ -75,7 +75,7 @@ static const char *judge(const struct manifest *m, uint8_t version,
     }
     if (m->policy.k < 1 || m->policy.k > GEOMETRY_K_MAX ||
         m->policy.m > GEOMETRY_M_MAX) {
-        return "k or m is out of bounds";
+        return "k or m is out of range";
     }
     if (!ec_policy_is_valid(m->policy)) {
         return "the local groups do not fit k and m";
@@ -84,13 +84,13 @@ static const char *judge(const struct manifest *m, uint8_t version,
     if (m->count < 1 || m->count > MANIFEST_CHUNKS_MAX ||
         (version == VERSION_SLICE && m->count != 1) ||
         (plain ? r->left != least : r->left < least)) {
-        return "the count of chunks does not fit the length";
+        return "the count of chunks does not match its length";
     }
     if ((m->id_lo & MANIFEST_CHUNK_LO_MASK) != 0) {
-        return "the chunk id does not start a run";
+        return "the chunk id is not the first of a run";
     }
     if (!plain && (m->shift < PACK_SHIFT_MIN || m->shift > PACK_SHIFT_MAX)) {
-        return "the size of blocks is out of bounds";
+        return "the block size is out of range";
     }
     return NULL;
 }
@@ -107,14 +107,14 @@ static const char *decode_blocks(struct manifest *m, uint32_t chunk,
     c->plain = get_u32(r);
     c->block = m->block_count;
     if (!wire_ok(r) || c->plain > GEOMETRY_CHUNK_MAX) {
-        return "the plain bytes of a chunk are out of bounds";
+        return "a chunk's uncompressed size is out of range";
     }
     if (c->plain == 0) {
         return NULL;
     }
     count = pack_blocks(c->plain, m->shift);
     if (r->left / 4 < count) {
-        return "the blocks of a chunk are cut off";
+        return "a chunk's list of blocks is truncated";
     }
     for (uint32_t i = 0; i < count; i++) {
         m->blocks[m->block_count++] = get_u32(r);
@@ -132,7 +132,7 @@ static const char *decode_chunk(struct manifest *m, uint32_t chunk,
     c->bytes = get_u32(r);
     c->crc64 = get_u64(r);
     if (c->bytes < 1 || c->bytes > GEOMETRY_CHUNK_MAX) {
-        return "its bytes are out of bounds";
+        return "its size is out of range";
     }
     return m->shift > 0 ? decode_blocks(m, chunk, r) : NULL;
 }
@@ -148,12 +148,13 @@ static int decode_chunks(struct manifest *m, struct wire_reader *r,
         const char *why = decode_chunk(m, i, r);
         if (why != NULL || !wire_ok(r)) {
             return err_set(err, ERR_CORRUPT, "manifest: chunk %u: %s", i,
-                           why != NULL ? why : "it is cut off");
+                           why != NULL ? why : "it is truncated");
         }
     }
     if (r->left > 0 || (m->shift > 0 && m->block_count == 0)) {
-        return err_set(err, ERR_CORRUPT,
-                       "manifest: the count of chunks does not fit the length");
+        return err_set(
+            err, ERR_CORRUPT,
+            "manifest: the count of chunks does not match its length");
     }
     return 0;
 }
@@ -199,8 +200,9 @@ int manifest_decode(const void *p, size_t len, struct manifest *out,
     }
     rc = decode_chunks(&m, &r, err);
     if (rc == 0 && version == VERSION_SLICE && !slice_fits(&m)) {
-        rc = err_set(err, ERR_CORRUPT,
-                     "manifest: the slice is not in the chunk");
+        rc = err_set(
+            err, ERR_CORRUPT,
+            "manifest: the object's slice lies outside the shared chunk");
     }
     if (rc != 0) {
         manifest_free(&m);

@@ -213,7 +213,7 @@ static int copy_page(struct object_store *s, unsigned slot, uint16_t from,
             object_pace(s, bytes, go_on, arg);
         }
         if (rc == 0 && !go_on(arg, bytes)) {
-            rc = err_set(err, ERR_CLOSED, "the move was given up");
+            rc = err_set(err, ERR_CLOSED, "the move was cancelled");
         }
     }
     return rc;

@@ -134,8 +134,8 @@ struct object_put *object_put_open_as(struct object_store *s,
     p->how = *how;
     if (range->realm != how->realm) {
         p->status = err_set(&p->err, ERR_UNAVAILABLE,
-                            "the layout has no groups in the zones that the "
-                            "bucket keeps to, or they have not come yet");
+                            "this server knows no placement groups in the "
+                            "bucket's allowed zones yet");
     }
     p->manifest.policy = range->policy;
     p->manifest.group = choose_group(s, range);
@@ -507,7 +507,7 @@ static int explain(struct chunk_write *w, unsigned quorum, struct err *err)
         buf_printf(&why, "%s%s%.*s", why.len > 0 ? "; " : "",
                    text != NULL && text_starts(text, "drive ") ? "" : name,
                    rc == ERR_FULL ? ERR_TEXT_SIZE : 60,
-                   text != NULL ? text : "came too late");
+                   text != NULL ? text : "answered too late");
         if (rc == ERR_FULL) {
             break; /* whole, with the folder: the others say the same */
         }

@@ -461,8 +461,8 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
         return err_set(err, rc, "the %d readable shards are not sufficient: %s",
                        count, why);
     }
-    return err_set(err, rc, "%d of %u shards needed can be read: %s", count,
-                   r->shape.pieces, why);
+    return err_set(err, rc, "only %d of the %u required shards can be read: %s",
+                   count, r->shape.pieces, why);
 }
 
 /* Ask and wait until nothing is bad any more or enough is at hand to decode:

@@ -214,7 +214,9 @@ int object_store_set_groups(struct object_store *s,
         return rc;
     }
     if (!follows(old, now)) {
-        rc = err_set(err, ERR_BAD_INPUT, "%u placement groups do not follow %u",
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "a layout of %u placement groups does not extend the "
+                     "current one of %u",
                      count, old->count);
         free(now);
         return rc;

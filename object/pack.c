@@ -113,21 +113,21 @@ const char *pack_judge(const struct pack_shape *shape, uint32_t stored)
     uint32_t count, sum = 0;
 
     if (shape->shift < PACK_SHIFT_MIN || shape->shift > PACK_SHIFT_MAX) {
-        return "the size of its blocks is out of bounds";
+        return "its block size is out of range";
     }
     if (shape->plain_bytes > GEOMETRY_CHUNK_MAX ||
         stored >= shape->plain_bytes) {
-        return "its plain bytes are out of bounds";
+        return "its uncompressed size is out of range";
     }
     count = pack_blocks(shape->plain_bytes, shape->shift);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t most = block_bytes(shape->plain_bytes, shape->shift, i);
         if (shape->blocks[i] < 1 || shape->blocks[i] > most) {
-            return "the bytes of a block are out of bounds";
+            return "a block's size is out of range";
         }
         sum += shape->blocks[i];
     }
-    return sum != stored ? "its blocks do not add up" : NULL;
+    return sum != stored ? "its block sizes do not add up" : NULL;
 }
 
 /* ---- packing ---- */
@@ -227,12 +227,12 @@ static int unpack(struct packer *k, const uint8_t *stored, uint32_t bytes,
     }
     n = ZSTD_decompressDCtx(k->d, out, plain, stored, bytes);
     if (ZSTD_isError(n)) {
-        return err_set(err, ERR_CORRUPT, "a packed block is damaged: %s",
+        return err_set(err, ERR_CORRUPT, "a compressed block is damaged: %s",
                        ZSTD_getErrorName(n));
     }
     if (n != plain) {
         return err_set(err, ERR_CORRUPT,
-                       "a packed block gives %zu bytes instead of %u", n,
+                       "a block decompresses to %zu bytes instead of %u", n,
                        plain);
     }
     return 0;

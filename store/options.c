@@ -264,9 +264,9 @@ int options_check(const struct server_options *o, struct err *err)
                        o->tls);
     }
     if (is_auto(o) && o->tls_cert != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "tls: auto makes a certificate of its own: give "
-                       "tls-cert and tls-key, or this");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "tls: auto cannot be combined with tls-cert and tls-key");
     }
     if (!is_auto(o) && o->tls_name.count > 0) {
         return err_set(err, ERR_BAD_INPUT, "tls-name: requires --tls auto");

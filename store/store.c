@@ -114,7 +114,7 @@ static void *opener_main(void *arg)
             return NULL; /* told to stop before it served */
         }
         if (rc != 0) {
-            log_errf(LOG_ERROR, "this server ends", "%s", err.text);
+            log_errf(LOG_ERROR, "this server is stopping", "%s", err.text);
             _exit(EXIT_FAILURE);
         }
         open_for_requests(store);

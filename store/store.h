@@ -6,7 +6,8 @@
  *
  *     store_new -> store_open -> store_begin -> store_leave -> store_end
  *
- * Threads: written at start and stop, by one thread; read by all between.
+ * Threads: one thread writes the struct at startup and shutdown; in between,
+ * any may read it.
  */
 #ifndef GODWIT_STORE_STORE_H
 #define GODWIT_STORE_STORE_H
@@ -49,16 +50,16 @@ struct store {
     uint8_t cluster_id[16];
     unsigned partitions; /* of the catalogue */
     int lock_fd;
-    bool look_only; /* by store_open_stopped */
+    bool look_only; /* set by store_open_stopped */
     uint32_t roles; /* of enum cluster_role */
     struct ec_policy policy;
     uint64_t start_ms;
     atomic_bool ready;
-    atomic_bool leaving;     /* it serves, and wants no new connections */
+    atomic_bool leaving; /* shutting down: serving, but closing connections */
     struct cluster *cluster; /* NULL: alone */
     struct workers *cluster_workers;
-    /* In a cluster all below the catalogue is opened by a thread of its own,
-     * when a majority is there. */
+    /* In a cluster, this thread opens the objects once the catalogue has a
+     * majority. */
     pthread_t opener;
     pthread_mutex_t opener_mutex; /* guards stopping */
     pthread_cond_t opener_cond;
@@ -83,7 +84,7 @@ struct store {
     struct eraser *eraser;
     struct event_sender *events;
     struct recode *recode;
-    atomic_ullong told_ms; /* of timekeeper.c: when the catalogue last was */
+    atomic_ullong told_ms; /* when timekeeper.c last reported the time */
 };
 
 struct store *store_new(const struct server_options *options);

@@ -99,7 +99,7 @@ static int set_up_tls(amqp_socket_t *socket, const struct broker_target *t,
     if (cert != NULL &&
         amqp_ssl_socket_set_key(socket, cert, t->url.options[BROKER_KEY]) !=
             AMQP_STATUS_OK) {
-        return err_set(err, ERR_BAD_INPUT, "cert and key: they are not a pair");
+        return err_set(err, ERR_BAD_INPUT, "cert and key: they do not match");
     }
     return 0;
 }

@@ -188,8 +188,9 @@ static bool number(struct request *r, const char *name, uint64_t min,
 
     if (text != NULL &&
         (!text_u64(text, out) || *out < min || *out > INT64_MAX)) {
-        reply_error(r, S3_InvalidArgument, "%s is not a number from %llu on",
-                    name, (unsigned long long)min);
+        reply_error(r, S3_InvalidArgument,
+                    "%s must be a number of at least %llu", name,
+                    (unsigned long long)min);
         return false;
     }
     return true;

@@ -456,7 +456,8 @@ void iam_post(struct request *r)
             c.found = (struct meta_user){.policy = NULL};
         }
         if (rc == ERR_PRECONDITION) {
-            reply_error(r, S3_SlowDown, "the user keeps changing");
+            reply_error(r, S3_SlowDown,
+                        "the user was changed concurrently; try again");
         }
     }
     query_form_free(&c.form);

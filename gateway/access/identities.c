@@ -82,7 +82,7 @@ int identities_create(struct request *r, const struct iam_sort *kind,
         rc = identities_propose_name(r, err);
     }
     if (rc == ERR_EXISTS) {
-        err_set(err, rc, "%s: a %s has this name already, in any case",
+        err_set(err, rc, "%s: a %s already has this name, ignoring case",
                 short_name(kind, row), kind->type);
     }
     buf_free(&text);

@@ -226,7 +226,8 @@ static bool take_headers(struct request *r)
         }
         if (request_header_bad(q->name, q->value) != NULL) {
             reply_error(r, S3_InvalidArgument,
-                        "the parameter %.64s cannot be a header", q->name);
+                        "the parameter %.64s is not valid as a header",
+                        q->name);
             return false;
         }
         if (r->header_count == REQUEST_HEADERS_MAX) {
@@ -371,9 +372,10 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
         return false;
     }
     if (resource != NULL) {
-        reply_error(r, S3_SignatureDoesNotMatch,
-                    "version 2 does not sign %s: it needs AWS4-HMAC-SHA256",
-                    resource);
+        reply_error(
+            r, S3_SignatureDoesNotMatch,
+            "signature version 2 does not sign %s: use AWS4-HMAC-SHA256",
+            resource);
         return false;
     }
     status = sigv2_verify(s, &auth, r->by_host ? r->bucket : NULL, secret,

@@ -517,6 +517,7 @@ void s3_put_object_acl(struct request *r)
         rc = try_object_acl(r, which);
     }
     if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_SlowDown, "the object keeps changing");
+        reply_error(r, S3_SlowDown,
+                    "the object was changed concurrently; try again");
     }
 }

@@ -49,7 +49,7 @@ int user_keys_check(struct request *r, const char *access_key,
 
     if ((access_key[0] != '\0') != (secret_key[0] != '\0')) {
         return err_set(err, ERR_BAD_INPUT,
-                       "access key and secret key go together");
+                       "access key and secret key must be given together");
     }
     if (access_key[0] == '\0') {
         return 0;
@@ -63,7 +63,7 @@ int user_keys_check(struct request *r, const char *access_key,
     if (session_key_is(access_key)) {
         return err_set(err, ERR_BAD_INPUT,
                        "access key: " SESSION_KEY_PREFIX
-                       "... are of temporary credentials");
+                       "... are reserved for temporary credentials");
     }
     if (check_secret(secret_key, err) != 0) {
         return ERR_BAD_INPUT;

@@ -45,10 +45,10 @@ bool admin_propose(struct request *r, const char *what)
         case 0:
             return true;
         case ERR_EXISTS:
-            reply_error(r, S3_PreconditionFailed, "%s: is there already", what);
+            reply_error(r, S3_PreconditionFailed, "%s: already exists", what);
             break;
         case ERR_NOT_FOUND:
-            reply_error(r, S3_NotFound, "%s: there is none", what);
+            reply_error(r, S3_NotFound, "%s: does not exist", what);
             break;
         case ERR_PRECONDITION:
             reply_error(r, S3_PreconditionFailed, "%s: still owns buckets",

@@ -84,7 +84,7 @@ static void create_group(struct request *r, const char *name)
 
     if (rc == ERR_EXISTS) {
         reply_error(r, S3_PreconditionFailed,
-                    "%s: is there already, in any case", name);
+                    "%s: already exists, ignoring case", name);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
     } else {
@@ -101,9 +101,10 @@ static bool named(struct request *r, const char **name)
         return false;
     }
     if (*name == NULL || !admin_is_user_name(*name)) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: of a group, 1 to 64 letters, digits and any of "
-                    "+=,.@_-$");
+        reply_error(
+            r, S3_InvalidArgument,
+            "name: a group's name must have 1 to 64 letters, digits and any of "
+            "+=,.@_-$");
         return false;
     }
     return true;

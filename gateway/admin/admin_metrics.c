@@ -87,11 +87,10 @@ static void register_process(struct store *store)
                       "Processor time of the server, user and system.",
                       process_cpu_seconds, store);
     metric_gauge_fn("process_resident_memory_bytes", NULL,
-                    "Memory of the server that is resident.", process_rss_bytes,
-                    store);
+                    "Resident memory of the server.", process_rss_bytes, store);
     metric_counter_fn("godwit_written_bytes_total", NULL,
-                      "Bytes that the server gave to its disks, of whatever "
-                      "kind: objects, catalogue, logs.",
+                      "Bytes that the server wrote to disks, including "
+                      "objects, catalogue and logs.",
                       process_written_bytes, store);
     metric_counter_fn("godwit_peers_sent_bytes_total", NULL,
                       "Bytes sent to other servers of the cluster, before TLS.",
@@ -126,7 +125,8 @@ static double drive_value(void *arg)
 #define DRIVE_TABLE(X)                                                         \
     X(up, metric_gauge_fn, "1 when the drive is up, else 0.",                  \
       s->state == DRIVE_UP)                                                    \
-    X(full, metric_gauge_fn, "1 when the drive takes no more shards, else 0.", \
+    X(full, metric_gauge_fn,                                                   \
+      "1 when the drive accepts no more shards, else 0.",                      \
       s->state == DRIVE_FULL)                                                  \
     X(shards, metric_gauge_fn, "Shards on the drive.", s->shards)              \
     X(live_bytes, metric_gauge_fn, "Bytes of shards on the drive.",            \
@@ -134,7 +134,7 @@ static double drive_value(void *arg)
     X(used_bytes, metric_gauge_fn, "Bytes of segments in use.", s->used_bytes) \
     X(free_bytes, metric_gauge_fn, "Bytes free on the drive's disk.",          \
       s->free_bytes)                                                           \
-    X(size_bytes, metric_gauge_fn, "Bytes of the drive's disk.",               \
+    X(size_bytes, metric_gauge_fn, "Size of the drive's disk in bytes.",       \
       s->size_bytes)                                                           \
     X(corrupt_blocks_total, metric_counter_fn, "Blocks found bad.",            \
       s->corrupt)                                                              \
@@ -142,10 +142,11 @@ static double drive_value(void *arg)
       s->scrubbed_bytes)                                                       \
     X(compacted_bytes_total, metric_counter_fn, "Bytes moved by compaction.",  \
       s->compacted_bytes)                                                      \
-    X(waiting, metric_gauge_fn, "Puts, gets and deletes in its queues.",       \
-      s->waiting)                                                              \
+    X(waiting, metric_gauge_fn,                                                \
+      "Puts, gets and deletes queued for the drive.", s->waiting)              \
     X(scrub_age_seconds, metric_gauge_fn,                                      \
-      "Since the last whole scrub began, or since the start.",                 \
+      "Time since the last complete scrub began, or since the server "         \
+      "started.",                                                              \
       (double)s->scrub_age_ms / 1000)
 
 #define X(name, how, help, expression)                            \
@@ -171,7 +172,7 @@ static void register_drive(struct store *store, size_t drive)
     d = mem_alloc(sizeof *d);
     *d = (struct drive_gauge){.store = store, .drive = drive};
     metric_gauge_fn("godwit_drive_removed", labels,
-                    "1 when the cluster has let go of the drive, else 0.",
+                    "1 when the drive was removed from the cluster, else 0.",
                     drive_is_removed, d);
 }
 
@@ -256,11 +257,13 @@ static void take_fleet(struct store *store, struct sample *s)
     X(chunks_written_total, metric_counter_fn, object, "Chunks written.",      \
       s->object.chunks_written)                                                \
     X(shards_missed_total, metric_counter_fn, object,                          \
-      "Shards that a write went on without.", s->object.shards_missed)         \
+      "Shards that were not stored when their write reached its quorum.",      \
+      s->object.shards_missed)                                                 \
     X(reads_degraded_total, metric_counter_fn, object,                         \
       "Reads that had to be decoded.", s->object.reads_degraded)               \
     X(reads_hedged_total, metric_counter_fn, object,                           \
-      "Reads that asked one more drive.", s->object.reads_hedged)              \
+      "Reads that asked a further drive because one was slow.",                \
+      s->object.reads_hedged)                                                  \
     X(shards_repaired_total, metric_counter_fn, object, "Shards rebuilt.",     \
       s->object.shards_repaired)                                               \
     X(repairs_waiting, metric_gauge_fn, object,                                \
@@ -269,19 +272,22 @@ static void take_fleet(struct store *store, struct sample *s)
       "Chunks that cannot be read: too many shards are gone.",                 \
       s->object.chunks_lost)                                                   \
     X(repairs_dropped_total, metric_counter_fn, object,                        \
-      "Repairs that found the queue full; the next walk finds them.",          \
+      "Repairs dropped because the queue was full; the next scan repeats "     \
+      "them.",                                                                 \
       s->object.repairs_dropped)                                               \
     X(catalogue_leader, metric_gauge_fn, meta,                                 \
-      "1 where the catalogue is led, else 0.", s->meta.leader)                 \
+      "1 when this server leads the catalogue, else 0.", s->meta.leader)       \
     X(catalogue_leader_known, metric_gauge_fn, meta,                           \
-      "1 when this server knows who leads, else 0.",                           \
+      "1 when this server knows the catalogue's leader, else 0.",              \
       s->meta.leader || s->meta.leader_server != 0)                            \
     X(catalogue_full, metric_gauge_fn, meta,                                   \
-      "1 when its disk has room for deletes only, 2 for nothing, else 0.",     \
+      "1 when the catalogue's disk has room only for deletes, 2 when it has "  \
+      "none, else 0.",                                                         \
       s->meta.room)                                                            \
     X(catalogue_term, metric_gauge_fn, meta, "Term of Raft.", s->meta.term)    \
     X(catalogue_applied_index, metric_gauge_fn, meta,                          \
-      "Last entry of the log in the database.", s->meta.applied_index)         \
+      "Index of the last log entry applied to the database.",                  \
+      s->meta.applied_index)                                                   \
     X(catalogue_commands_total, metric_counter_fn, meta, "Commands applied.",  \
       s->meta.commands)                                                        \
     X(catalogue_entries_total, metric_counter_fn, meta,                        \
@@ -297,11 +303,12 @@ static void take_fleet(struct store *store, struct sample *s)
     X(catalogue_database_bytes, metric_gauge_fn, meta,                         \
       "Size of the database.", s->meta.database_bytes)                         \
     X(catalogue_database_free_bytes, metric_gauge_fn, meta,                    \
-      "Of it, what deleted rows have left.", s->meta.database_free_bytes)      \
+      "Free space in the database, left by deleted rows.",                     \
+      s->meta.database_free_bytes)                                             \
     X(catalogue_shrinking, metric_gauge_fn, meta,                              \
-      "1 while the database gives that back, else 0.", s->meta.shrinking)      \
+      "1 while the database is shrinking, else 0.", s->meta.shrinking)         \
     X(catalogue_waiting, metric_gauge_fn, meta,                                \
-      "Changes that wait for the log.", s->meta.waiting)                       \
+      "Changes waiting to be written to the log.", s->meta.waiting)            \
     X(requests_waiting, metric_gauge_fn, workers,                              \
       "Requests that wait for a worker.", s->workers)                          \
     X(clock_wrong, metric_gauge_fn, clock,                                     \
@@ -310,27 +317,29 @@ static void take_fleet(struct store *store, struct sample *s)
     X(devices, metric_gauge_fn, fleet, "Devices that are enrolled.",           \
       s->fleet.devices)                                                        \
     X(devices_silent, metric_gauge_fn, fleet,                                  \
-      "Devices that said nothing for a day.", s->fleet.silent)                 \
+      "Devices that have not reported for a day.", s->fleet.silent)            \
     X(devices_backlog_objects, metric_gauge_fn, fleet,                         \
-      "Objects that devices said they hold.", s->fleet.backlog_objects)        \
+      "Undelivered objects, as reported by devices.",                          \
+      s->fleet.backlog_objects)                                                \
     X(devices_backlog_bytes, metric_gauge_fn, fleet,                           \
-      "Bytes that devices said they hold.", s->fleet.backlog_bytes)            \
+      "Undelivered bytes, as reported by devices.", s->fleet.backlog_bytes)    \
     X(devices_shed_objects, metric_gauge_fn, fleet,                            \
-      "Objects that devices said they gave up.", s->fleet.shed_objects)        \
+      "Objects that devices have shed, as they reported.",                     \
+      s->fleet.shed_objects)                                                   \
     X(devices_rejected_objects, metric_gauge_fn, fleet,                        \
-      "Objects that devices said they did not accept.",                        \
+      "Objects that devices have rejected, as they reported.",                 \
       s->fleet.rejected_objects)                                               \
     X(devices_damaged_objects, metric_gauge_fn, fleet,                         \
-      "Objects that devices said they lost to damage.",                        \
+      "Objects that devices have lost to damage, as they reported.",           \
       s->fleet.damaged_objects)                                                \
     X(cluster_servers, metric_gauge_fn, cluster, "Other servers.", s->servers) \
     X(cluster_servers_silent, metric_gauge_fn, cluster,                        \
       "Other servers that do not answer.", s->silent)                          \
     X(moves_left, metric_gauge_fn, cluster,                                    \
-      "Slots that are still to move; where the catalogue is led.",             \
+      "Slots that are left to move; reported by the leader.",                  \
       s->moves.moves_left)                                                     \
     X(slots_homeless, metric_gauge_fn, cluster,                                \
-      "Slots that should move and have nowhere to go.", s->moves.homeless)
+      "Slots that must move but have no drive to go to.", s->moves.homeless)
 
 #define X(name, how, from, help, expression)           \
     static double gauge_##name(const struct sample *s) \
@@ -347,9 +356,10 @@ void admin_register_metrics(struct store *store)
     metric_gauge_fn("godwit_ready", NULL, "1 when requests are served, else 0.",
                     is_ready, store);
     metric_gauge_fn("godwit_pool_used_bytes", NULL,
-                    "Bytes of bodies in flight.", pool_used_bytes, store);
+                    "Memory in use for object data in transit.",
+                    pool_used_bytes, store);
     metric_gauge_fn("godwit_pool_budget_bytes", NULL,
-                    "Bytes of bodies that there is room for.",
+                    "Memory available for object data in transit (--memory).",
                     pool_budget_bytes, store);
     register_process(store);
     for (size_t i = 0; i < drives_count(store->drives); i++) {

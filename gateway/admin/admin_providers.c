@@ -105,7 +105,7 @@ static int check_name_is_free(struct request *r, const struct record_row *p,
     int rc = provider_find(r->store, provider_label(p), &other, err);
 
     if (rc == 0 && strcmp(other.stored.name, p->stored.name) != 0) {
-        rc = err_set(err, ERR_EXISTS, "there is a provider %.200s already",
+        rc = err_set(err, ERR_EXISTS, "a provider %.200s already exists",
                      provider_label(p));
     }
     record_row_free(&other);
@@ -152,7 +152,7 @@ static int add(struct request *r, const struct json_node *body, struct err *err)
     }
     if (rc == 0 && (rc = store_row(r, &p, err)) == ERR_EXISTS) {
         err_set(
-            err, rc, "there is a provider %.255s already",
+            err, rc, "a provider %.255s already exists",
             provider_is_directory(&p) ? provider_label(&p) : provider_url(&p));
     }
     record_row_free(&p);

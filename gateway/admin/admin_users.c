@@ -353,7 +353,7 @@ static int add_account(struct request *r, const struct asked *a,
                      r->time_ms);
     rc = identities_propose_name(r, err);
     return rc == ERR_EXISTS
-               ? err_set(err, rc, "%s: is there already, in any case", row)
+               ? err_set(err, rc, "%s: already exists, ignoring case", row)
                : rc;
 }
 

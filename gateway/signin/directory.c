@@ -139,7 +139,8 @@ static int bind_reader(struct directory *d, struct err *err)
 
     return rc != ERR_DENIED
                ? rc
-               : err_wrap(err, ERR_UNAVAILABLE, "it refuses Godwit's reader");
+               : err_wrap(err, ERR_UNAVAILABLE,
+                          "it refuses the bind DN or its password");
 }
 
 static void note_chains(void *arg, const char *dn, const char *const *values)

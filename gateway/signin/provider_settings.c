@@ -132,7 +132,7 @@ static int take_setting(const struct setting *s, const struct json_node *n,
     if (n->kind != JSON_STRING || strlen(n->text) > s->max ||
         (s->type == TEXT && text_has_control(n->text, strlen(n->text)))) {
         return err_set(err, ERR_BAD_INPUT,
-                       "must be a text of at most %llu bytes",
+                       "must be a string of at most %llu bytes",
                        (unsigned long long)s->max);
     }
     return put(p, s->name, n->text, err);
@@ -175,7 +175,7 @@ static int take_name(const struct json_node *n, struct record_row *p,
 {
     if (n->kind != JSON_STRING || !provider_is_name(n->text)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "must be 1 to %d small letters, digits and dashes",
+                       "must be 1 to %d lower-case letters, digits and hyphens",
                        PROVIDER_NAME_MAX);
     }
     if (record_row_has(p, PROVIDER_NAME) &&
@@ -237,7 +237,7 @@ static int take_member(const struct json_node *n, struct record_row *p,
     if (strcmp(n->name, secret_member(p)) == 0) {
         return n->kind == JSON_STRING
                    ? 0
-                   : err_set(err, ERR_BAD_INPUT, "must be a text");
+                   : err_set(err, ERR_BAD_INPUT, "must be a string");
     }
     return err_set(err, ERR_BAD_INPUT, "is not a setting of %s",
                    oidc ? "an OpenID Connect provider" : "a directory");
@@ -386,7 +386,8 @@ static int check_match(const struct record_row *p, const char *match,
 
     if (strlen(match) > PROVIDER_RULE_MAX ||
         text_has_control(match, strlen(match))) {
-        return err_set(err, ERR_BAD_INPUT, "must be a text of at most %d bytes",
+        return err_set(err, ERR_BAD_INPUT,
+                       "must be a string of at most %d bytes",
                        PROVIDER_RULE_MAX);
     }
     if (!provider_is_directory(p)) {

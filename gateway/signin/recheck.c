@@ -64,7 +64,7 @@ static int check_person(struct recheck *c, struct directory *d,
         log_line(LOG_INFO, "ending the sessions of a person", "provider",
                  provider_label(p), "subject",
                  record_row_text(person, PERSON_DN), "reason",
-                 rc == 0 ? "a rule no longer fits" : err->text, NULL);
+                 rc == 0 ? "a rule no longer matches" : err->text, NULL);
         propose(c, &command);
     }
     buf_free(&grant);

@@ -130,7 +130,7 @@ void command_group_member(struct buf *out, const char *group, const char *user,
 /* ERR_NOT_FOUND if there is no such user; ERR_EXISTS if the key is taken. */
 void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms);
-/* ERR_NOT_FOUND. */
+/* Removes an access key. Fails with ERR_NOT_FOUND. */
 void command_key_remove(struct buf *out, const char *access_key);
 /* Permanently names the root account @name, whatever access keys root has. A
  * second such command gets ERR_EXISTS. */
@@ -207,7 +207,7 @@ void command_device_key(struct buf *out, uint64_t number,
 void command_device_revoke(struct buf *out, const char *name, uint64_t time_ms);
 /* Removes the device but keeps the objects that it delivered. ERR_NOT_FOUND. */
 void command_device_remove(struct buf *out, const char *name);
-/* Replaces the device's last status report. ERR_DENIED. */
+/* Replaces the device's last status report. Fails with ERR_DENIED. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
                            size_t len, uint64_t time_ms);
 /* Tells a partition other than the first that @number is no longer valid. */
@@ -323,7 +323,7 @@ struct command_more {
 void command_add_more(struct buf *out, size_t start,
                       const struct command_more *more);
 
-/* ERR_BUCKET_EXISTS. */
+/* Creates a bucket. Fails with ERR_BUCKET_EXISTS. */
 void command_bucket_create(struct buf *out, const char *bucket,
                            const char *owner, uint64_t time_ms);
 /* ERR_NO_BUCKET, ERR_BUCKET_NOT_EMPTY (objects or uploads in progress). */
@@ -433,7 +433,7 @@ void command_object_attrs(struct buf *out, const char *bucket, const char *key,
                           uint64_t which, const void *read, size_t read_len,
                           const void *attrs, size_t attrs_len,
                           uint64_t time_ms);
-/* ERR_NO_BUCKET. */
+/* Starts a multipart upload. Fails with ERR_NO_BUCKET. */
 void command_upload_create(struct buf *out, const char *bucket, const char *key,
                            const uint8_t upload[META_UPLOAD_ID],
                            const void *attrs, size_t attrs_len,
@@ -459,7 +459,7 @@ void command_upload_complete(
     const uint8_t upload[META_UPLOAD_ID], const struct command_part *parts,
     size_t count, uint64_t part_min, const struct meta_condition *condition,
     const char *etag, const void *attrs, size_t attrs_len, uint64_t time_ms);
-/* ERR_NO_UPLOAD. */
+/* Aborts a multipart upload. Fails with ERR_NO_UPLOAD. */
 void command_upload_abort(struct buf *out, const char *bucket, const char *key,
                           const uint8_t upload[META_UPLOAD_ID],
                           uint64_t time_ms);
@@ -496,44 +496,43 @@ enum meta_drive_state {
 };
 
 /* X(name, wire value, text) */
-#define COMMAND_REGISTRY_REFUSALS(X)                                       \
-    X(NO_CLUSTER, 1, "no cluster was made here yet")                       \
-    X(CLUSTER_DIFFERS, 2, "another cluster was made here")                 \
-    X(TOKEN_UNKNOWN, 3, "the join token is not known")                     \
-    X(TOKEN_EXPIRED, 4, "the join token has expired")                      \
-    X(TOKEN_USED_UP, 5, "the join token is used up")                       \
-    X(TOKEN_EXISTS, 6, "the join token exists already")                    \
-    X(TOKENS_MAX, 7, "too many join tokens")                               \
-    X(IDENTITY_REMOVED, 8,                                                 \
-      "this server was removed; it needs a new identity to join")          \
-    X(NAME_TAKEN, 9, "another server has this name")                       \
-    X(ADDRESS_TAKEN, 10, "another server has this address")                \
-    X(SERVERS_MAX, 11, "too many servers")                                 \
-    X(ZONES_MAX, 12, "too many zones")                                     \
-    X(SERVER_UNKNOWN, 13, "there is no such server")                       \
-    X(SERVER_REMOVED, 14, "the server was removed")                        \
-    X(SERVER_HAS_DRIVES, 15, "the server has drives that are not removed") \
-    X(LAST_META, 16, "no other server keeps the catalogue")                \
-    X(NOT_A_NODE, 17, "the server has not the role of a node")             \
-    X(DRIVE_TAKEN, 18, "the drive is another server's, or was removed")    \
-    X(DRIVES_MAX, 19, "too many drives")                                   \
-    X(DRIVE_UNKNOWN, 20, "there is no such drive")                         \
-    X(DRIVE_REMOVED, 21, "the drive was removed")                          \
-    X(LAYOUT_CHANGED, 22, "the layout has changed meanwhile")              \
-    X(REGISTRY_CHANGED, 23, "servers or drives have changed meanwhile")    \
-    X(OLDER, 29,                                                           \
-      "all servers of the cluster have a newer Godwit by now: it needs "   \
+#define COMMAND_REGISTRY_REFUSALS(X)                                          \
+    X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")   \
+    X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")     \
+    X(TOKEN_UNKNOWN, 3, "the join token is not known")                        \
+    X(TOKEN_EXPIRED, 4, "the join token has expired")                         \
+    X(TOKEN_USED_UP, 5, "the join token is used up")                          \
+    X(TOKEN_EXISTS, 6, "the join token exists already")                       \
+    X(TOKENS_MAX, 7, "too many join tokens")                                  \
+    X(IDENTITY_REMOVED, 8,                                                    \
+      "this server was removed; it needs a new identity to join")             \
+    X(NAME_TAKEN, 9, "another server has this name")                          \
+    X(ADDRESS_TAKEN, 10, "another server has this address")                   \
+    X(SERVERS_MAX, 11, "too many servers")                                    \
+    X(ZONES_MAX, 12, "too many zones")                                        \
+    X(SERVER_UNKNOWN, 13, "there is no such server")                          \
+    X(SERVER_REMOVED, 14, "the server was removed")                           \
+    X(SERVER_HAS_DRIVES, 15, "the server has drives that are not removed")    \
+    X(LAST_META, 16, "no other server keeps the catalogue")                   \
+    X(NOT_A_NODE, 17, "the server does not have the role node")               \
+    X(DRIVE_TAKEN, 18, "the drive belongs to another server, or was removed") \
+    X(DRIVES_MAX, 19, "too many drives")                                      \
+    X(DRIVE_UNKNOWN, 20, "there is no such drive")                            \
+    X(DRIVE_REMOVED, 21, "the drive was removed")                             \
+    X(LAYOUT_CHANGED, 22, "the layout has changed meanwhile")                 \
+    X(REGISTRY_CHANGED, 23, "servers or drives have changed meanwhile")       \
+    X(OLDER, 29,                                                              \
+      "all servers of the cluster have a newer Godwit by now: it needs "      \
       "theirs")
 /* Refusals that bucket policies cause (meta/apply/apply_policy.c). */
-#define COMMAND_POLICY_REFUSALS(X)                                             \
-    X(UNSEALED, 24, "the bucket's policy wants it sealed otherwise")           \
-    X(WEAKER, 25, "what a policy retains by compliance, it goes on to retain") \
-    X(ELSEWHERE, 26, "the bucket's policy wants it in other zones")            \
-    X(AIMLESS, 27, "the bucket's policy wants another x-amz-meta-purpose")     \
-    X(READABLE, 28, "the bucket's policy wants the name sealed")               \
-    X(OUTSIDE, 30,                                                             \
-      "a server stands outside the zones that the policy wants all in")        \
-    X(FOREIGN, 31, "a bucket's policy wants every server in other zones")
+#define COMMAND_POLICY_REFUSALS(X)                                            \
+    X(UNSEALED, 24, "the bucket's policy requires different sealing")         \
+    X(WEAKER, 25, "a policy's compliance retention cannot be weakened")       \
+    X(ELSEWHERE, 26, "the bucket's policy requires other zones")              \
+    X(AIMLESS, 27, "the bucket's policy requires another x-amz-meta-purpose") \
+    X(READABLE, 28, "the bucket's policy requires a sealed name")             \
+    X(OUTSIDE, 30, "a server is outside the zones that the policy allows")    \
+    X(FOREIGN, 31, "a bucket's policy does not allow servers in this zone")
 #define COMMAND_REFUSAL_TABLE(X) \
     COMMAND_REGISTRY_REFUSALS(X) COMMAND_POLICY_REFUSALS(X)
 
@@ -582,7 +581,7 @@ void command_cluster_init(struct buf *out,
 void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
                           uint32_t uses, uint64_t expires_ms, const char *note,
                           uint64_t time_ms);
-/* ERR_NOT_FOUND. */
+/* Revokes a join token. Fails with ERR_NOT_FOUND. */
 void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
 /* Adds a server and answers with its id. ERR_DENIED if the token is unknown,
  * expired at @time_ms or used up, or the fingerprint is a removed server's.

@@ -556,7 +556,8 @@ int command_decode(const void *p, size_t len, struct command *out,
     unsigned version;
 
     if (len > META_COMMAND_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "command: %zu bytes, at most %d",
+        return err_set(err, ERR_BAD_INPUT,
+                       "command: has %zu bytes, but at most %d are allowed",
                        len, META_COMMAND_MAX);
     }
     wire_init(&d.r, p, len);

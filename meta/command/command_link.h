@@ -81,7 +81,8 @@ struct command_remote {
 /* Creates or changes a remote. Fails with ERR_LIMIT if there are too many. */
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms);
-/* Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if a bucket is linked to it. */
+/* Removes a remote. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if a
+ * bucket is linked to it. */
 void command_remote_remove(struct buf *out, const char *name);
 
 /* The result of trying to replicate an owed row. @number is the row's number

@@ -134,8 +134,8 @@ static enum s3_error take_arn(const char *arn, struct s3_replication *out,
         strlen(remote) > META_REMOTE_NAME_MAX ||
         !s3_bucket_name_valid(bucket, &why)) {
         err_set(err, ERR_BAD_INPUT,
-                "Destination: arn:aws:s3:REMOTE::BUCKET is needed, with a "
-                "remote of godwit remote ls: %.200s",
+                "Destination: expected arn:aws:s3:REMOTE::BUCKET, with a "
+                "remote from godwit remote ls: %.200s",
                 arn);
         e = S3_InvalidArgument;
     } else if (out->remote[0] != '\0' && (strcmp(out->remote, remote) != 0 ||

@@ -1,12 +1,13 @@
 /* s3_replication.h: which objects of a bucket go to another store.
  *
- * A ReplicationConfiguration whose rules have one destination. Its ARN names
- * the remote (meta/command/command_link.h) in the place of the region:
+ * All rules of a ReplicationConfiguration must have the same destination. Its
+ * ARN names the remote (meta/command/command_link.h) in the place of the
+ * region:
  *
  *     arn:aws:s3:REMOTE::BUCKET
  *     arn:minio:replication::REMOTE:BUCKET
  *
- * Of the rules that match an object, that of the highest priority counts.
+ * If several rules match an object, the one with the highest priority applies.
  *
  * Source: AWS S3 User Guide, "Replication configuration file elements"; S3 API
  * Reference, PutBucketReplication.
@@ -27,9 +28,9 @@
 
 struct s3_replication_rule {
     bool enabled;
-    bool markers;  /* delete markers go, too */
+    bool markers;  /* also replicate delete markers */
     bool removals; /* and deletions of versions by their id */
-    bool existing; /* and what was there before the rules */
+    bool existing; /* also replicate objects older than the rules */
     uint64_t priority;
     char *prefix; /* "" for none */
     struct s3_tags tags;
@@ -39,8 +40,8 @@ struct s3_replication {
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
-    uint64_t since_ms; /* that the bucket is linked there */
-    uint64_t walk;     /* for what was there before; 0: the rules want none */
+    uint64_t since_ms; /* when the bucket was linked */
+    uint64_t walk;     /* id of the scan for older objects; 0: none needed */
     struct s3_replication_rule *rules;
     size_t count;
 };

@@ -30,8 +30,8 @@ struct s3_replication;
 struct s3_website;
 struct store_policy;
 
-#define ACCESS_NAME_MAX 64             /* of a user, as IAM has it */
-#define ACCESS_GROUP_MAX 128           /* of a group, the same */
+#define ACCESS_NAME_MAX 64             /* IAM's limit for a user's name */
+#define ACCESS_GROUP_MAX 128           /* IAM's limit for a group's name */
 #define ACCESS_ARN_MAX 832             /* with a path of 512, a name of 255 */
 #define ACCESS_DEVICE_PREFIX "device/" /* of a device's name as a user */
 
@@ -45,19 +45,20 @@ struct counted {
 struct access_user {
     struct counted counted;
     bool root;
-    bool confined; /* of an account that is not root's: there alone its
-                      policies allow by themselves */
+    /* Belongs to an account other than root's, so its policies alone grant
+     * access only there. */
+    bool confined;
     char name[META_ACCESS_KEY_MAX + 1];
-    char owner[META_ACCESS_KEY_MAX + 1]; /* of what it makes: its own name, or
-                                            its account's */
-    const char *short_name;              /* within its account */
+    /* Owner of what it creates: itself or its account. */
+    char owner[META_ACCESS_KEY_MAX + 1];
+    const char *short_name; /* within its account */
     char *secret_key;
     char canonical_id[65];
     char account[13];         /* 12 digits */
     char id[65];              /* its own; root's is the account */
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
-    char short_arn[128]; /* without the account, as some write it; "" for users
-                            of an account */
+    /* The ARN without the account; "" for users within an account. */
+    char short_arn[128];
     struct iam_policy *policy;     /* NULL: none of its own */
     struct iam_list tags;          /* aws:principaltag/KEY */
     uint64_t device;               /* its number; 0: no device */
@@ -77,30 +78,31 @@ enum access_block {
     ACCESS_RESTRICT = 8,
 };
 
-/* Who owns what is put into a bucket, and do ACLs count in it? */
+/* Who owns the objects of a bucket, and whether ACLs apply in it. */
 enum access_ownership {
-    ACCESS_OBJECT_WRITER,   /* who puts; also when nothing was said */
-    ACCESS_OWNER_PREFERRED, /* the bucket's owner, if the canned ACL of what is
-                              put is bucket-owner-full-control */
-    ACCESS_OWNER_ENFORCED,  /* the bucket's owner; ACLs do not count */
+    ACCESS_OBJECT_WRITER, /* the uploader; this is the default */
+    /* The bucket's owner, if the upload has the canned ACL
+     * bucket-owner-full-control. */
+    ACCESS_OWNER_PREFERRED,
+    ACCESS_OWNER_ENFORCED, /* the bucket's owner; ACLs do not count */
 };
 
 struct access_bucket {
     struct counted counted;
     char *owner;
     struct iam_policy *policy;
-    bool unreadable; /* there is a policy, and it is none: nobody is let in */
+    bool unreadable; /* its policy cannot be parsed, so all access is denied */
     bool policy_public;
     bool requester_pays;
     unsigned block; /* of enum access_block */
     enum access_ownership ownership;
     struct acl acl;                  /* without grants: private */
-    struct s3_encryption encryption; /* of what is put into it */
-    struct s3_logging *logging;      /* of what is done to it; NULL: none */
-    struct s3_website *website;      /* NULL: it is none */
-    bool tells;                      /* events of it go somewhere */
-    struct s3_replication *links;    /* ... its objects do; NULL: they stay */
-    struct store_policy *demands;    /* its own policy; NULL: none */
+    struct s3_encryption encryption; /* the default for uploads */
+    struct s3_logging *logging;      /* access logging; NULL: off */
+    struct s3_website *website;      /* NULL: not a website */
+    bool tells;                      /* has event notifications */
+    struct s3_replication *links;    /* replication rules; NULL: none */
+    struct store_policy *demands;    /* its Godwit policy; NULL: none */
 };
 
 struct access *access_new(void);
@@ -156,7 +158,7 @@ void access_account(const char *name, char out[13]);
 void access_arn(const char *account, const char *type, const char *path,
                 const char *name, char out[ACCESS_ARN_MAX]);
 
-/* The flags of a stored PublicAccessBlockConfiguration. */
+/* Returns the flags of a stored PublicAccessBlockConfiguration. */
 unsigned access_block_of(const void *document, size_t len);
 /* Returns true if a stored RequestPaymentConfiguration says that the requester
  * pays. */

@@ -1,7 +1,6 @@
-/* credentials.h: the root user's access key and secret, as a server gets and
- * keeps them.
+/* credentials.h: loads and stores the root user's access key and secret.
  *
- * Threads: start.
+ * Threads: the one that starts the server.
  */
 #ifndef GODWIT_STORE_CREDENTIALS_H
 #define GODWIT_STORE_CREDENTIALS_H

@@ -182,7 +182,7 @@ static int put_statement(struct rewriting *w, const struct json_node *s,
     if (actions == NULL || effect == NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s",
                        json_tree_member(s, "NotAction") != NULL
-                           ? "NotAction would cover other actions here"
+                           ? "NotAction would cover different actions in Godwit"
                            : "a statement has no Action or no Effect");
     }
     kept = mem_calloc((actions->count + 1) * (COVERS + 1), sizeof *kept);

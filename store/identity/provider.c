@@ -273,7 +273,7 @@ int provider_check_claim(const struct record_row *p, const char *match,
     }
     star = strchr(equals, '*');
     if (star != NULL && star[1] != '\0') {
-        return err_set(err, ERR_BAD_INPUT, "* may stand only at the end");
+        return err_set(err, ERR_BAD_INPUT, "* is allowed only at the end");
     }
     /* A prefix must contain the whole name of the repository's owner. */
     if (provider_is_public(p) &&

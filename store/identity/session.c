@@ -64,7 +64,7 @@ static int no_root(struct err *err)
 {
     return err_set(
         err, ERR_UNAVAILABLE,
-        "this server has no master key, which temporary credentials require");
+        "this server has no root key, which temporary credentials require");
 }
 
 /* Each name with its value. */

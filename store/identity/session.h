@@ -20,8 +20,9 @@
 
 struct sessions;
 
-/* What a session is called: "arn:aws:sts::ACCOUNT:assumed-role/ROLE/NAME" and
- * "ID:NAME", ID being the role's. */
+/* The names of a session: the ARN
+ * "arn:aws:sts::ACCOUNT:assumed-role/ROLE/NAME", and "ID:NAME" with the role's
+ * id. */
 struct session_names {
     char arn[192];
     char id[sizeof((struct access_user *)0)->id + 1 + SESSION_NAME_MAX];
@@ -31,8 +32,8 @@ struct session {
     struct counted counted;
     struct session_claims claims;
     struct session_keys keys;
-    struct iam_policy *policy; /* NULL: nothing narrows it */
-    struct iam_list context;   /* keys that policies know, with their values */
+    struct iam_policy *policy; /* NULL: no session policy */
+    struct iam_list context;   /* condition keys and their values */
     uint8_t id[SESSION_ID];
     /* What the catalogue said of it, guarded by the mutex of the cache. */
     uint64_t valid_at;          /* 1 + the revision at which it was not ended */

@@ -54,7 +54,7 @@ struct err;
 enum session_kind {
     SESSION_ASSUMED = 1,
     SESSION_PLAIN,
-    SESSION_WEB,    /* by a token of another party: web_token.h */
+    SESSION_WEB,    /* from a web identity token: web_token.h */
     SESSION_PERSON, /* by the rules of an identity provider: person.h */
     SESSION_KINDS
 };
@@ -70,14 +70,15 @@ struct session_grant {
 struct session_claims {
     uint64_t made_ms, expires_ms;
     enum session_kind kind;
-    char access_key[META_ACCESS_KEY_MAX + 1]; /* that asked for it */
-    char user[META_ACCESS_KEY_MAX + 1];       /* whose that is */
+    /* The key that requested the session. */
+    char access_key[META_ACCESS_KEY_MAX + 1];
+    char user[META_ACCESS_KEY_MAX + 1]; /* the owner of that key */
     uint8_t mark[SESSION_MARK];
     char name[SESSION_NAME_MAX + 1]; /* RoleSessionName; "" for none */
     char policy[SESSION_POLICY_MAX + 1];
-    size_t policy_len;            /* 0: nothing narrows it */
-    char role[META_USER_MAX + 1]; /* that it acts in; "": it is its user */
-    uint8_t context[SESSION_CONTEXT_MAX]; /* what policies know of it, too */
+    size_t policy_len;                    /* 0: no session policy */
+    char role[META_USER_MAX + 1];         /* the assumed role; "": none */
+    uint8_t context[SESSION_CONTEXT_MAX]; /* condition keys and their values */
     size_t context_len;
     struct session_grant grant; /* of SESSION_PERSON */
 };
@@ -97,7 +98,7 @@ void session_keys(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
 void session_mark(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   const char *secret_key, uint8_t out[SESSION_MARK]);
 
-/* Append the token, and a NUL behind it that is not counted. */
+/* Appends the token, followed by a NUL that is not counted in the length. */
 void session_token_seal(const uint8_t root[ROOT_KEY],
                         const uint8_t id[SESSION_ID],
                         const struct session_claims *claims, struct buf *out);

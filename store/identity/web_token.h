@@ -29,7 +29,7 @@ struct json_node;
 struct json_tree;
 
 #define WEB_TOKEN_MAX 20000      /* characters, as AWS has it */
-#define WEB_TOKEN_SKEW_MS 120000 /* that clocks may differ */
+#define WEB_TOKEN_SKEW_MS 120000 /* tolerance for clock differences */
 #define WEB_KEYS_MAX 160
 #define WEB_TAGS_MAX 50
 

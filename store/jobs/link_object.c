@@ -192,9 +192,10 @@ static int judge_etag(const struct link_transfer *t, const char *there,
     s3_info_free(&info);
     return tells_nothing
                ? 0
-               : err_set(err, ERR_MISMATCH,
-                         "the store has other bytes: ETag %.80s, not %s", there,
-                         here);
+               : err_set(
+                     err, ERR_MISMATCH,
+                     "the other store has different bytes: ETag %.80s, not %s",
+                     there, here);
 }
 
 /* Returns true if the upload goes to a Godwit. That refuses a body with the

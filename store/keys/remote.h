@@ -6,7 +6,7 @@
  * nonce, and the secret encrypted by AES-256-GCM with the remote's name as
  * associated data.
  *
- * Threads: those that may wait.
+ * Threads: any that may block.
  */
 #ifndef GODWIT_STORE_REMOTE_H
 #define GODWIT_STORE_REMOTE_H

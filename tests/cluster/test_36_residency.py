@@ -124,6 +124,6 @@ def test_a_policy_keeps_every_server_in_its_zones(tmp_path):
         late.may_end = True
         late.spawn(one.peer_address, one.token())
         assert late.ended() != 0
-        assert "a bucket's policy wants every server in other zones" in (
+        assert "a bucket's policy does not allow servers in this zone" in (
             late.log())
         c.add("de-2").start(one.peer_address, one.token())

@@ -455,7 +455,7 @@ def test_recover_with_objects_lost(machines):
     m.sh("echo new > new")
     m.until("godwit cp new s3://kept/after")
     m.until("! godwit explain --lost s3://kept | grep silent")
-    assert "shards needed" in m.sh("godwit explain --lost s3://kept", False)
+    assert "required shards" in m.sh("godwit explain --lost s3://kept", False)
 
 
 def test_operate_https_and_a_key_of_ones_own(machines):

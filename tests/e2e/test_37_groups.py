@@ -56,7 +56,7 @@ def test_a_group_lets_its_members_in(server, raw, bucket, ann, tmp):
     assert b"s3:" in group("policy", "readers").stdout
     group("policy", "readers", "--clear")
     assert ann.get(bucket, "k").status == 403
-    for words, why in ((("add", "readers"), "is there already"),
+    for words, why in ((("add", "readers"), "already exists"),
                        (("add", "readers", "nobody"), "group or user"),
                        (("remove", "outsiders", "ann-of-groups"), "member"),
                        (("show", "none"), "no such group"),

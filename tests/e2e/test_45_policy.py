@@ -156,7 +156,7 @@ def test_records_stay_for_six_years(store, tmp_path):
     weaker = example("trades")
     weaker["rules"][0]["retention"]["minimum"] = "5y"
     result = store.apply(tmp_path, weaker, check=False)
-    assert "goes on to retain" in result.stderr
+    assert "cannot be weakened" in result.stderr
     assert store.godwit("policy", "remove", "trades", check=False).returncode
     store.go_to(store.day + 6 * 366)
     for key in ("before", "after"):
@@ -444,7 +444,7 @@ def test_no_readable_name_comes_in(s3, server, bucket, tmp_path):
     server.cli("cp", "--names", str(key), str(file),
                f"s3://{bucket}/people/ann")
     reply = server.raw().put(bucket, "people/ann", b"x")
-    assert reply.status == 403 and b"wants the name sealed" in reply.body
+    assert reply.status == 403 and b"requires a sealed name" in reply.body
     with refused(403, "AccessDenied"):
         s3.create_multipart_upload(Bucket=bucket, Key="people/ann")
     s3.delete_object(Bucket=bucket, Key="old")

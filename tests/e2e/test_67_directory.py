@@ -185,7 +185,7 @@ def test_bad_settings_are_refused(store, raw, office, tmp_path):
     assert session(raw, "ann").may() == "get"
     (tmp_path / "wrong").write_text("wrong")
     store.cli("provider", "set", "office", "--bind-password-file", str(tmp_path / "wrong"))
-    assert "reader" in failure(store, "test", "office")
+    assert "bind DN" in failure(store, "test", "office")
     assert refusal(by_password(raw, "ann"))[0] == "IDPCommunicationError"
 
 

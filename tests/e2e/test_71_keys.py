@@ -297,7 +297,7 @@ def test_new_names_do_not_differ_only_by_case(store, root):
     for words in (("user", "add", "stork", "--account", "root"), ("account", "add", "CRANE"),
                   ("user", "add", "crane"), ("group", "add", "waders")):
         done = store.cli(*words, check=False)
-        assert done.returncode == 1 and b"in any case" in done.stderr, words
+        assert done.returncode == 1 and b"ignoring case" in done.stderr, words
     store.cli("user", "add", "stork", "--account", "Crane")
 
 

@@ -246,8 +246,7 @@ static void compliance_is_never_weakened(void **state)
     assert_int_equal(set_policy(&b, KEEP("compliance")), 0);
     assert_int_equal(set_policy(&b, KEEP("governance")), ERR_POLICY);
     assert_string_equal(command_refusal_text(b.body),
-                        "what a policy retains by compliance, it goes on to "
-                        "retain");
+                        "a policy's compliance retention cannot be weakened");
     assert_int_equal(set_policy(&b, NULL), ERR_POLICY);
     assert_int_equal(set_policy(&b, KEEP("compliance")), 0);
     base_close(&b);

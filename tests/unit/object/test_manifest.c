@@ -194,21 +194,21 @@ static void each_condition_of_version_2_is_refused_by_name(void **state)
         size_t bytes;
         const char *says;
     } rows[] = {
-        {28, 0, 1, "size of blocks"},
-        {28, 15, 1, "size of blocks"},
-        {28, 21, 1, "size of blocks"},
-        {29, 0x11021, 4, "chunk 0: its blocks do not add up"},
-        {29, 0x20100, 4, "chunk 0: its plain bytes"},
-        {41, 0xffffffff, 4, "chunk 0: the plain bytes"},
+        {28, 0, 1, "block size"},
+        {28, 15, 1, "block size"},
+        {28, 21, 1, "block size"},
+        {29, 0x11021, 4, "chunk 0: its block sizes do not add up"},
+        {29, 0x20100, 4, "chunk 0: its uncompressed size"},
+        {41, 0xffffffff, 4, "chunk 0: a chunk's uncompressed size"},
         {41, 0x30001, 4, "chunk 0: "}, /* one block more */
         {41, 0, 4, "chunk 1: "},       /* blocks that are no chunk's */
-        {45, 0, 4, "chunk 0: the bytes of a block"},
-        {45, 0x10001, 4, "chunk 0: the bytes of a block"},
-        {57, 0, 4, "chunk 1: its bytes"},
+        {45, 0, 4, "chunk 0: a block's size"},
+        {45, 0x10001, 4, "chunk 0: a block's size"},
+        {57, 0, 4, "chunk 1: its size"},
         {69, 1, 4, "chunk 1: "},
-        {24, 3, 4, "does not fit the length"},
-        {24, 1, 4, "does not fit the length"},
-        {24, 100, 4, "does not fit the length"},
+        {24, 3, 4, "does not match its length"},
+        {24, 1, 4, "does not match its length"},
+        {24, 100, 4, "does not match its length"},
     };
 
     (void)state;
@@ -286,16 +286,16 @@ static void each_condition_of_version_3_is_refused_by_name(void **state)
         size_t bytes;
         const char *says;
     } rows[] = {
-        {28, 31, 4, "the slice"},
-        {28, 0xffffffff, 4, "the slice"},
-        {32, 0, 4, "the slice"},
-        {32, 71, 4, "the slice"},
-        {32, 0xffffffe2, 4, "the slice"}, /* the sum is 0 */
+        {28, 31, 4, "slice lies outside"},
+        {28, 0xffffffff, 4, "slice lies outside"},
+        {32, 0, 4, "slice lies outside"},
+        {32, 71, 4, "slice lies outside"},
+        {32, 0xffffffe2, 4, "slice lies outside"}, /* the sum is 0 */
         {44, 16, 1, "count"},
         {44, 1, 1, "count"},
         {24, 2, 4, "count"},
         {24, 0, 4, "count"},
-        {45, 99, 4, "the slice"},
+        {45, 99, 4, "slice lies outside"},
     };
 
     (void)state;
@@ -356,17 +356,17 @@ static void each_condition_is_refused_by_name(void **state)
         {1, 0, 1, "k or m"},
         {1, 17, 1, "k or m"},
         {2, 7, 1, "k or m"},
-        {16, 1, 1, "does not start a run"},
-        {18, 1, 1, "does not start a run"},
+        {16, 1, 1, "not the first of a run"},
+        {18, 1, 1, "not the first of a run"},
         {24, 0, 4, "count"},
         {24, 1, 4, "count"},
         {24, 3, 4, "count"},
         {24, MANIFEST_CHUNKS_MAX + 1, 4, "count"},
         {24, 0xffffffff, 4, "count"},
-        {28, 0, 4, "chunk 0: its bytes"},
-        {28, GEOMETRY_CHUNK_MAX + 1, 4, "chunk 0: its bytes"},
-        {40, 0, 4, "chunk 1: its bytes"},
-        {40, 0xffffffff, 4, "chunk 1: its bytes"},
+        {28, 0, 4, "chunk 0: its size"},
+        {28, GEOMETRY_CHUNK_MAX + 1, 4, "chunk 0: its size"},
+        {40, 0, 4, "chunk 1: its size"},
+        {40, 0xffffffff, 4, "chunk 1: its size"},
     };
 
     (void)state;

@@ -109,7 +109,7 @@ static void more_than_m_lost_is_said_and_nothing_wrong_is_read(void **state)
         assert_true(rc == 0 || rc == ERR_UNAVAILABLE);
         if (sizes[i] > 262144) {
             assert_int_equal(rc, ERR_UNAVAILABLE);
-            assert_non_null(strstr(err.text, "3 of 4 shards needed"));
+            assert_non_null(strstr(err.text, "3 of the 4 required"));
         }
     }
     world_close(w);
@@ -750,7 +750,7 @@ static void too_many_hung_drives_are_an_error_in_time(void **state)
     start = clock_mono_ms();
     assert_int_equal(world_get_all(w, &manifest, 1, &err), ERR_TIMEOUT);
     assert_true(clock_mono_ms() - start >= 2000);
-    assert_non_null(strstr(err.text, "of 4 shards needed can be read"));
+    assert_non_null(strstr(err.text, "of the 4 required shards can be read"));
     world_hold_reads(0);
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
     buf_free(&manifest);

@@ -239,7 +239,7 @@ static void three_drives_lost_is_an_error_and_not_wrong_bytes(void **state)
     world_close(w);
     world_open(w, 7);
     assert_int_equal(get(w, &m, 7, 0, 4 * MIB, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "of 4 shards needed"));
+    assert_non_null(strstr(err.text, "of the 4 required"));
     world_close(w);
     buf_free(&m);
 }
