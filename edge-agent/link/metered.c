@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -48,12 +49,15 @@ static bool look(const char *path)
 {
     char text[WORD_MAX];
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    struct stat st;
     ssize_t n;
 
     if (fd < 0) {
         return false;
     }
-    n = read(fd, text, sizeof text);
+    /* Reading a pipe or a device would take bytes from its real reader. */
+    n = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? read(fd, text, sizeof text)
+                                                   : 0;
     close(fd);
     return n > 0 && metered_word(text, (size_t)n);
 }

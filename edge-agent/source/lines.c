@@ -215,12 +215,25 @@ void lines_reject(struct lines *l, const char *why)
     intake_rejected(l->o.intake, l->folder, strlen(l->folder), why);
 }
 
-/* Nobody can tell what the piece of a split line belongs to, so it is treated
- * like broken JSON. */
+/* Returns true for a line of indented JSON, such as `  "gps": 5,`. */
+static bool is_member(const struct line *line)
+{
+    size_t at = 0;
+
+    while (at < line->len &&
+           (line->text[at] == ' ' || line->text[at] == '\t')) {
+        at++;
+    }
+    return at > 0 && at < line->len && line->text[at] == '"' &&
+           memmem(line->text, line->len, "\":", 2) != NULL;
+}
+
+/* Nobody can tell what the piece of a split line or a lone member belongs to,
+ * so they are treated like broken JSON. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
 {
     if (intake_redact_text(l->o.intake, l->folder, line->text, line->len,
-                           line->split, out) != 0) {
+                           line->split || is_member(line), out) != 0) {
         lines_reject(l, "a line cannot be redacted: it is not valid JSON");
         return false;
     }

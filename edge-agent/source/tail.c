@@ -17,6 +17,7 @@
 /* A file is recognized by so many bytes before the offset. Inode numbers are
  * reused, and a truncated file may have grown again. */
 #define CHECK_BYTES 256
+#define COPY_NS ((uint64_t)60 * 1000000000) /* see holds_place */
 #define READ_BYTES (2 * LINES_TEXT_MAX)
 
 struct tail {
@@ -61,11 +62,14 @@ static void drop(struct candidate *c)
     c->fd = -1;
 }
 
-/* Sets errno if there is no regular file. */
+/* Sets errno if there is no regular file. Only the configured path may be a
+ * link: whoever can write to its folder must not choose what is uploaded. */
 static struct candidate open_file(int folder, const char *name)
 {
+    int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC;
     struct candidate c = {
-        .fd = openat(folder, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
+        .fd = openat(folder, name,
+                     folder == AT_FDCWD ? flags : flags | O_NOFOLLOW)};
 
     if (c.fd >= 0 && !describe(c.fd, &c)) {
         drop(&c);
@@ -114,12 +118,16 @@ static bool is_rotated(const char *name, const char *base)
 }
 
 /* Returns true if the rotated file @c holds t->at, and is a better choice than
- * @best. */
+ * @best. A copy may be older than the last line that was read, if the log grew
+ * between logrotate's copying and its truncating. */
 static bool holds_place(const struct tail *t, const struct candidate *c,
                         const struct candidate *best)
 {
-    return continues(c->fd, &t->at) && c->changed_ns >= t->at.changed_ns &&
-           (best->fd < 0 || c->inode == t->at.inode);
+    return continues(c->fd, &t->at) &&
+           c->changed_ns + COPY_NS >= t->at.changed_ns &&
+           (best->fd < 0 || c->inode == t->at.inode ||
+            (best->changed_ns < t->at.changed_ns &&
+             best->inode != t->at.inode && c->changed_ns > best->changed_ns));
 }
 
 /* Returns true if @c was written after the file of t->at, and before @best. */

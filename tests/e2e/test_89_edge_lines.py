@@ -104,9 +104,25 @@ def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
         write(log, word)
         os.rename(log, f"{log}.{number}")
         os.utime(f"{log}.{number}", (0, time.time() + number))
+    append(tmp_path / "private", "not a log\n")
+    os.symlink(tmp_path / "private", f"{log}.5")
     write(log, "nine")
     d.start()
     check()
+
+
+def test_a_copy_that_is_older_than_the_last_line_is_found(make_device, tmp_path):
+    """The log grew between logrotate's copying and its truncating."""
+    log = tmp_path / "app.log"
+    append(log, "one\n")
+    d = make_device("--tail", f"app={log}", "--lines-count", "1")
+    wait_for(d, "app", 1)
+    d.kill()
+    append(f"{log}.1", "one\ntwo\n")
+    os.utime(f"{log}.1", (0, os.stat(log).st_mtime - 1))
+    log.write_text("three\n")
+    d.start()
+    assert wait_for(d, "app", 3) == [{"line": word} for word in ("one", "two", "three")]
 
 
 def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
@@ -164,7 +180,7 @@ def test_lines_are_redacted_one_by_one(make_device, tmp_path):
     d = make_device("--tail", f"f={log}", "--syslog", path)
     set_policy(d, tmp_path, {"redact": {"json": ["gps", "host"]}})
     append(log, '{"gps":1,"a":1}\n{"gps":2,"a\n[{"gps":3}]\n'
-           + '{"x":"' + "x" * 20000 + '","gps":4}\nplain\n')
+           + '{"x":"' + "x" * 20000 + '","gps":4}\n  "gps": 6,\nplain\n')
     assert wait_for(d, "f", 3) == [{"a": 1}, {"line": "[{}]"}, {"line": "plain"}]
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
         s.sendto(b'<8>1 - box - - - - {"gps":5,"b":1}', path)
@@ -174,7 +190,7 @@ def test_lines_are_redacted_one_by_one(make_device, tmp_path):
     append(log, 'plain\n{"c":1}\n')
     assert wait_for(d, "f", 4)[3:] == [{"c": 1}]
     status = d.status()
-    assert (status["rejected_objects"], status["unredacted_objects"]) == (4, 1)
+    assert (status["rejected_objects"], status["unredacted_objects"]) == (5, 1)
 
 
 @pytest.mark.parametrize("flags, reason", [
