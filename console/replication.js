@@ -5,7 +5,15 @@ import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw,
   table } from "./dom.js";
 import { ago, count, size, some } from "./format.js";
 
+/**
+ * @typedef {Record<string, string>} Remote
+ * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
+ *   owed: number, owed_bytes: number, oldest_ms: number, failed: number}} Link
+ */
+
+/** @param {Remote} r */
 async function set(r = {}) {
+  /** @param {string} name @param {object} more */
   const input = (name, more) => h("input", { name, required: true, value: r[name] ?? "", ...more });
   const saved = await ask({
     title: r.name ? `Edit ${r.name}` : "Add a remote", verb: r.name ? "Save" : "Add",
@@ -20,16 +28,18 @@ async function set(r = {}) {
       h("p", {}, "The remote gives replicas its own version ids. Unless it is a Godwit store, ",
         "it also gives them its own times."),
     ],
-    act: (given) => admin("POST", "remotes", {}, { body: JSON.stringify(
+    act: (/** @type {Remote} */ given) => admin("POST", "remotes", {}, { body: JSON.stringify(
       { name: r.name, users: r.users ?? "", accept: "ids,times", ...given }) }),
   });
   if (saved) changed();
 }
 
+/** @param {string} name */
 const remove = (name) => sure("Remove", name,
   "A remote can be removed only if no bucket is linked to it.",
   () => admin("DELETE", "remotes", { name }));
 
+/** @param {Link} l */
 function state(l) {
   if (l.failed > 0) {
     return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
@@ -39,11 +49,14 @@ function state(l) {
     ` oldest change: ${ago(l.oldest_ms, Date.now())}`)] : badge("good", "up to date");
 }
 
+/** @param {Link} l */
 const linkRow = (l) => [[h("b", {}, l.bucket), h("small", {}, ` to ${l.remote}/${l.target}`)],
   state(l), count(l.owed), size(l.owed_bytes)];
+/** @param {Remote} r */
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
   [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
 
+/** @param {string[]} _ @param {AbortSignal} signal */
 export async function show(_, signal) {
   const body = h("div", {});
 
