@@ -63,14 +63,19 @@ static void documented_examples_verify(void **state)
         const char *bucket;
         uint64_t minutes; /* after NOW */
     } rows[] = {
-        {{"GET", "/photos/puppy.jpg", "", get, 2, NULL, NULL}, "johnsmith", 0},
-        {{"GET", "/johnsmith/photos/puppy.jpg", "x=y", get, 2, NULL, NULL},
+        {{"GET", "/photos/puppy.jpg", "", get, 2, NULL, NULL, false},
+         "johnsmith",
+         0},
+        {{"GET", "/johnsmith/photos/puppy.jpg", "x=y", get, 2, NULL, NULL,
+          false},
          NULL,
          0},
-        {{"PUT", "/photos/puppy.jpg", "", put, 4, NULL, NULL}, "johnsmith", 99},
-        {{"GET", "/", "acl", acl, 2, NULL, NULL}, "johnsmith", 8},
-        {{"GET", "/johnsmith", "acl=", acl, 2, NULL, NULL}, NULL, 8},
-        {{"PUT", "/db-backup.dat.gz", "", upload, 9, NULL, NULL},
+        {{"PUT", "/photos/puppy.jpg", "", put, 4, NULL, NULL, false},
+         "johnsmith",
+         99},
+        {{"GET", "/", "acl", acl, 2, NULL, NULL, false}, "johnsmith", 8},
+        {{"GET", "/johnsmith", "acl=", acl, 2, NULL, NULL, false}, NULL, 8},
+        {{"PUT", "/db-backup.dat.gz", "", upload, 9, NULL, NULL, false},
          "static.johnsmith.net",
          90},
         {{"GET", "/photos/puppy.jpg",
@@ -196,9 +201,10 @@ static void other_requests_are_not_signed_so(void **state)
 {
     const struct sigv4_header header = {"Authorization", "AWS4-HMAC-SHA256 x"};
     const struct sigv4_request rows[] = {
-        {"GET", "/", "", NULL, 0, NULL, NULL},
-        {"GET", "/", "X-Amz-Signature=x&Signature=y", NULL, 0, NULL, NULL},
-        {"GET", "/", "", &header, 1, NULL, NULL},
+        {"GET", "/", "", NULL, 0, NULL, NULL, false},
+        {"GET", "/", "X-Amz-Signature=x&Signature=y", NULL, 0, NULL, NULL,
+         false},
+        {"GET", "/", "", &header, 1, NULL, NULL, false},
     };
 
     (void)state;
