@@ -19,7 +19,7 @@
 
 #define ERR_TEXT_SIZE 320
 
-/* X(name, wire value, text) */
+/* Each row has an error's name, its wire value and its default message. */
 #define ERR_TABLE(X)                                                   \
     X(NOMEM, 1, "out of memory")                                       \
     X(IO, 2, "input/output error")                                     \

@@ -33,7 +33,7 @@ struct pool_waiter {
 };
 
 struct pool *pool_new(size_t budget_bytes);
-void pool_free(struct pool *p); /* CHECKs that all buffers were returned */
+void pool_free(struct pool *p); /* aborts if a buffer is still in use */
 
 /* Returns a buffer of @size_bytes (page-aligned, not zeroed), or NULL if the
  * budget is used up or others are waiting. Release it with pool_put and the

@@ -17,8 +17,9 @@ struct process_cost {
     uint64_t written_bytes;
 };
 
-/* Reads the figures of @pid, or of this process if @pid is 0; the latter's CPU
- * time is finer than 10 ms. Returns false if there is no such process. */
+/* Reads the figures of @pid, or of this process if @pid is 0. Only for this
+ * process is CPU time more precise than 10 ms. Returns false if there is no
+ * such process. */
 bool process_cost_read(uint64_t pid, struct process_cost *out);
 
 #endif

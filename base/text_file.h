@@ -19,8 +19,9 @@ struct err;
 /* The parameter @comments lists the characters that start a comment, at the
  * beginning of a line or after a space. Comments may contain invalid UTF-8. */
 #define TEXT_FILE_NO_COMMENTS ""
-/* As @comments, this allows invalid UTF-8 anywhere, as in certificate files and
- * lists of file names. Byte-order marks and UTF-16 are still converted. */
+/* Pass this for @comments to allow invalid UTF-8 anywhere, as in certificate
+ * files and lists of file names. Byte-order marks and UTF-16 are still
+ * converted. */
 #define TEXT_FILE_ANY_BYTES NULL
 
 /* Converts @text, a whole file, to UTF-8 without a mark, and wipes the old

@@ -55,9 +55,9 @@ int credentials_of_file(const char *path, struct credentials *out,
  * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
  *
  * As in AWS's SDKs, '#' or ';' starts a comment at the beginning of a line or
- * after a space. Quotes around a value are removed. The exception is a
- * hand-chosen secret whose access key has no quotes: there they may be part of
- * the secret. */
+ * after a space. Quotes around a value are removed. But a hand-chosen secret
+ * keeps its quotes if its access key has none, because they may be part of the
+ * secret. */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

@@ -28,9 +28,9 @@ struct err;
 struct http_client;
 struct http_endpoint;
 
-#define HTTP_GATHER_MAX                                    \
-    ((size_t)16 << 20) /* a gathered body; a page of 1,000 \
-                          keys is at most 5 MiB */
+/* The largest response body that is collected in memory. A listing of 1,000
+ * keys has at most 5 MiB. */
+#define HTTP_GATHER_MAX ((size_t)16 << 20)
 #define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies send Expect */
 #define HTTP_EXPECT_WAIT_MS 1000            /* then send anyway */
 #define HTTP_IDLE_MAX 32                    /* connections kept */

@@ -42,8 +42,9 @@ struct s3_client_options {
     const char *session_token; /* NULL unless the keys are temporary */
     const char *ca_file;       /* or NULL */
     bool insecure;
-    bool direct;                 /* ignore the proxy variables */
-    unsigned attempts_max;       /* 0: 4; 1: no write is ever sent twice */
+    bool direct; /* ignore the proxy variables */
+    /* Attempts per request; 0 means 4. With 1, no write is ever sent twice. */
+    unsigned attempts_max;
     uint64_t connect_timeout_ms; /* 0: the default of http_client.h */
     uint64_t stall_timeout_ms;   /* 0: the default of http_client.h */
 };
@@ -262,9 +263,10 @@ struct s3_client_upload {
     const char *bucket;
     const char *key;
     const char *id;
-    bool no_clobber;                  /* fail if the object exists */
-    const char *crc64nvme;            /* expected checksum in base64, or NULL */
-    const struct http_header *header; /* for the completion; or NULL */
+    bool no_clobber;       /* fail if the object exists */
+    const char *crc64nvme; /* expected checksum in base64, or NULL */
+    /* An extra header for CompleteMultipartUpload, or NULL. */
+    const struct http_header *header;
 };
 
 /* Starts a multipart upload, ignoring the conditions and body of @p. The caller

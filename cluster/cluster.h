@@ -66,13 +66,15 @@ struct cluster_options {
     const char *advertise; /* address for other servers; NULL: same as listen */
     const char *join;      /* a member's address, or NULL to not join */
     const char *token;     /* for the first join */
-    const char *name;      /* of this server; NULL: the host's */
+    const char *name;      /* server name; NULL: the host name */
     const char *zone;
     uint32_t roles;
     size_t drive_count;
     uint32_t weights[CLUSTER_DRIVES_MAX]; /* MiB */
     uint8_t cluster_id[16];               /* used when founding a cluster */
-    unsigned partitions;     /* of the catalogue; 0: use the cluster's */
+    /* The number of catalogue partitions; 0 means as many as the cluster
+     * has. */
+    unsigned partitions;
     struct ec_policy policy; /* used when founding a cluster */
     /* Where to store a root key received at the join, or NULL. */
     const char *master_key_path;

@@ -18,8 +18,8 @@ struct cluster;
 struct err;
 
 struct cluster_forecast {
-    struct map_survival now;     /* with the drives that answer now */
-    struct map_survival stopped; /* if it stopped now, before any repair */
+    struct map_survival now;     /* with the drives that are reachable now */
+    struct map_survival stopped; /* if it failed now, before any repair */
     struct map_survival moved;   /* once its shards are on other drives */
     size_t homeless;             /* slots for which no other drive is left */
 };

@@ -103,7 +103,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
-    uint64_t moves_left; /* moves that a new plan would have */
+    uint64_t moves_left; /* slot moves that are still needed */
     char survives[160];
 };
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,

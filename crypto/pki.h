@@ -103,10 +103,10 @@ bool pki_name_ok(const char *name);
 
 struct pki_cert {
     uint8_t cluster[PKI_CLUSTER_ID];
-    uint32_t server; /* 0 unless it is a server's */
+    uint32_t server; /* server id; 0 for other kinds */
     uint64_t not_before_s, not_after_s;
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
-    uint64_t device;                      /* 0 unless it is a device's */
+    uint64_t device;                      /* device number; 0 for other kinds */
     bool ca, https;               /* whether it is the CA's, or for HTTPS */
     uint8_t key[PKI_FINGERPRINT]; /* as pki_key_fingerprint */
 };

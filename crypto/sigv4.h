@@ -44,7 +44,8 @@ struct sigv4_request {
     /* The body's SHA-256 in hex, for services without the header
      * x-amz-content-sha256. NULL makes that header required. */
     const char *body_sha256;
-    bool regionless; /* the scope may name no region, as MinIO's tools do */
+    /* Accept an empty region in the scope, as MinIO's tools send it. */
+    bool regionless;
 };
 
 enum sigv4_payload {

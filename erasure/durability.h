@@ -47,7 +47,7 @@ struct durability_input {
 struct durability {
     struct map_survival survival; /* with all drives up */
     uint64_t drives_lost, nodes_lost;
-    /* Each is restored, so that the simulation can continue. */
+    /* Groups that lost data. The simulation restores each one and continues. */
     uint64_t groups_lost;
     /* Expected losses per group and year; 0 if there were too few failures to
      * estimate it. */

@@ -38,8 +38,8 @@ struct err;
 #define GEOMETRY_M_MAX 6
 #define GEOMETRY_SLOTS_MAX (GEOMETRY_K_MAX + GEOMETRY_M_MAX)
 
-#define GEOMETRY_GLOBALS_MAX 2 /* of a policy with local groups: codec.h */
-#define GEOMETRY_LOCAL_MAX 15  /* data shards of a local group: codec.h */
+#define GEOMETRY_GLOBALS_MAX 2 /* most global parity shards (codec.h) */
+#define GEOMETRY_LOCAL_MAX 15  /* most data shards per local group */
 
 /* An erasure code. With local groups, l is at least 2 and divides k into groups
  * of 2..GEOMETRY_LOCAL_MAX, and 1..GEOMETRY_GLOBALS_MAX of the m parity shards

@@ -27,7 +27,7 @@
 #include "erasure/map.h"
 
 #define MAP_LIST_MAX 32
-#define MAP_GROUPS_FOUNDED 256 /* groups of a new cluster */
+#define MAP_GROUPS_FOUNDED 256 /* placement groups in a new cluster */
 
 struct map_list {
     unsigned count; /* 0: empty */

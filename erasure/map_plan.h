@@ -41,8 +41,8 @@ struct map_plan {
     uint32_t waves;
     size_t evacuated; /* moves off draining, lost or unknown drives */
     /* @homeless counts slots that must move but cannot, because all other
-     * drives are full. @uneven counts slots by which drives still miss their
-     * share, beyond MAP_SLACK_PERCENT. */
+     * drives are full. @uneven counts the slots that drives still have above or
+     * below their share, beyond the tolerance of MAP_SLACK_PERCENT. */
     size_t homeless, uneven;
 };
 

@@ -18,7 +18,7 @@
 
 struct err;
 
-#define BROKER_HOSTS_MAX 8       /* they share the timeout, one after another */
+#define BROKER_HOSTS_MAX 8       /* tried in turn, within one timeout */
 #define BROKER_PASSWORD_MAX 1024 /* bytes; enough for a token */
 
 enum broker_kind {

@@ -23,7 +23,7 @@
  * - "error" is empty if nothing failed. After an error the sender exits, and
  *   the next attempt starts a new one: no sender ever reconnects.
  * - A sender replies within the URL's timeout. The server kills one that takes
- *   half as long again, or whose reply breaks these rules.
+ *   1.5 times as long, or whose reply breaks these rules.
  * - When the server closes the socket, the sender disconnects and exits.
  *
  * Threads: a socket belongs to one thread at a time.

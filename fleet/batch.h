@@ -133,9 +133,9 @@ int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
 void batch_content(const struct batch_object *o, struct buf *out);
 
 /* Returns a number from 1 to 2^63 - 1 that identifies an object, whether it is
- * delivered in a batch or in parts. With it the cluster tells a repeated
- * delivery from another object that a copy of the device gave the same sequence
- * number. @size is that of the bytes to store. */
+ * delivered in a batch or in parts. The cluster uses it to tell a retry from a
+ * different object with the same sequence number, which a cloned device may
+ * send. @size is that of the bytes to store. */
 uint64_t batch_mark(const char *key, uint64_t time_ms, uint64_t size);
 
 /* ---- the answer ---- */

@@ -30,7 +30,8 @@ struct buf;
 struct err;
 struct json_node;
 
-#define EDGE_POLICY_MAX (3U * 1024)    /* its document must fit the settings */
+/* The signed document must fit into a device's settings in the catalogue. */
+#define EDGE_POLICY_MAX (3U * 1024)
 #define EDGE_POLICY_REDACT_BYTES 1024U /* the bucket's "redact" */
 #define EDGE_POLICY_DOCUMENT_MAX \
     (EDGE_POLICY_MAX + EDGE_POLICY_REDACT_BYTES + 256U)
@@ -71,8 +72,10 @@ struct edge_policy_class {
 /* A limit on the traffic of a device. */
 struct edge_data_budget {
     uint64_t day, month; /* bytes; 0: unlimited */
-    uint8_t reserved;    /* the last percent of each are reserved for */
-    uint8_t priority;    /* objects of at least this priority */
+    /* The last @reserved percent of each budget may be used only by objects of
+     * at least @priority. */
+    uint8_t reserved;
+    uint8_t priority;
 };
 
 /* A field that the policy omits is zero or NULL, except for priorities. */
@@ -80,9 +83,10 @@ struct edge_policy {
     enum edge_full when_full;
     uint64_t max_bytes, max_objects;
     bool rate_said;
-    uint64_t rate;                      /* bytes per second; 0: unlimited */
-    char *hours;                        /* such as "22-6"; "": at any hour */
-    uint64_t report_ms, idle_report_ms; /* with and without changes to report */
+    uint64_t rate; /* bytes per second; 0: unlimited */
+    char *hours;   /* such as "22-6"; "": at any hour */
+    /* The report interval when there are changes, and when there are none. */
+    uint64_t report_ms, idle_report_ms;
     bool zstd_said, zstd;
     bool local_read_said, local_read;
     bool data_budget_said;

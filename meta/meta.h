@@ -145,7 +145,7 @@ int meta_position(struct meta *m, uint64_t *out, struct err *err);
 
 enum meta_role { META_SPARE, META_STANDBY, META_VOTER };
 
-/* Every active server is a member, and so may be servers that were just
+/* The members are all active servers, and possibly some that were just
  * removed. */
 #define META_MEMBERS_MAX 512
 
@@ -207,14 +207,14 @@ struct meta_object {
     char etag[META_ETAG_MAX + 1];
     uint8_t *attrs;
     size_t attrs_len;
-    uint32_t parts;        /* of a multipart object; else 0 */
+    uint32_t parts;        /* number of parts; 0 unless multipart */
     uint8_t *inline_bytes; /* NULL unless stored in the row and requested */
     uint8_t *manifest;     /* NULL when inline, empty or multipart */
     size_t manifest_len;
     /* META_VERSION_NULL or a number; 0 in a bucket that was never versioned. */
     uint64_t version;
     bool is_marker;  /* a delete marker has only a version and a time */
-    bool is_replica; /* another site made it (command_link.h) */
+    bool is_replica; /* replicated from elsewhere (command_link.h) */
     bool hold;
     bool hold_said; /* @hold was set explicitly, to on or off */
     enum meta_lock_mode lock;
@@ -357,8 +357,8 @@ bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
 bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn
- * returns false. Its bucket and key may be NULL, and its part number may be 0.
- * Used by godwit verify. */
+ * returns false. @fn may get NULL for the bucket and key, and 0 for the part
+ * number. Used by godwit verify. */
 int meta_each_manifest(struct meta *m,
                        bool (*fn)(void *arg, const char *bucket,
                                   const char *key, uint32_t part,

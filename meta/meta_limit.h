@@ -51,9 +51,9 @@ int meta_limit_sweep(struct meta *m, struct err *err);
 int meta_limit_judge(struct meta *m, bool local, const char *bucket,
                      const uint64_t amount[META_QUOTAS], struct err *err);
 
-/* @p holds the answer to @command, which writes @key of @bucket. If that is
- * ERR_QUOTA although the limits have room, this moves allowance to the key's
- * partition and proposes the command again. @p then holds the last answer. */
+/* Retries @command, a write to @key of @bucket, if its answer in @p is
+ * ERR_QUOTA although the overall limits are not reached. It first moves
+ * allowance to the key's partition. @p then holds the last answer. */
 void meta_limit_retry(struct meta *m, const char *bucket, const char *key,
                       const struct buf *command, struct meta_proposal *p);
 /* Calls meta_propose_wait, then meta_limit_retry if necessary. */

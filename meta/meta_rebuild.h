@@ -26,7 +26,8 @@ struct meta_rebuild {
     const char *from; /* a backup, or NULL to use the catalogue in dir */
     const struct root_keys *roots; /* keys to unseal the backup, or NULL */
     bool replace;                  /* a catalogue in dir may be set aside */
-    unsigned partitions; /* number in dir; 0: take it from the backup */
+    /* The number of partitions in @dir; 0 takes it from the backup. */
+    unsigned partitions;
     uint64_t log_unread; /* out: log entries replayed on top of the database */
     uint64_t applied;    /* out */
     uint64_t made_ms;    /* out: when the backup was made */

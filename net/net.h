@@ -45,13 +45,14 @@ enum net_service {
     NET_META = 3,    /* proposals and reads for the leader */
     NET_SHARD = 4,   /* the shard protocol */
     NET_CLUSTER = 5, /* heartbeats, status, the map */
-    NET_RATES = 6,   /* the demand for rate limits */
+    NET_RATES = 6,   /* each server's use of rate limits */
     NET_SERVICES = 8
 };
 
 struct net_options {
     const char *listen; /* "ADDR:PORT"; NULL: only make calls */
-    /* The net takes ownership; NULL until net_become. */
+    /* The net takes ownership of this. It is NULL if net_become will supply
+     * it. */
     struct tls_context *tls;
     uint32_t server; /* own id; 0 before the join */
     /* Resolves a host name to a numeric address, which the caller frees. It may
@@ -108,7 +109,7 @@ struct net_call {
     int status;
     struct err err;        /* names the server */
     struct buf reply_head; /* the caller frees */
-    struct buf reply_body; /* the caller frees; empty when in @into */
+    struct buf reply_body; /* the caller frees it; empty if @into was used */
     size_t body_got;
     struct net_call *next; /* private */
 };

@@ -43,7 +43,7 @@ void peers_add(struct peers *p, struct shard_store *s, uint16_t drive);
 struct peers_net_options {
     uint64_t timeout_ms; /* per request; 0: PEERS_TIMEOUT_MS */
     uint64_t refresh_ms; /* between STATS; 0: PEERS_REFRESH_MS */
-    uint64_t lost_ms;    /* for an answer to STATS; 0: PEERS_LOST_MS */
+    uint64_t lost_ms;    /* timeout of STATS; 0: PEERS_LOST_MS */
 };
 /* Uses @n, which must be running and stay valid, to reach other servers. Call
  * it once. */
@@ -85,7 +85,7 @@ enum peer_state {
     PEER_UP = DRIVE_UP,
     PEER_FULL = DRIVE_FULL,
     PEER_FAILED = DRIVE_FAILED,
-    PEER_UNREACHABLE, /* its server does not answer, or has not yet */
+    PEER_UNREACHABLE, /* its server is silent or has never answered */
     PEER_UNKNOWN,     /* no such drive */
 };
 /* Returns a drive's state cheaply; for a remote drive, the last reported one.

@@ -49,12 +49,14 @@ struct shard_ask {
     uint16_t drive;       /* unused by STATS */
     struct shard_key key; /* LIST: start after this key */
     bool from_start;      /* LIST: start at the first key instead */
-    uint32_t group;       /* PUT; LIST: only its shards, or SHARD_ANY_GROUP */
-    uint32_t offset;      /* GET */
-    uint32_t length;      /* PUT, GET */
-    bool frees;           /* PUT: see struct shard_put */
-    uint32_t body_crc;    /* PUT: CRC32C of the body */
-    uint16_t max;         /* LIST: 1..SHARD_LIST_MAX */
+    /* PUT: the shard's placement group. LIST: the group to list, or
+     * SHARD_ANY_GROUP for all. */
+    uint32_t group;
+    uint32_t offset;   /* GET */
+    uint32_t length;   /* PUT, GET */
+    bool frees;        /* PUT: see struct shard_put */
+    uint32_t body_crc; /* PUT: CRC32C of the body */
+    uint16_t max;      /* LIST: 1..SHARD_LIST_MAX */
 };
 
 /* Encodes a request and returns its length. */

@@ -24,7 +24,8 @@ struct peers;
  * drives, except path and drive.
  *
  * In a cluster, an empty folder that replaces a running drive is used only
- * after drives_permit. With @ask, so is a folder that is empty at the start.
+ * after drives_permit. With @ask, a folder that is empty at startup needs
+ * drives_permit too.
  *
  * Returns ERR_BAD_INPUT for too many drives, or an error of shard_store_open.
  */

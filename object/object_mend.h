@@ -42,7 +42,7 @@ bool object_mend_urgent(struct object_store *s, const void *manifest,
 /* The slots that may lack shards although their drives are up. */
 struct object_owed {
     uint32_t count;  /* of groups */
-    uint32_t *slots; /* a bit mask for each group; free() */
+    uint32_t *slots; /* one bit mask per group; the caller frees it */
     uint64_t chunks_lost;
     bool idle; /* object_mend_wanted has not been called for seconds */
 };

@@ -30,7 +30,7 @@ struct object_put *object_put_open(struct object_store *s);
 
 /* Options of a put. All zeros give the defaults of object_put_open. */
 struct object_put_how {
-    bool compress;           /* if that makes a chunk smaller (pack.h) */
+    bool compress;           /* compress chunks that shrink (pack.h) */
     struct ec_policy policy; /* if k is 0 or unknown: the store's default */
     /* The put frees more space than it uses, so it may use the drives' reserve
      * (shard_store.h). */

@@ -23,7 +23,7 @@ struct pool;
 struct object_store_options {
     struct peers *peers;     /* kept */
     struct pool *pool;       /* source of chunk buffers; must stay valid */
-    struct ec_policy policy; /* for puts that name no other */
+    struct ec_policy policy; /* the default erasure code */
     /* The array is copied. Ids are 0..group_count-1. Groups with the same code
      * must be adjacent, and those of @policy come first. */
     const struct placement_group *groups;
@@ -31,10 +31,10 @@ struct object_store_options {
     uint64_t put_timeout_ms; /* for a drive to make a shard durable */
     uint64_t get_timeout_ms; /* for a read, including its retries */
     uint64_t hedge_ms;       /* delay before asking for a further shard */
-    uint64_t orphan_age_ms;  /* before an unknown shard is collected */
+    uint64_t orphan_age_ms;  /* minimum age of an orphan to delete */
     /* Limit for rebuilding and moving, in bytes per second; 0: none. */
     uint64_t repair_rate;
-    /* A rebuild that lasts longer ignores the limit; 0: never. */
+    /* After this long a rebuild ignores @repair_rate; 0 means never. */
     uint64_t repair_within_ms;
     /* Delay before a failed repair is retried; 0 means 1 s. It doubles each
      * time, up to a minute. */
@@ -84,7 +84,8 @@ void object_store_leave(struct object_store *s);
 
 struct object_store_stats {
     uint64_t chunks_written;
-    uint64_t shards_missed; /* not stored when their chunk reached its quorum */
+    /* Shards that were not yet stored when their chunk reached its quorum. */
+    uint64_t shards_missed;
     uint64_t reads_degraded; /* chunks that had to be decoded */
     uint64_t reads_hedged;
     uint64_t shards_repaired; /* written again after a bad read */

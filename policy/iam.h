@@ -33,16 +33,15 @@
 struct err;
 struct iam_policy;
 
-#define IAM_RESOURCE_BYTES_MAX                    \
-    20480 /* a bucket policy: S3's limit of 20 KB \
-           */
+/* S3's limit of 20 KB for a bucket policy. */
+#define IAM_RESOURCE_BYTES_MAX 20480
 #define IAM_IDENTITY_BYTES_MAX (1 << 20) /* more than IAM's 6,144 */
 #define IAM_PATTERN_MAX 2048             /* bytes of one pattern */
 
 enum iam_kind {
-    IAM_IDENTITY, /* of a user or group: no Principal */
-    IAM_RESOURCE, /* of a bucket: Principal in each statement */
-    IAM_TRUST,    /* of a role: has Principal but no Resource */
+    IAM_IDENTITY, /* user or group policy: no Principal */
+    IAM_RESOURCE, /* bucket policy: Principal in each statement */
+    IAM_TRUST,    /* role trust policy: Principal but no Resource */
 };
 
 enum iam_effect { IAM_NOTHING, IAM_ALLOW, IAM_DENY };
@@ -59,7 +58,7 @@ struct iam_request {
     const char *principal; /* arn:aws:iam::<account>:user/<name> */
     const char *account;   /* 12 digits */
     const char *canonical; /* canonical user id, 64 hex digits */
-    /* What. */
+    /* What the caller asks for. */
     const char *action;   /* in lower case: s3:getobject */
     const char *resource; /* arn:aws:s3:::bucket/key */
     const struct iam_key *keys;

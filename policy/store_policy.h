@@ -40,7 +40,7 @@ struct err;
 #define STORE_POLICY_WORD_MAX 128
 #define STORE_POLICY_REDACT_MAX 32     /* names of each kind */
 #define STORE_POLICY_REDACT_BYTES 1024 /* total, as JSON */
-#define STORE_POLICY_RECIPIENTS_MAX 8  /* the limit of an envelope */
+#define STORE_POLICY_RECIPIENTS_MAX 8  /* as many as an envelope can have */
 
 enum store_mode {
     STORE_MODE_NONE,
@@ -92,8 +92,9 @@ struct store_rule {
     /* CLUSTER: the only users who may decrypt; empty allows all who may read.
      */
     struct store_words openers;
-    struct store_words purposes; /* uploads must name one; empty: no check */
-    bool names_sealed;           /* the key after the prefix must be sealed */
+    /* An upload must name one of these purposes, unless the list is empty. */
+    struct store_words purposes;
+    bool names_sealed; /* the key after the prefix must be sealed */
     enum store_telling telling;
     /* Versions of this age are rewritten with the code below; 0 means not set.
      */
@@ -186,9 +187,9 @@ void store_policy_judge(const struct store_policy *p,
                         const struct store_version *v, uint64_t now_ms,
                         struct store_verdict *out);
 
-/* Returns the recode rule for a version of this age: the one with the longest
- * time that has passed or, if none has, the next one due. Returns NULL if no
- * rule will ever apply. */
+/* Returns the recode rule for a version of this age. That is the rule with the
+ * highest age that the version has reached or, if it has reached none, the next
+ * one due. Returns NULL if no rule will ever apply. */
 const struct store_rule *store_policy_recode(const struct store_policy *p,
                                              const void *key, size_t key_len,
                                              uint64_t age_ms);

@@ -19,10 +19,11 @@ struct server_options {
     char *admin_listen;
     bool minio_admin;
     uint64_t drives;
-    uint64_t partitions; /* 0: as the store has them */
+    uint64_t partitions; /* 0: keep the store's number */
     struct config_list drive;
     char *ec;
-    char *region; /* NULL: any in a signature; see server_region */
+    /* If NULL, signatures may name any region. See also server_region. */
+    char *region;
     char *domain;
     struct config_list website_domain;
     char *tls_cert;

@@ -80,7 +80,8 @@ struct store {
     struct server_logs *server_logs;
     struct master_keys *master;
     struct lifecycle *lifecycle;
-    struct jobs *jobs; /* with the state of three of them: */
+    /* All jobs. The next three fields point to the state of one job each. */
+    struct jobs *jobs;
     struct eraser *eraser;
     struct event_sender *events;
     struct recode *recode;

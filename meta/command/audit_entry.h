@@ -41,7 +41,7 @@ struct err;
 #define AUDIT_SIGNATURE 64 /* Ed25519 */
 #define AUDIT_HEAD 16      /* number and cluster time */
 
-/* X(name, wire value, text) */
+/* The kinds of entry. Each row has a name, a wire value and a name in JSON. */
 #define AUDIT_KIND_TABLE(X)                                             \
     X(DECISION, 1, "decision") /* on a request */                       \
     X(CHANGE, 2, "change")     /* in the change's own transaction */    \
@@ -65,7 +65,8 @@ struct err;
     X(SESSION_POLICY, 12, "session policy")                             \
     X(STORE_POLICY, 13, "store policy") /* of the bucket: POLICY.md */
 
-/* X(name, json, bytes at most) */
+/* The text fields of an entry. Each row has the field's name, its key in JSON
+ * and its maximum length in bytes. */
 #define AUDIT_TEXTS(X)               \
     X(REQUEST, "request", 32)        \
     X(OPERATION, "operation", 64)    \

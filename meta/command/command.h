@@ -30,12 +30,12 @@ struct meta_master_key; /* values.h */
 #define META_ATTRS_MAX (16 << 10)
 #define META_INLINE_MAX 4096 /* bytes of an object stored in its row */
 #define META_ETAG_MAX 64
-#define META_CHECK_MAX 192 /* of a part */
+#define META_CHECK_MAX 192 /* bytes of a part's checksum */
 #define META_PARTS_MAX 10000
 #define META_DELETE_MAX 1000
 #define META_COMMAND_MAX (16 << 20)
-#define META_CONFIG_MAX \
-    (1 << 20) /* per kind and bucket; it fits 1,000 lifecycle rules */
+/* Bytes per bucket and kind of configuration; 1,000 lifecycle rules fit. */
+#define META_CONFIG_MAX (1 << 20)
 #define META_UPLOAD_ID 16        /* bytes */
 #define META_TAGS_MAX (16 << 10) /* per object, as the gateway encodes it */
 
@@ -49,8 +49,8 @@ struct meta_master_key; /* values.h */
 
 #define META_MASTER_NAME_MAX 64
 #define META_MASTER_WRAPPED_MAX 256
-#define META_ROOT_MARK 8           /* bytes that identify a root key */
-#define META_MASTER_KEYS_MAX 10000 /* all numbers; servers unwrap them all */
+#define META_ROOT_MARK 8           /* bytes of a root key's fingerprint */
+#define META_MASTER_KEYS_MAX 10000 /* all versions; servers unwrap them all */
 #define META_DEVICE_MAX 64         /* bytes of a device's name */
 #define META_DEVICE_SETTINGS_MAX (8 << 10) /* bytes of its settings */
 #define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of its last report */
@@ -63,7 +63,7 @@ struct meta_master_key; /* values.h */
 #define META_ERASE_LISTED_MAX 10000            /* versions listed per request */
 #define META_DELIVERED_MAX ((uint64_t)1 << 20) /* limit of sequence - floor */
 
-#define META_AUDIT_BATCH_MAX 500 /* entries of one command */
+#define META_AUDIT_BATCH_MAX 500 /* audit entries per command */
 
 #define META_EVENT_TARGETS_MAX 100
 #define META_EVENT_NAME_MAX 64
@@ -85,7 +85,7 @@ struct meta_master_key; /* values.h */
 #define META_TOKENS_MAX 1000       /* operators create them by hand */
 #define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
 #define META_SERVERS_MAX 256       /* active; each stores the catalogue */
-#define META_DRIVES_MAX 10000      /* active; the limit of placement */
+#define META_DRIVES_MAX 10000      /* active; placement's limit */
 #define META_SERVER_ID_MAX 0xffffu /* placement's node is 16 bits */
 #define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
 #define META_ZONE_ID_MAX 0xffffu
@@ -96,9 +96,8 @@ enum command_type {
 #undef X
 };
 
-/* Creates a user if @create is set (ERR_EXISTS), or else replaces its policy
- * (ERR_NOT_FOUND). Only the gateway parses @policy; @policy_len 0 means
- * none. */
+/* With @create, adds a user (ERR_EXISTS); otherwise replaces its policy
+ * (ERR_NOT_FOUND). Only the gateway parses @policy; length 0 means none. */
 void command_user_put(struct buf *out, const char *name, bool create,
                       const void *policy, size_t policy_len, uint64_t time_ms);
 /* Replaces a user's policy if it still equals @read, else ERR_PRECONDITION. */
@@ -107,9 +106,8 @@ void command_user_replace(struct buf *out, const char *name, const void *read,
                           size_t policy_len, uint64_t time_ms);
 /* Renames a user, who keeps all access keys. ERR_NOT_FOUND, ERR_EXISTS. */
 void command_user_rename(struct buf *out, const char *name, const char *to);
-/* Makes the command at @start, which names a user or group, fail with
- * ERR_EXISTS if another in the same account (up to the '/') has that name,
- * ignoring case. Call it before command_add_actor. */
+/* Makes the user or group command at @start fail with ERR_EXISTS if another in
+ * its account has that name, ignoring case. Call before command_add_actor. */
 void command_add_alone(struct buf *out, size_t start);
 /* Removes a user, its keys and its account's groups (NAME/...). ERR_NOT_FOUND;
  * ERR_PRECONDITION if it owns buckets or its account still has users. */
@@ -136,19 +134,18 @@ void command_key_remove(struct buf *out, const char *access_key);
  * second such command gets ERR_EXISTS. */
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 
-/* Adds key @number (1, 2, ...) of @name, wrapped by the external root key.
- * ERR_EXISTS; ERR_NOT_FOUND if an earlier number is missing; ERR_PRECONDITION
- * if @name is disabled; ERR_LIMIT beyond META_MASTER_KEYS_MAX. */
+/* Adds version @number (1, 2, ...) of the master key @name, wrapped by the root
+ * key. ERR_EXISTS; ERR_NOT_FOUND if an earlier version is missing;
+ * ERR_PRECONDITION if @name is disabled; ERR_LIMIT at META_MASTER_KEYS_MAX. */
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
-/* Disables or enables all keys of @name. ERR_NOT_FOUND. */
+/* Disables or enables all versions of the master key @name. ERR_NOT_FOUND. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
-/* Replaces the root key; @keys are all master keys, rewrapped. A wrapped key
- * starts with its root key's mark, and MASTER_KEY_PUT then refuses other marks
- * with ERR_MISMATCH. @revision is 0, or the registry revision at which all
- * servers had the new key. ERR_PRECONDITION if keys, servers or @from
- * changed. */
+/* Replaces the root key; @keys are all master keys, rewrapped. Each starts with
+ * its root key's fingerprint; MASTER_KEY_PUT then refuses any other with
+ * ERR_MISMATCH. @revision is 0, or the registry revision at which all servers
+ * had the new key. ERR_PRECONDITION if keys, servers or @from changed. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -183,9 +180,9 @@ void command_add_actor(struct buf *out, size_t start,
  * number, because its sequence numbers then restart at 1. */
 
 /* Creates a device, or replaces its IAM policy and settings. @code_hash sets a
- * code with which the device can enrol, or enrol again, before @expires_ms;
- * until it does, its state is unchanged. NULL keeps any pending code.
- * ERR_EXISTS if another device has this code. */
+ * code for enrolling, or enrolling again, before @expires_ms; NULL keeps any
+ * pending code. The device's state stays as it is until it enrols. ERR_EXISTS
+ * if another device has this code. */
 void command_device_put(struct buf *out, const char *name, const void *policy,
                         size_t policy_len, const void *settings,
                         size_t settings_len, const uint8_t *code_hash,
@@ -239,7 +236,7 @@ enum meta_lock_mode {
 struct meta_content {
     uint64_t size_bytes;
     const void *inline_bytes; /* size_bytes of them, <= META_INLINE_MAX */
-    const void *manifest;     /* opaque; its first 24 bytes name the run */
+    const void *manifest;     /* opaque; starts with a 24-byte run header */
     size_t manifest_len;
 };
 
@@ -256,9 +253,9 @@ enum meta_erase_selector {
 struct command_erase {
     const char *bucket;
     enum meta_erase_selector selector;
-    const char *key;           /* VERSION, KEY; PREFIX: the prefix; else "" */
+    const char *key;           /* the key or prefix to erase, or "" */
     uint64_t version;          /* for VERSION; else the current meta_position */
-    const char *field, *value; /* SUBJECT; DEVICE: the value; else "" */
+    const char *field, *value; /* SUBJECT uses both, DEVICE @value; else "" */
     const char *reason, *by;   /* the reason and the requester */
 };
 
@@ -279,14 +276,14 @@ struct command_erased {
     enum meta_erased_how how;
 };
 
-/* Says that a change was made in another Godwit bucket, a *site*, and names the
- * version as all sites do: by the site that made it, its number there, and its
- * time. command_link.h describes what the commands do with it. */
+/* Marks a change as replicated from another Godwit bucket, called a *site*. A
+ * version is identified by the site that created it, its number there and its
+ * time. command_link.h describes how commands use this. */
 struct command_replica {
-    uint64_t site; /* 0: the change is not a replica */
+    uint64_t site; /* where it was made; 0: not replicated */
     uint64_t origin;
     uint64_t modified_ms;
-    uint64_t here;  /* the site that the command's own bucket is */
+    uint64_t here;  /* the site id of the receiving bucket */
     uint64_t stamp; /* OBJECT_TAGS, OBJECT_HOLD: the higher stamp wins */
     uint8_t how;    /* OBJECT_DELETE: enum command_replica_how */
 };
@@ -305,8 +302,7 @@ struct command_more {
     bool hold;
     bool bypass; /* the requester may bypass GOVERNANCE retention */
     bool locked; /* BUCKET_CREATE: enable Object Lock and versioning */
-    /* OBJECT_PUT: it came from a POST form, or was copied from bytes in the
-     * store. Its event reports that. */
+    /* OBJECT_PUT: it came from a POST form or a copy, as its event will say. */
     bool posted, copied;
     /* For OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE: the sending device (or
      * 0), its sequence number (from 1), and the lowest that it may still send.
@@ -314,8 +310,8 @@ struct command_more {
      * gets ERR_EXISTS. ERR_DENIED if the device is unknown or revoked;
      * ERR_LIMIT if @sequence is META_DELIVERED_MAX or more above @floor. */
     uint64_t device, sequence, floor;
-    /* Identifies the delivered object, or is 0. If the sequence was delivered
-     * with another mark, the command gets ERR_MISMATCH. It needs format 7. */
+    /* A fingerprint of the delivered object, or 0; it needs format 7.
+     * ERR_MISMATCH if this sequence number was delivered with another one. */
     uint64_t mark;
     struct command_replica replica;
 };
@@ -329,12 +325,11 @@ void command_bucket_create(struct buf *out, const char *bucket,
 /* ERR_NO_BUCKET, ERR_BUCKET_NOT_EMPTY (objects or uploads in progress). */
 void command_bucket_delete(struct buf *out, const char *bucket);
 
-/* The kinds of bucket configuration: X(name, wire value). Apply reads these,
- * and the gateway encodes the rest. VERSIONING is one byte: 1 enabled, 2
- * suspended. OBJECT_LOCK is the default retention in META_LOCK_CONFIG bytes: u8
- * mode (0: none), u8 unit (1 days, 2 years), u16 zero, u32 count. STORE_POLICY
- * is this bucket's document (policy/store_policy.h); it gets ERR_POLICY if it
- * would weaken compliance retention. */
+/* The kinds of bucket configuration, with their wire values. The gateway
+ * encodes all but three, which apply reads. VERSIONING is one byte: 1 enabled,
+ * 2 suspended. OBJECT_LOCK is the default retention: u8 mode (0: none), u8 unit
+ * (1 days, 2 years), u16 zero, u32 count. STORE_POLICY is a document
+ * (policy/store_policy.h); weakening compliance retention gets ERR_POLICY. */
 #define META_CONFIG_TABLE(X) \
     X(VERSIONING, 1)         \
     X(OBJECT_LOCK, 2)        \
@@ -367,31 +362,30 @@ enum meta_config_kind {
 
 #define META_VERSIONING_ENABLED 1
 #define META_VERSIONING_SUSPENDED 2
-#define META_LOCK_CONFIG 8
+#define META_LOCK_CONFIG 8 /* bytes of OBJECT_LOCK's value */
 #define META_LOCK_DAYS 1
 #define META_LOCK_YEARS 2
 #define META_LOCK_COUNT_MAX 36500 /* days of default retention, as in AWS */
 
 /* Sets a configuration; @len 0 removes it, except VERSIONING and OBJECT_LOCK.
- * NOTIFICATION starts with rules (event.h), and REPLICATION with a remote's
- * name (command_link.h); ERR_NOT_FOUND if a target or the remote is unknown.
- * ERR_BUCKET_STATE if Object Lock or REPLICATION would be set without
- * versioning. ERR_NO_BUCKET. */
+ * NOTIFICATION starts with rules (event.h), REPLICATION with a remote's name
+ * (command_link.h). ERR_NO_BUCKET; ERR_NOT_FOUND (unknown target or remote);
+ * ERR_BUCKET_STATE if Object Lock or replication would lack versioning. */
 void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
 /* Stores an object. Without versioning it replaces the old one, whose bytes
  * become garbage unless shared. ERR_NO_BUCKET, ERR_PRECONDITION, ERR_NO_KEY;
  * ERR_NO_LOCK if it needs Object Lock and the bucket has none; ERR_RETAINED if
- * the version that it would replace is locked. */
+ * it would replace a locked version. */
 void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
                         const void *attrs, size_t attrs_len, uint64_t time_ms);
-/* Points @body, or its part @part if not 0, to the manifest @content of the
- * same bytes stored anew. It replaces the run @hi, @lo (low 24 bits clear), or
- * inline bytes if both are 0. The old run becomes garbage unless it is shared.
- * ERR_PRECONDITION if the body was replaced, deleted or recoded meanwhile. */
+/* Points @body (or its @part, if not 0) to the rewritten copy @content. The old
+ * bytes are in the run @hi, @lo (low 24 bits clear), or inline if both are 0.
+ * The old run becomes garbage unless it is shared. ERR_PRECONDITION if the body
+ * was replaced, deleted or recoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
@@ -426,9 +420,8 @@ void command_object_copy(struct buf *out, const char *src_bucket,
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
-/* Replaces the attrs of version @which if they still equal @read, else
- * ERR_PRECONDITION. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION,
- * ERR_IS_MARKER. */
+/* Replaces the attrs of version @which. ERR_PRECONDITION unless they equal
+ * @read; ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER. */
 void command_object_attrs(struct buf *out, const char *bucket, const char *key,
                           uint64_t which, const void *read, size_t read_len,
                           const void *attrs, size_t attrs_len,
@@ -495,7 +488,7 @@ enum meta_drive_state {
     META_DRIVE_REMOVED, /* for ever */
 };
 
-/* X(name, wire value, text) */
+/* Each row has a refusal's name, its wire value and its message. */
 #define COMMAND_REGISTRY_REFUSALS(X)                                          \
     X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")   \
     X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")     \
@@ -575,9 +568,8 @@ void command_cluster_init(struct buf *out,
                           const uint8_t cluster[META_CLUSTER_ID],
                           const struct command_server *server,
                           uint64_t time_ms);
-/* Creates a token that lets @uses servers join before @expires_ms (> @time_ms).
- * ERR_EXISTS for a duplicate; ERR_LIMIT beyond META_TOKENS_MAX usable
- * tokens. */
+/* Creates a token for @uses joins before @expires_ms (> @time_ms). ERR_EXISTS
+ * for a duplicate; ERR_LIMIT beyond META_TOKENS_MAX usable tokens. */
 void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
                           uint32_t uses, uint64_t expires_ms, const char *note,
                           uint64_t time_ms);
@@ -586,9 +578,9 @@ void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
 /* Adds a server and answers with its id. ERR_DENIED if the token is unknown,
  * expired at @time_ms or used up, or the fingerprint is a removed server's.
  * ERR_EXISTS if an active server has the name or address, or a drive is known.
- * ERR_LIMIT. A fingerprint that has already joined gets its id again and
- * nothing changes, whatever the other fields say. Its token must then be
- * unexpired, and either have a use left or be the one that it joined with. */
+ * ERR_LIMIT. A repeated join (same fingerprint) changes nothing and gets the
+ * same id, whatever the other fields say. It needs an unexpired token that has
+ * a use left or is the one that the server joined with. */
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
@@ -597,22 +589,22 @@ struct command_server_update {
     const char *address, *endpoint, *zone;
     uint32_t roles, format;
 };
-/* ERR_NOT_FOUND, ERR_EXISTS (address), ERR_LIMIT; ERR_PRECONDITION if it was
- * removed, would lose the role node while it has drives, or would lose the role
- * meta as the last server with it. */
+/* Updates a server. ERR_NOT_FOUND, ERR_EXISTS (address), ERR_LIMIT;
+ * ERR_PRECONDITION if it was removed, would lose the role node while it has
+ * drives, or would lose the role meta as the last server with it. */
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update);
-/* Sets JOINED or DRAINING. Its drives keep their states, but those of a
- * draining server are drained. ERR_NOT_FOUND; ERR_PRECONDITION if removed. */
+/* Sets JOINED or DRAINING. Draining a server empties its drives, but does not
+ * change their states. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed. */
 void command_server_state(struct buf *out, uint32_t server,
                           enum meta_server_state state);
 /* Removes a server, and with @force its drives too. It is idempotent.
  * ERR_NOT_FOUND; ERR_PRECONDITION if it still has drives and @force is not set,
  * or if it is the last server with the role meta. */
 void command_server_remove(struct buf *out, uint32_t server, bool force);
-/* Answers with the drive's id (idempotent). ERR_NOT_FOUND (server), ERR_EXISTS
- * (uuid), ERR_LIMIT; ERR_PRECONDITION if the server is removed or not a
- * node. */
+/* Adds a drive and answers with its id; it is idempotent. ERR_NOT_FOUND for an
+ * unknown server; ERR_EXISTS if the uuid is taken; ERR_LIMIT; ERR_PRECONDITION
+ * if the server is removed or is not a node. */
 void command_drive_add(struct buf *out, uint32_t server,
                        const struct command_drive *drive, uint64_t time_ms);
 /* Sets a drive's state. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed, but
@@ -638,12 +630,11 @@ struct command_expiry {
 void command_expire(struct buf *out, const char *bucket,
                     const struct command_expiry *items, size_t count,
                     uint64_t time_ms);
-/* Sets the state of a bucket's due index (meta_due.h): META_DUE_FILLING while
- * it is being built, then a value that identifies the rules. @position is the
- * meta_position at which the build began; ERR_PRECONDITION if another has begun
- * since or the bucket was recreated. META_DUE_NONE drops the index, up to
- * META_DELETE_MAX rows at a time; the answer's body says whether more remain.
- * ERR_NO_BUCKET. */
+/* Sets the state of a bucket's expiry index (meta_due.h): META_DUE_FILLING
+ * during a build, then an id of the rules. @position is the meta_position at
+ * the build's start; ERR_PRECONDITION if another has begun since or the bucket
+ * was recreated. META_DUE_NONE drops up to META_DELETE_MAX rows of the index;
+ * the answer's body says whether more remain. ERR_NO_BUCKET. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
@@ -663,23 +654,23 @@ void command_due_times(struct buf *out, const char *bucket, uint64_t position,
  * ERR_LIMIT if too many requests are unfinished. */
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
-/* One step of a pass of erasure @request: permanently removes up to
- * META_DELETE_MAX versions, if unchanged. Versions under legal hold or any
- * retention are kept and counted: hold beats retention, which beats erasure.
- * @begin resets those counts; @end completes the request unless a version was
- * kept. ERR_NOT_FOUND; ERR_PRECONDITION if it is complete or cancelled. */
+/* Permanently removes up to META_DELETE_MAX unchanged versions for erasure
+ * @request. It keeps and counts those under legal hold, then those under any
+ * retention. @begin starts a pass and resets the counts; @end completes the
+ * request unless a version was kept. ERR_NOT_FOUND; ERR_PRECONDITION if the
+ * request is complete or cancelled. */
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* Encodes the share of the ERASE_SOME @some for one partition: the items whose
- * @of[i] is @which. The first partition holds the request, and each other one a
- * row of its own results. The answer's body counts the versions kept there.
+/* Encodes the part of the ERASE_SOME @some for partition @which; @of[i] is the
+ * partition of item i. The first partition stores the request, and the others
+ * only their own results. The answer's body counts the versions kept there.
  * @kept tells the first partition that another one kept a version. */
 void command_erase_share(struct buf *out, const struct command *some,
                          const char *bucket, const uint16_t *of, unsigned which,
                          bool kept);
-/* Makes a partition other than the first record that its present versions, and
- * no later ones, existed when erasure @request was made. It is idempotent. */
+/* Makes a partition other than the first record its log position for erasure
+ * @request, which then covers only earlier versions. It is idempotent. */
 void command_erase_place(struct buf *out, const char *bucket, uint64_t request);
 /* Cancels a request and keeps what is left. Errors are as for ERASE_SOME. */
 void command_erase_cancel(struct buf *out, uint64_t request);
@@ -694,9 +685,8 @@ struct command_clock {
 };
 void command_clock_vote(struct buf *out, const struct command_clock *votes,
                         size_t count);
-/* The same, but the time also goes back if a majority of clocks did. The
- * highest time so far is remembered, and new retention periods count from
- * it. */
+/* The same, but the time also goes back if a majority of clocks did. New
+ * retention periods still count from the highest time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
 /* Forgets the highest time so far, after an operator has confirmed that the
@@ -720,7 +710,7 @@ enum meta_shadow_state {
     META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
-/* A bucket as the first partition has it at @revision. ERR_PRECONDITION if the
+/* Updates a shadow to the bucket's state at @revision. ERR_PRECONDITION if the
  * shadow is newer; the proposer must then read again. If this partition holds
  * data of the bucket, CLOSED answers 1 and GONE gets ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
@@ -736,12 +726,11 @@ struct command_shadow {
     const char *owner; /* NULL leaves it unchanged */
 };
 void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
-/* For the first partition. With @ticket 0 it starts to delete a bucket and
- * answers with a ticket, or ERR_BUSY if a deletion is already running.
- * Otherwise it releases @ticket, which is idempotent. */
+/* With @ticket 0, starts deleting a bucket in the first partition and answers
+ * with a ticket, or ERR_BUSY if a deletion is already running. Otherwise it
+ * releases @ticket, which is idempotent. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
-/* Copies the BUCKET_DELETE at @p and adds @ticket; a wrong one gets
- * ERR_BUSY. */
+/* Copies the BUCKET_DELETE at @p and adds @ticket (ERR_BUSY if wrong). */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
 /* Marks the last command in @out, an AUDIT_APPEND at @start, as holding entries
@@ -881,8 +870,7 @@ bool command_read_actor(const struct command *c, uint32_t *server,
 /* Returns the type of an encoded command without decoding it, or 0 if empty. */
 int command_peek(const void *p, size_t len);
 const char *command_name(int type);
-/* Returns true if the command adds data, and so is refused when space is
- * low. */
+/* Returns true for commands that add data; they are refused if space is low. */
 bool command_adds(int type);
 
 /* ---- many commands as one log entry ---- */

@@ -33,8 +33,8 @@ struct command_slice {
 
 /* Returns true if the manifest has a slice. */
 bool command_is_slice(const struct command_bytes *manifest);
-/* For a manifest with a slice, these get the slice, get the uncompressed size
- * of the chunk, and replace the slice. */
+/* These three take a manifest with a slice. The first returns the slice, the
+ * second the chunk's uncompressed size, and the third replaces the slice. */
 struct command_slice command_slice_get(const uint8_t *manifest);
 uint32_t command_slice_of(const uint8_t *manifest);
 void command_slice_set(uint8_t *manifest, const struct command_slice *slice);

@@ -20,7 +20,9 @@ struct buf;
 struct command_device_group {
     const char *name;
     const char *defaults, *policy; /* at most META_DEVICE_SETTINGS_MAX bytes */
-    const uint8_t *code_hash;      /* META_CODE_HASH bytes; it comes with: */
+    /* The hash of a new enrolment code (META_CODE_HASH bytes), followed by when
+     * the code expires and how many devices it may enrol. */
+    const uint8_t *code_hash;
     uint64_t expires_ms;
     uint32_t uses;
 };

@@ -52,8 +52,9 @@ enum meta_owed_what {
     META_OWED_ERASED = 16,  /* a removal that is an erasure */
     META_OWED_REPLICA = 32, /* a removal of a version from another site */
 };
-/* A removal has a row of its own, whose version has this bit. So it comes after
- * the versions of its key, and delays none of them if the remote refuses it. */
+/* A removal is queued in its own row, with this bit set in the version. It thus
+ * sorts after the key's versions, and delays none of them if the remote refuses
+ * it. */
 #define META_OWED_REMOVAL ((uint64_t)1 << 62)
 /* In the row of a removal, the bits above the flags hold the version's time. */
 #define META_OWED_TIME_SHIFT 8
@@ -63,13 +64,14 @@ enum command_replica_how {
     REPLICA_REMOVE,     /* remove the version */
     REPLICA_ERASE,      /* the same, for an erasure */
 };
-/* A stamp is a time, and below it a digest of the value that breaks ties. */
+/* A stamp has a time in its high bits. Its low bits are a hash of the value,
+ * which breaks ties. */
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
 
-/* Returns the digest that stands for a key in the table replica, which must not
- * keep the names of erased objects. */
+/* Returns the hash under which the table "replica" stores a key. That table
+ * must not keep the names of erased objects. */
 uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
@@ -85,10 +87,10 @@ void command_remote_put(struct buf *out, const struct command_remote *r,
  * bucket is linked to it. */
 void command_remote_remove(struct buf *out, const char *name);
 
-/* The result of trying to replicate an owed row. @number is the row's number
- * when it was read; any later change stays owed. @again_ms is 0 if the remote
- * confirmed the change. Otherwise it is the time of the next attempt, and
- * @trouble says why this one failed. The command can fail with
+/* The result of trying to replicate one queued change. @number is the number
+ * that its row had when it was read; a later change stays queued. @again_ms is
+ * 0 if the remote confirmed the change. Otherwise it is the time of the next
+ * attempt, and @trouble says why this one failed. The command can fail with
  * ERR_NO_BUCKET. */
 struct command_owed {
     const char *key;
@@ -118,7 +120,8 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
  * when the bucket was linked, the u8 length and name of the remote, and then
  * the document. */
 void command_link_begin(struct buf *out, const char *remote);
-/* Returns true if @value asks for BUCKET_ORDERED, as all new values do. */
+/* Returns true if @value turns on ordered replication (BUCKET_ORDERED in
+ * meta/db/meta_db.h). Only values written in formats 5 and 6 do not. */
 bool command_link_is_ordered(const void *value, size_t len);
 /* Returns the offset of the document in @value, or 0 if it is malformed. */
 size_t command_link_remote(const void *value, size_t len,

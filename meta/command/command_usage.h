@@ -21,18 +21,19 @@ struct buf;
 
 #define META_ACCOUNT_PREFIX "account/"
 #define META_SUBJECT_MAX (sizeof META_ACCOUNT_PREFIX - 1 + META_USER_MAX)
-#define META_COUNT_ROWS_MAX 10000 /* a count blocks other commands */
+/* The most rows that one command counts, because it blocks all others. */
+#define META_COUNT_ROWS_MAX 10000
 /* Stored as the position of the count once all buckets are counted. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */
 enum meta_count {
-    META_COUNT_BYTES,        /* of all versions and of parts of open uploads */
+    META_COUNT_BYTES,        /* bytes of all versions and open uploads */
     META_COUNT_OBJECTS,      /* current versions and open uploads */
-    META_COUNT_VERSIONS,     /* current or not, without delete markers */
+    META_COUNT_VERSIONS,     /* all versions except delete markers */
     META_COUNT_MARKERS,      /* delete markers */
     META_COUNT_UPLOADS,      /* open uploads */
-    META_COUNT_UPLOAD_BYTES, /* of their parts */
+    META_COUNT_UPLOAD_BYTES, /* bytes of their parts */
     META_COUNTS
 };
 
@@ -40,7 +41,7 @@ enum meta_count {
 enum meta_limit_kind {
     META_LIMIT_BYTES = META_COUNT_BYTES,
     META_LIMIT_OBJECTS = META_COUNT_OBJECTS,
-    META_LIMIT_WARN,     /* warning threshold, in percent of those two */
+    META_LIMIT_WARN,     /* warning threshold, in percent of either quota */
     META_LIMIT_REQUESTS, /* per second */
     META_LIMIT_UPLOAD,   /* bytes per second */
     META_LIMIT_DOWNLOAD, /* bytes per second */
@@ -69,10 +70,10 @@ void command_limit_set(struct buf *out, const char *subject,
                        uint64_t time_ms);
 
 /* Begins @turn (meta/meta_limit.h) in one partition, by lowering the allowance
- * of @subject to at most @amount. The answer has bytes in its field body and
- * objects in its field version: the new allowance, or the usage if that is
- * higher. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if this turn or a
- * later one has already begun. */
+ * of @subject to at most @amount. It answers with the new allowance, or with
+ * the usage if that is higher: the bytes are in the answer's @body, and the
+ * objects in its @version. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
+ * if this turn or a later one has already begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
 /* Ends @turn by setting the allowance to @amount. Fails with ERR_NO_BUCKET, or
@@ -89,9 +90,9 @@ void command_add_upload(struct buf *out, size_t start,
 /* Returns value number @i of a decoded LIMIT_SET or ALLOWANCE_*. */
 uint64_t command_amount(const struct command *c, unsigned i);
 
-/* A command that would exceed an allowance fails with ERR_QUOTA. The field
- * version of that answer then encodes how much the command needs: a number of
- * bytes, and at most one object. */
+/* A command that would exceed an allowance fails with ERR_QUOTA. The answer's
+ * @version then encodes how much the command needs: a number of bytes, and at
+ * most one object. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

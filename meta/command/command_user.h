@@ -14,11 +14,11 @@
 
 struct buf;
 
-/* The user of root's keys. It has no row, and no row can have this name. */
+/* The user name under which root's access keys are stored. No row of the user
+ * table has or can have this name. */
 #define META_ROOT_USER "/"
-#define META_KEY_TERMS_MAX                                         \
-    (48 << 10)              /* a policy of 20 KiB, escaped as JSON \
-                             */
+/* Enough for a policy of 20 KiB, escaped as JSON. */
+#define META_KEY_TERMS_MAX (48 << 10)
 #define META_SERVICE_MAX 16 /* "s3", "iam", "sts" or "godwit" */
 
 /* Like command_key_put, but with @terms, and @user may be META_ROOT_USER. */

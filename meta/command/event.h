@@ -20,14 +20,15 @@ struct buf;
 
 #define EVENT_RULES_MAX 100 /* per bucket, as in AWS */
 #define EVENT_ID_MAX 255    /* bytes of a rule's id */
-/* Bytes of the secret of a broker target, which is its encrypted password. */
+/* The maximum size of a broker target's secret, its encrypted password. */
 #define EVENT_SEALED_MAX 2048
 
 /* Returns true if the EVENT_TARGET command @c names a message broker instead of
  * an HTTP endpoint. */
 bool event_target_is_broker(const struct command *c);
 
-/* X(name, S3's name after "s3:"). Rows store the index, so keep the order. */
+/* Each row has an event type and its S3 name without "s3:". The catalogue
+ * stores a type by its index, so keep the order. */
 #define EVENT_TABLE(X)                                           \
     X(PUT, "ObjectCreated:Put")                                  \
     X(POST, "ObjectCreated:Post")                                \

@@ -29,7 +29,8 @@
 unsigned partition_of_key(const void *bucket, size_t bucket_len,
                           const void *key, size_t key_len, unsigned count);
 
-/* These store a partition in an @id below 2^54, read it, and remove it. */
+/* These add a partition number to an @id below 2^54, extract it, and remove
+ * it. */
 uint64_t partition_mark(uint64_t id, unsigned partition);
 unsigned partition_of_id(uint64_t id);
 uint64_t partition_unmark(uint64_t id);

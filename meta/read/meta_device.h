@@ -30,7 +30,8 @@ struct meta_device {
     char *report; /* NULL until the device first reports */
     size_t report_len;
     uint64_t seen_ms; /* time of the last report, or 0 */
-    uint64_t floor;   /* lower sequences were delivered or will never come */
+    /* Every lower sequence number was delivered, or will never be sent. */
+    uint64_t floor;
 };
 
 /* These return ERR_NOT_FOUND if there is no such device. */
@@ -75,7 +76,8 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
                        size_t *count, struct err *err);
 void meta_device_group_free(struct meta_device_group *g);
 
-/* Returns true if the cluster's format has groups and marks of deliveries. */
+/* Returns true if the cluster's format supports device groups and fingerprints
+ * of delivered objects. */
 bool meta_knows_fleets(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */

@@ -36,7 +36,7 @@ struct meta_erase {
     uint64_t versions, keys; /* versions erased, encryption keys destroyed */
     uint64_t bytes;
     uint64_t held, retained; /* versions that the last pass had to keep */
-    uint64_t until_ms;       /* when their first retention ends, or 0 */
+    uint64_t until_ms;       /* earliest end of those retentions, or 0 */
     /* A hash chain with one link for each erased version, in order. A link is
      * the SHA-256 of the previous digest (zeros at first), u16 length and bytes
      * of the key, u64 version, u64 size, u16 length and bytes of the ETag, and
@@ -44,7 +44,7 @@ struct meta_erase {
      * than are listed, this is a digest of the partitions' digests. */
     uint8_t digest[META_ERASE_DIGEST];
     uint64_t done_ms; /* in cluster time, or 0 */
-    uint64_t entry;   /* the last log index with traces of it, or 0 */
+    uint64_t entry;   /* last log index with erased data, or 0 */
     /* @entry for each partition from the second on; NULL if there are none. */
     uint64_t *shares;
     uint64_t *places; /* @version for each of those partitions */
@@ -55,8 +55,8 @@ struct meta_erase {
 void meta_erase_free(struct meta_erase *e);
 
 /* Returns the log position at which @e was requested, in the partition of @key.
- * The erasure covers versions with a lower order. If it is 0, compare times
- * instead. */
+ * The erasure covers versions with a lower order. If the position is 0, compare
+ * times instead. */
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 
@@ -88,7 +88,7 @@ void meta_erased_free(struct meta_erased *list, size_t count);
 struct meta_erase_clean {
     uint32_t server;
     unsigned partition;
-    uint64_t upto; /* the log index up to which it is clean */
+    uint64_t upto; /* it has wiped its traces up to this log index */
 };
 /* Lists the servers' reports; free() the array. A server that is not listed has
  * never reported. */

@@ -38,7 +38,7 @@ struct meta_link {
     char bucket[META_BUCKET_MAX + 1];
     bool linked;        /* false if unlinked; its backlog is to be dropped */
     uint64_t owed;      /* changes not yet replicated */
-    uint64_t bytes;     /* size of the new versions among them */
+    uint64_t bytes;     /* bytes of new versions not yet replicated */
     uint64_t failed;    /* changes whose replication failed */
     uint64_t oldest_ms; /* time of the oldest owed change; 0 if none */
     char *trouble;      /* the reason for one failure; "" if none */
@@ -54,11 +54,12 @@ void meta_links_free(struct meta_link *list, size_t count);
 
 struct meta_owed {
     char *key;
-    /* A number or META_VERSION_NULL, with META_OWED_REMOVAL if it is gone. */
+    /* A version number or META_VERSION_NULL. META_OWED_REMOVAL is set in it if
+     * the change is a removal. */
     uint64_t version;
     uint64_t number;      /* for OWED_TOLD */
     unsigned what;        /* enum meta_owed_what */
-    uint64_t modified_ms; /* of a version that is gone */
+    uint64_t modified_ms; /* for a removal: the version's time */
     uint64_t size_bytes;
     uint64_t since_ms;
     uint32_t fails;
@@ -82,19 +83,20 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err);
 
-/* What all sites call a version (struct command_replica), and its stamps. */
+/* The identity of a version across all sites (struct command_replica), and the
+ * stamps of the last changes to its tags and its legal hold. */
 struct meta_replica {
-    uint64_t site; /* 0: it was made here */
+    uint64_t site; /* the site that created it; 0 for this bucket */
     uint64_t origin;
     uint64_t tags_stamp, hold_stamp; /* 0: never changed */
 };
-/* Reads that for a version, which may have been removed. A version of which
- * nothing is recorded counts as made here. */
+/* Reads the replica record of a version, even a removed one. A version without
+ * a record counts as created in this bucket. */
 int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err);
-/* Sets *@known to whether the version that @r names has arrived, or its removal
- * has. */
+/* Sets *@known to whether this bucket has received the version that @r
+ * identifies, or the removal of that version. */
 int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        const struct command_replica *r, bool *known,
                        struct err *err);

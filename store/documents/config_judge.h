@@ -52,7 +52,7 @@ char *s3_logging_target(const void *p, size_t len);
 struct s3_logging {
     char target[META_BUCKET_MAX + 1];
     char prefix[S3_LOGGING_PREFIX_MAX + 1];
-    bool partitioned; /* PartitionedPrefix; by the time of delivery */
+    bool partitioned; /* PartitionedPrefix; always uses the delivery time */
 };
 /* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller
  * frees the result. */

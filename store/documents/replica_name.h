@@ -1,4 +1,4 @@
-/* replica_name.h: how one Godwit names a version to another.
+/* replica_name.h: how a version is identified in replication requests.
  *
  * A *site* is a bucket of a cluster. A version is named by the site that made
  * it, its number there and its time, all in decimal:
@@ -20,14 +20,15 @@ struct meta_bucket;
 
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_SUBRESOURCE "godwit-replica"
-#define REPLICA_SITE_HEADER "x-godwit-site" /* of GetBucketVersioning */
-#define REPLICA_KNOWN "known\n" /* the answer, if it is not REPLICA_UNKNOWN */
+#define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
+/* The two response bodies that say whether the remote knew the version. */
+#define REPLICA_KNOWN "known\n"
 #define REPLICA_UNKNOWN "unknown\n"
 #define REPLICA_NAME_MAX 64
 
-/* Returns the site that @bucket of this cluster is, which is at least 2. A
- * bucket that is created again is a new site, so it gets back the versions that
- * the old one made. */
+/* Returns the site id of @bucket in this cluster, which is at least 2. A bucket
+ * that is deleted and created again gets a new id, so other sites replicate the
+ * old bucket's versions back to it. */
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket);
 

@@ -33,7 +33,7 @@ struct err;
  * effect, because there is only one class. */
 struct s3_transition {
     bool noncurrent;
-    uint32_t days, newer; /* newer: noncurrent versions that stay */
+    uint32_t days, newer; /* @newer is NewerNoncurrentVersions */
     uint64_t date_ms;
     bool has_date;
     const char *class; /* static */

@@ -29,7 +29,7 @@
 struct s3_replication_rule {
     bool enabled;
     bool markers;  /* also replicate delete markers */
-    bool removals; /* and deletions of versions by their id */
+    bool removals; /* also replicate deletes by version id */
     bool existing; /* also replicate objects older than the rules */
     uint64_t priority;
     char *prefix; /* "" for none */

@@ -24,9 +24,11 @@ struct buf;
 #define S3_WEBSITE_RULES_MAX 50 /* AWS's limit */
 
 struct s3_website_rule {
-    char *prefix;          /* of the key; NULL: any */
-    unsigned error;        /* the status to be redirected; 0: all requests */
-    unsigned status;       /* of the redirect */
+    char *prefix; /* key prefix to match; NULL matches any */
+    /* The rule applies to requests that failed with this HTTP status. With 0 it
+     * applies before the object is looked up. */
+    unsigned error;
+    unsigned status;       /* HTTP status of the redirect */
     char *protocol, *host; /* for the redirect; NULL: as in the request */
     char *with;            /* replaces the prefix; NULL: keep the key */
     bool whole;            /* @with replaces the whole key */

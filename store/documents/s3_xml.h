@@ -42,7 +42,7 @@ void xml_etag(struct buf *b, const char *name, const char *etag);
 /* Appends an element @name with the <ID> and <DisplayName> of the owner of
  * @access_key. The ID is a canonical user id of 64 hex digits. */
 void xml_owner(struct buf *b, const char *name, const char *access_key);
-/* Without the outer element. */
+/* Like xml_owner, but without the enclosing element. */
 void xml_owner_fields(struct buf *b, const char *access_key);
 
 /* Appends an element such as <ChecksumCRC32C>value</ChecksumCRC32C>. */

@@ -30,10 +30,10 @@ struct s3_replication;
 struct s3_website;
 struct store_policy;
 
-#define ACCESS_NAME_MAX 64             /* IAM's limit for a user's name */
-#define ACCESS_GROUP_MAX 128           /* IAM's limit for a group's name */
-#define ACCESS_ARN_MAX 832             /* with a path of 512, a name of 255 */
-#define ACCESS_DEVICE_PREFIX "device/" /* of a device's name as a user */
+#define ACCESS_NAME_MAX 64   /* IAM's limit for a user's name */
+#define ACCESS_GROUP_MAX 128 /* IAM's limit for a group's name */
+#define ACCESS_ARN_MAX 832   /* fits a 512-byte path and a 255-byte name */
+#define ACCESS_DEVICE_PREFIX "device/" /* starts a device's user name */
 
 /* A reference count. The object is freed when the last holder releases it. */
 struct counted {
@@ -45,29 +45,30 @@ struct counted {
 struct access_user {
     struct counted counted;
     bool root;
-    /* Belongs to an account other than root's, so its policies alone grant
-     * access only there. */
+    /* The user belongs to an account other than root's. Its own policies can
+     * grant access only within that account. */
     bool confined;
     char name[META_ACCESS_KEY_MAX + 1];
-    /* Owner of what it creates: itself or its account. */
+    /* The owner of what this user creates: the user itself or its account. */
     char owner[META_ACCESS_KEY_MAX + 1];
     const char *short_name; /* within its account */
     char *secret_key;
     char canonical_id[65];
     char account[13];         /* 12 digits */
-    char id[65];              /* its own; root's is the account */
+    char id[65];              /* user id; for root, the account id */
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
     /* The ARN without the account; "" for users within an account. */
     char short_arn[128];
     struct iam_policy *policy;     /* NULL: none of its own */
     struct iam_list tags;          /* aws:principaltag/KEY */
-    uint64_t device;               /* its number; 0: no device */
-    uint8_t key[META_FINGERPRINT]; /* a device's: its public key */
+    uint64_t device;               /* device number; 0 if not a device */
+    uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
     /* These describe the access key by which the user was looked up. */
-    bool key_is_stored;            /* it is a row of the catalogue */
-    struct iam_policy *key_policy; /* must also allow a request; may be NULL */
-    uint64_t key_expires_ms;       /* 0: never */
-    atomic_ullong key_used_ms;     /* key_use.h */
+    bool key_is_stored; /* the key is stored in the catalogue */
+    /* The key's own policy, which must also allow each request; or NULL. */
+    struct iam_policy *key_policy;
+    uint64_t key_expires_ms;   /* 0: never */
+    atomic_ullong key_used_ms; /* key_use.h */
 };
 
 /* The four settings of a public access block, as bits. */

@@ -1,5 +1,4 @@
-/* iam_record.h: what the catalogue keeps of a user, role or group of an
- * account.
+/* iam_record.h: the stored record of an IAM user, role, group or policy.
  *
  * An account is root, or a user created by `godwit user add`. Entities created
  * through the IAM API are rows of the same table. Users are called ACCOUNT/NAME
@@ -8,18 +7,28 @@
  * Groups are ordinary groups called ACCOUNT/NAME. In place of a policy, these
  * rows hold a JSON record:
  *
- *     path, id     texts
- *     policies     inline policies by name, each as it was sent; of a managed
- *                  policy its versions
- *     attached     ARNs of managed policies; "" behind each
- *     inactive     access keys that sign nothing for now; "" behind each
- *     about        tag:KEY, a tag; of a role: trust, the document that says who
- * may be it; Description and MaxSessionDuration, as they were sent. Of a
- *                  managed policy: Description; default, the version that
- *                  counts; newest, the number of the last; and by the name of
- *                  each version when it was made, in ms; original:VERSION, a
- *                  version as a client of MinIO's admin API wrote it. Of a user
- *                  or group: disabled, while its keys or policies do not count
+ *     path, id     the entity's IAM path and unique id
+ *     policies     its inline policies by name, exactly as they were sent; for
+ *                  a managed policy, its versions
+ *     attached     the ARNs of attached managed policies, as keys with value ""
+ *     inactive     its inactive access keys, as keys with value ""
+ *     about        further settings by name, as listed below
+ *
+ * The list "about" can have these entries:
+ *
+ *     tag:KEY             the value of a tag
+ *     trust               a role's trust policy, which says who may assume it
+ *     MaxSessionDuration  a role's setting of that name, as it was sent
+ *     Description         the description of a role or managed policy
+ *     disabled            present while a user's keys or a group's policies
+ *                         are disabled
+ *
+ * For a managed policy it also has:
+ *
+ *     default             the name of the version in effect
+ *     newest              the number of the last version created
+ *     VERSION             when that version was created, in ms
+ *     original:VERSION    that version as it was sent to MinIO's admin API
  *
  * Threads: any; a record belongs to its caller.
  */
@@ -35,8 +44,8 @@ struct iam_policy;
 struct iam_text;
 
 #define IAM_ID 21        /* AIDA and 17 digits or letters */
-#define IAM_ID_MAX 64    /* an account's own */
-#define IAM_ROLE "role:" /* in the name of its row */
+#define IAM_ID_MAX 64    /* fits an account's canonical id */
+#define IAM_ROLE "role:" /* prefix in a role's row name */
 #define IAM_POLICY "policy:"
 #define IAM_PROVIDER "provider:" /* web_token.h */
 #define IAM_DEFAULT "default"
@@ -47,7 +56,7 @@ struct iam_text;
 #define IAM_SECONDS "MaxSessionDuration"
 #define IAM_SECONDS_DEFAULT 3600
 #define IAM_PATH_MAX 512
-#define IAM_LIST_MAX 100 /* of each list */
+#define IAM_LIST_MAX 100 /* entries per list */
 #define IAM_TEXTS_MAX (2 * IAM_LIST_MAX)
 
 /* A list of named strings, sorted by name. */

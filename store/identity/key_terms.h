@@ -1,4 +1,4 @@
-/* key_terms.h: what restricts or describes one access key.
+/* key_terms.h: the restrictions and labels of an access key.
  *
  * The catalogue stores the terms as a JSON object, or as no bytes if the key
  * has none. All members are optional:

@@ -20,15 +20,15 @@ struct buf;
 struct err;
 struct json_node;
 
-/* Appends one document with the statements of all policies that @names lists,
- * separated by commas; @policies has them by name. With no name the document
- * allows nothing. Equal policies give equal text, in whatever order MinIO wrote
+/* Merges the policies in the comma-separated list @names into one document, and
+ * appends it. @policies maps names to policies. An empty list gives a document
+ * that allows nothing. Equal policies give equal text, whatever the order of
  * their lists. Sets *@dropped if an allowed action was left out. ERR_BAD_INPUT
  * names the policy and the reason. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
-/* Appends the document for one @policy, with the same errors. It keeps the
- * actions of admin:, which count in MinIO's admin API. */
+/* Rewrites one @policy and appends it, with the same errors. It keeps admin:
+ * actions, because they apply to MinIO's admin API. */
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
                          struct err *err);
 

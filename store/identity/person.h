@@ -1,13 +1,13 @@
-/* person.h: somebody who signed in by the rules of an identity provider.
+/* person.h: people who sign in through an identity provider.
  *
- * A person is not a user: the session's token says who it is and which rules
- * fitted (struct session_grant), and the rules and their policies are looked up
- * for each request. A person acts in root's account under the name
- * /person:PROVIDER:LOGIN, and cannot have access keys.
+ * A person is not a user: the session's token says who it is and which of the
+ * provider's rules matched (struct session_grant), and the rules and their
+ * policies are looked up for each request. A person acts in root's account
+ * under the name /person:PROVIDER:LOGIN, and cannot have access keys.
  *
- * While somebody from a directory has sessions, the row /provider:person:ID
- * lets the leader ask the directory about them. Raising its generation ends all
- * earlier sessions of that person.
+ * While a person from an LDAP directory has sessions, the row
+ * /provider:person:ID lets the leader check that person in the directory again.
+ * Raising the row's generation ends all earlier sessions of that person.
  *
  * Threads: any.
  */
@@ -25,16 +25,19 @@ struct err;
 struct store;
 
 #define PERSON_ROWS PROVIDER_ROWS "person:"
-/* How long a session is valid on a server that lacks its person's row. */
+/* How long a server accepts a new session before the person's row reaches
+ * it. */
 #define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
 
 /* The entries of a person's row. */
 #define PERSON_DIRECTORY "directory" /* the id of the provider's record */
 #define PERSON_DN "dn"               /* in canonical form */
 #define PERSON_LOGIN "login"         /* as typed at the last sign-in */
-#define PERSON_GRANT "grant"         /* of all sessions; none: they are ended */
+/* The combined grant of all the person's sessions; absent once they are
+ * ended. */
+#define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
-#define PERSON_UNTIL "until_ms" /* when the last session expires, or later */
+#define PERSON_UNTIL "until_ms" /* no session expires after this time */
 
 /* Returns the document of a policy, which the caller frees. @name is that of a
  * managed policy of root's account or of AWS, or of a ready-made policy. Can
@@ -48,9 +51,9 @@ int person_policy(const struct store *store, const char *name, char **out,
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err);
-/* Makes the user that a session acts as; release it with access_user_free.
- * Returns ERR_NOT_FOUND if the provider's present rules give it no policy, or
- * one that no longer exists. */
+/* Creates the user that a session acts as; release it with access_user_free.
+ * Returns ERR_NOT_FOUND if the provider's current rules give the session no
+ * policy, or a policy that no longer exists. */
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
@@ -69,8 +72,9 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* Ends the sessions in @person, a row that the caller then stores, if they have
- * a rule of @p that the present @grant lacks. Returns true if it did. */
+/* Ends the person's sessions if they rely on a rule of @p that is not in
+ * @grant, the person's current grant. Returns true if it did; the caller must
+ * then store the row @person. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

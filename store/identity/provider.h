@@ -1,22 +1,22 @@
-/* provider.h: the settings of an identity provider, and the rules that give
- * policies to the people whom it vouches for.
+/* provider.h: the settings of an identity provider, and the rules that assign
+ * policies to the people who sign in through it.
  *
  * An OpenID Connect provider is the row /provider:HASH (web_token.h), and an
  * LDAP directory is /provider:directory:NAME. The record's id is random, so a
  * provider that is removed and added again has none of the old sessions.
  *
- * A rule is the entry "rule:CLAIM=VALUE", as it was typed, whose text is a list
- * of its id and its policy names. The id is random, so a rule that is removed
- * and added again has none of the old sessions. A directory's claims are
- * "group" and "user", with a DN.
+ * A rule is stored under the name "rule:CLAIM=VALUE", as it was typed. Its
+ * value lists the rule's id and its policy names. The id is random, so a rule
+ * that is removed and added again has none of the old sessions. A directory's
+ * claims are "group" and "user", with a DN.
  *
  * The secret is base64 of: u32 version of the master key "s3", 12 bytes nonce,
  * then AES-256-GCM under the key derived for "godwit provider secret 1", with
  * the provider's URL as associated data.
  *
- * A grant is a list of what somebody got at sign-in: "#" and the id of each
- * rule that fitted, and the policies that the policy claim named. The items of
- * both kinds of list are separated by commas.
+ * A grant lists what a person received at sign-in: "#ID" for each rule that
+ * matched, and the policies that the token's policy claim named. In rules and
+ * in grants, commas separate the items.
  *
  * Threads: any.
  */
@@ -37,26 +37,28 @@ struct web_token;
 #define PROVIDER_ROWS "/" IAM_PROVIDER
 #define PROVIDER_DIRECTORY_ROWS PROVIDER_ROWS "directory:"
 
-/* Older servers would ignore rules and ended sessions. */
+/* The cluster format that providers need, because older servers would ignore
+ * rules and sign-outs. */
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
 #define PROVIDER_SECRET_MAX 1024 /* bytes; Entra's have 40 */
-#define PROVIDER_RULES_MAX 80    /* a record has 100 entries in all */
-#define PROVIDER_RULE_MAX 1024   /* bytes of CLAIM=VALUE, and of its policies */
-#define PROVIDER_RULE_ID 9       /* '#' and eight hex digits */
+#define PROVIDER_RULES_MAX 80    /* settings and rules share 100 entries */
+/* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
+#define PROVIDER_RULE_MAX 1024
+#define PROVIDER_RULE_ID 9 /* '#' and eight hex digits */
 
-/* The settings of both kinds. */
+/* Settings of both OpenID Connect providers and LDAP directories. */
 #define PROVIDER_NAME "name"
 #define PROVIDER_SECRET "secret" /* client secret or bind password, sealed */
 #define PROVIDER_CA "ca"         /* PEM; trusted instead of the system's */
 #define PROVIDER_TIMEOUT "timeout_ms"
 #define PROVIDER_RULE "rule:"
-/* Those of OpenID Connect, besides the ones in web_token.h. */
+/* Settings of OpenID Connect providers; web_token.h has more. */
 #define PROVIDER_JWKS "jwks"       /* the key set, or its URL */
 #define PROVIDER_CONSOLE "console" /* the client id that the console uses */
 #define PROVIDER_SCOPES "scopes"
 #define PROVIDER_POLICY_CLAIM "policy_claim"
-/* Those of a directory. */
+/* Settings of LDAP directories. */
 #define PROVIDER_LDAP "ldap" /* its URL */
 #define PROVIDER_STARTTLS "starttls"
 #define PROVIDER_BASE "base"
@@ -70,15 +72,16 @@ struct web_token;
 
 /* Returns ERR_UNAVAILABLE until all servers have PROVIDER_FORMAT. */
 int provider_check_format(const struct store *store, struct err *err);
-/* Returns true for 1 to PROVIDER_NAME_MAX small letters, digits and dashes. */
+/* Returns true for 1 to PROVIDER_NAME_MAX lower-case letters, digits and
+ * dashes. */
 bool provider_is_name(const char *name);
 /* Returns true for the rows of directories, people and sign-outs, which lists
  * of users and of IAM's providers must leave out. */
 bool provider_is_internal(const char *row_name);
 bool provider_is_directory(const struct record_row *p);
-/* Returns its URL, or "" if the row is not a provider's. */
+/* Returns the provider's URL, or "" if the row is not a provider. */
 const char *provider_url(const struct record_row *p);
-/* Returns its name or, if it has none, its issuer's address. */
+/* Returns the provider's name or, if it has none, its issuer's address. */
 const char *provider_label(const struct record_row *p);
 /* Returns true if anybody in the world can get a token from this issuer. */
 bool provider_is_public(const struct record_row *p);
@@ -95,9 +98,10 @@ int provider_seal_secret(struct store *store, struct record_row *p,
 int provider_open_secret(struct store *store, const struct record_row *p,
                          char out[PROVIDER_SECRET_MAX + 1], struct err *err);
 
-/* The TLS libraries read trusted certificates only from files. */
+/* A provider's trusted certificates as a file, because the TLS libraries read
+ * them only from files. */
 struct provider_ca {
-    int fd;           /* of a file in memory; -1 if there is none */
+    int fd;           /* an in-memory file; -1 if there is none */
     char name[32];    /* its path */
     const char *path; /* @name, or NULL if the provider has no "ca" */
 };
@@ -120,7 +124,8 @@ void provider_list_add(struct buf *list, const char *item);
 struct provider_rule {
     char id[PROVIDER_RULE_ID + 1];
     char claim[PROVIDER_RULE_MAX + 1];
-    const char *match; /* CLAIM=VALUE; these three belong to the row */
+    /* @match is the whole CLAIM=VALUE. These three point into the row. */
+    const char *match;
     const char *value;
     const char *policies;
 };
@@ -134,7 +139,7 @@ size_t provider_rule_count(const struct record_row *p);
 int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err);
 
-/* Appends the rules that fit a verified token to @grant, and the names in its
+/* Appends the rules that match a verified token to @grant, and the names in its
  * policy claim to @named. A value that ends in '*' is a prefix. Returns
  * ERR_DENIED if the token says that it omits a claim that is needed. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,

@@ -1,6 +1,7 @@
-/* ready_policies.h: the policies that can be named without being written first.
+/* ready_policies.h: the built-in policies, which are used by name.
  *
- * They have MinIO's names. Unlike MinIO's, readonly may also list.
+ * They have the same names as in MinIO. Unlike there, "readonly" also allows
+ * listing.
  *
  * Pure functions. Threads: any.
  */

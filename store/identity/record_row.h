@@ -52,7 +52,8 @@ bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
  * Returns ERR_BAD_INPUT if the row is too large. */
 int record_row_command(const struct record_row *row, uint64_t time_ms,
                        struct buf *out, struct err *err);
-/* Returns true if @rc is one of those three: read the row and try again. */
+/* Returns true if @rc means that the row changed since it was read. The caller
+ * should then read it again and retry. */
 bool record_row_is_conflict(int rc);
 
 /* Hashes two strings into RECORD_ROW_HASH hex digits, for names of rows. */

@@ -3,8 +3,8 @@
  * A session may do only what both its user and its own policy, if it has one,
  * allow. It ends when it expires, or as soon as its user or the access key that
  * requested it is removed. A web identity's session acts as its role, and ends
- * when that is removed. A person's session is judged by person.h. Any session
- * can be ended early (sign_out.h).
+ * when that is removed. person.h says when a person's session is valid. Any
+ * session can be ended early (sign_out.h).
  *
  * Decrypted tokens are cached with their compiled policies, because every
  * request repeats its token. Tokens are immutable, so the cache cannot become
@@ -35,9 +35,10 @@ struct session {
     struct iam_policy *policy; /* NULL: no session policy */
     struct iam_list context;   /* condition keys and their values */
     uint8_t id[SESSION_ID];
-    /* What the catalogue said of it, guarded by the mutex of the cache. */
-    uint64_t valid_at;          /* 1 + the revision at which it was not ended */
-    struct access_user *person; /* as of that revision; NULL for other kinds */
+    /* The cached result of the last validity check. The cache's mutex guards
+     * it. */
+    uint64_t valid_at;          /* meta_access_revision + 1 at that check */
+    struct access_user *person; /* the person found then, or NULL */
 };
 
 struct sessions *sessions_new(void);

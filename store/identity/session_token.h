@@ -1,4 +1,4 @@
-/* session_token.h: temporary credentials that no server has to keep.
+/* session_token.h: temporary credentials that no server has to store.
  *
  * A session's claims say whose it is, when it expires and which policy limits
  * it. The token, which the client sends with each request, is the encrypted
@@ -6,23 +6,24 @@
  * random id, so every server can check a token:
  *
  *     prk         HKDF-Extract(salt: 16 bytes id, root key)
- *     token       base64 of u8 1 (the format), id, then the claims sealed:
- *                 AES-256-GCM by HKDF-Expand(prk, "godwit session token 1"),
- *                 nonce 0 (the key seals once), the 17 bytes in front as AD
+ *     token       base64 of u8 1 (the format), the id and the encrypted claims
+ *     encryption  AES-256-GCM with the key HKDF-Expand(prk, "godwit session
+ *                 token 1"). The nonce is 0, because the key is used only once.
+ *                 The token's first 17 bytes are the associated data.
  *     access key  "ASIA" and base32 (RFC 4648) of the first 10 bytes of id
  *     secret key  base64 of 30 bytes of HKDF-Expand(prk, "godwit session
  *                 secret 1")
- *     claims      u64 made ms, u64 expires ms, u8 kind, the access key that
- *                 asked, its user, 16 bytes mark, name, policy; each text as
- *                 u32 length and bytes (base/wire.h); then the role, if there
- *                 is one, and context, if there is any: u32 length, and in it
- *                 texts in turn, the name of a key and its value. A person
- *                 has no role, but a grant in its place: provider, person, u64
- *                 generation, items
+ *     claims      u64 creation time and u64 expiry in ms, u8 kind, the
+ *                 requester's access key and user, the 16-byte mark, the name
+ *                 and the policy. Each text is a u32 length and its bytes
+ *                 (base/wire.h). The role and the context follow, if present.
+ *                 The context is a u32 length, then alternating names and
+ *                 values of condition keys. A person has a grant in place of
+ *                 the role: provider, person, u64 generation, items.
  *     mark        first 16 bytes of HMAC-SHA256(HKDF-Expand(prk, "godwit
- *                 session parent 1"), secret key of who asked): a key that is
- *                 made anew, with another secret, has none of the old sessions.
- *                 Of a web identity its role asked: the role's id counts
+ *                 session parent 1"), the requester's secret key). So a key
+ *                 that is recreated with another secret loses its sessions.
+ *                 For a web identity, the role's id replaces the secret key.
  *
  * Source: RFC 5869; NIST SP 800-38D. Threads: any; no state.
  */
@@ -48,21 +49,21 @@ struct err;
 #define SESSION_POLICY_MAX 2048 /* AWS: AssumeRole, Policy */
 #define SESSION_CONTEXT_MAX 1024
 #define SESSION_PERSON_ID 32   /* hex digits */
-#define SESSION_GRANT_MAX 1024 /* holds all rules of a provider */
+#define SESSION_GRANT_MAX 1024 /* bytes; fits all rules of a provider */
 #define SESSION_TOKEN_MAX 6656 /* characters */
 
 enum session_kind {
     SESSION_ASSUMED = 1,
     SESSION_PLAIN,
     SESSION_WEB,    /* from a web identity token: web_token.h */
-    SESSION_PERSON, /* by the rules of an identity provider: person.h */
+    SESSION_PERSON, /* from a sign-in at an identity provider: person.h */
     SESSION_KINDS
 };
 
-/* What a person got from an identity provider. */
+/* The rights that a person received at sign-in. */
 struct session_grant {
-    char provider[META_USER_MAX + 1];   /* its row */
-    char person[SESSION_PERSON_ID + 1]; /* a hash of that and the subject */
+    char provider[META_USER_MAX + 1];   /* name of the provider's row */
+    char person[SESSION_PERSON_ID + 1]; /* hash of provider and subject */
     uint64_t generation;                /* of the person's row, or 0 */
     char items[SESSION_GRANT_MAX + 1];  /* rules and policies: provider.h */
 };

@@ -1,8 +1,9 @@
 /* sign_out.h: the sessions that were ended before they expired.
  *
- * The row /provider:ended:HOUR:HASH lists the ended sessions of one user that
- * expire in one hour, counted from 1970. So a user can fill only a bounded
- * number of rows, and nobody adds to a row once its hour has passed.
+ * The row /provider:ended:HOUR:HASH lists one user's ended sessions that would
+ * have expired during HOUR, which counts hours since 1970. So a user can fill
+ * only a bounded number of rows, and nobody adds to a row once its hour has
+ * passed.
  *
  * Threads: any.
  */

@@ -28,26 +28,30 @@ struct iam_record;
 struct json_node;
 struct json_tree;
 
-#define WEB_TOKEN_MAX 20000      /* characters, as AWS has it */
+#define WEB_TOKEN_MAX 20000      /* characters, as in AWS */
 #define WEB_TOKEN_SKEW_MS 120000 /* tolerance for clock differences */
 #define WEB_KEYS_MAX 160
 #define WEB_TAGS_MAX 50
 
-#define WEB_URL "url" /* in the record of a provider */
+/* The names of the entries in a provider's record. */
+#define WEB_URL "url"
 #define WEB_CLIENT "client:"
-#define WEB_CLIENT_MAX 255 /* bytes of its id, and of the url */
+#define WEB_CLIENT_MAX 255 /* bytes of a client id, or of the URL */
 #define WEB_THUMBPRINT "thumbprint:"
 
 struct web_token {
     struct jwt jwt;
     struct json_tree *header, *claims;
-    const char *key_id;                /* "": none is named */
-    const char *issuer, *subject;      /* borrowed from @claims, as */
-    const char *audience;              /* this, of web_token_judge */
-    char provider[ACCESS_ARN_MAX];     /* written by who found it */
-    struct iam_key keys[WEB_KEYS_MAX]; /* names and lists are its own */
+    const char *key_id;            /* "" if the token names no key */
+    const char *issuer, *subject;  /* these point into @claims */
+    const char *audience;          /* likewise; set by web_token_judge */
+    char provider[ACCESS_ARN_MAX]; /* the provider's ARN; the caller sets it */
+    struct iam_key
+        /* The claims as condition keys. The token owns their names and
+         * arrays. */
+        keys[WEB_KEYS_MAX];
     size_t key_count;
-    size_t tag_count; /* that its session is to have */
+    size_t tag_count; /* number of session tags in the token */
 };
 
 /* Returns @url without its scheme, if it has one. ARNs and conditions use this
@@ -70,7 +74,8 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
 const char *web_scalar(const struct json_node *n);
 /* Returns a claim that is a string, or "". */
 const char *web_token_text(const struct web_token *t, const char *claim);
-/* Returns false for "email" if the token says that it is not verified. */
+/* Returns whether a claim can be trusted. That is false only for an "email"
+ * that the token marks as unverified. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
 /* Appends the claims that the session of a role keeps (session_token.h). */

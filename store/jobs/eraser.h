@@ -13,7 +13,6 @@ struct eraser;
 struct err;
 struct store;
 
-/* The job starts once the catalogue is readable. */
 /* Wakes the job for a new request. @e may be NULL. */
 void eraser_wake(struct eraser *e);
 /* Requests the erasure of the versions that have expired under a policy rule

@@ -6,7 +6,7 @@
  * purpose "godwit event password 1". The associated data is the URL before its
  * path, so a stored password is never sent to another host or as another user.
  *
- * Threads: those that may wait.
+ * Threads: any that may block.
  */
 #ifndef GODWIT_STORE_EVENT_PASSWORD_H
 #define GODWIT_STORE_EVENT_PASSWORD_H

@@ -30,9 +30,9 @@ int event_process_start(struct store *store, const char *url,
                         const char *secret, bool (*stops)(void *arg), void *arg,
                         struct event_process **out, struct err *err);
 
-/* Sends @batch, and sets *@confirmed to the number of its first messages that
- * the broker has confirmed, also on failure. After a failure, such as a crash
- * or a hang, the process can only be ended. */
+/* Sends @batch, and sets *@confirmed to how many messages, from the start of
+ * the batch, the broker has confirmed, even on failure. After a failure, such
+ * as a crash or a hang, the process can only be ended. */
 int event_process_send(struct event_process *p,
                        const struct protocol_batch *batch, size_t *confirmed,
                        struct err *err);

@@ -12,7 +12,7 @@
  * (event_process.h), and stay until the broker has confirmed them. There is one
  * process for each target and partition, while it has work.
  *
- * Threads: one looks what waits, SENDERS send.
+ * Threads: the job's thread looks for queued events, and a pool sends them.
  */
 #ifndef GODWIT_STORE_EVENT_SENDER_H
 #define GODWIT_STORE_EVENT_SENDER_H

@@ -20,7 +20,7 @@ struct meta_list_entry;
 struct policy_seen {
     const struct meta_list_entry *entry;
     const struct store_version *version; /* the input of the verdict */
-    bool alone;                          /* a marker that hides nothing */
+    bool alone; /* a delete marker with no older version */
     struct store_verdict verdict;
     /* The rule that its sealing or its name violates, or NULL. */
     const struct store_rule *unsealed_by;

@@ -19,7 +19,8 @@ struct store;
 struct policy_seen;
 
 struct version_end {
-    /* When it expires, or S3_LIFECYCLE_NEVER. */
+    /* When the version expires by a lifecycle rule, and by the bucket's policy.
+     * Each may be S3_LIFECYCLE_NEVER. */
     uint64_t by_rule_ms, by_policy_ms;
     const struct s3_lifecycle_rule *rule; /* NULL if no rule expires it */
 };

@@ -23,17 +23,17 @@ struct sse;
 struct store_put;
 
 struct s3_move {
-    /* asked */
+    /* Input: */
     struct store *store;
     const char *bucket;      /* the target bucket */
-    struct store_get reader; /* set up by the caller, closed by the move */
+    struct store_get reader; /* the caller sets it up; the copy closes it */
     /* If set, this supplies exactly @len bytes instead of @reader, which then
      * only gives the size. */
     int (*read)(void *arg, uint8_t *out, size_t len, struct err *err);
     void *arg;
     struct sse *sse;       /* NULL for no encryption; must stay valid */
     enum digest_kind kind; /* of the checksum */
-    /* made */
+    /* Output: */
     struct meta_content content;
     char etag[33];
     char value[S3_CHECKSUM_TEXT]; /* the checksum in base64 */

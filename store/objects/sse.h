@@ -67,7 +67,7 @@ struct sse_how {
     enum sse_kind kind;
     uint8_t client[AEAD_KEY];            /* C */
     char md5[SSE_MD5_TEXT];              /* C */
-    char name[META_MASTER_NAME_MAX + 1]; /* S3, KMS: of the master key */
+    char name[META_MASTER_NAME_MAX + 1]; /* SSE-S3, SSE-KMS: the master key */
     bool bucket_key;                     /* KMS */
 };
 /* Reads the settings from the attributes of an object or upload. They do not

@@ -29,7 +29,7 @@ struct store_get {
     /* Private: */
     struct meta_part part;  /* the current part */
     struct object_get *get; /* reads the current run */
-    const uint8_t *bytes;   /* or the bytes, if they are in the row */
+    const uint8_t *bytes;   /* the bytes, if they are in the row */
     uint64_t run_left;
     struct aead_stream *stream; /* decrypts an encrypted run */
     struct object_bytes ahead;  /* bytes read but not yet decrypted */
