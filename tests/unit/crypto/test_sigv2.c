@@ -81,7 +81,7 @@ static void documented_examples_verify(void **state)
         {{"GET", "/photos/puppy.jpg",
           "AWSAccessKeyId=" KEY
           "&Signature=NpgCjnDzrM%2BWFzoENXmpNDUsSn8%3D&Expires=1175139620",
-          NULL, 0, NULL, NULL},
+          NULL, 0, NULL, NULL, false},
          "johnsmith",
          0},
     };
