@@ -307,6 +307,7 @@ static const char *const dumps[] = {
     "SELECT 'remote', * FROM remote ORDER BY name",
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",
+    "SELECT 'replica', * FROM replica ORDER BY 2, 3, 4, 5, 6",
     "SELECT 'usage', * FROM usage ORDER BY bucket",
     "SELECT 'usage_reached', * FROM usage_reached",
     "SELECT 'limits', * FROM limits ORDER BY subject",
