@@ -72,7 +72,7 @@ static void put_assumed(struct buf *b, const char *id_name,
                         const struct access_user *u,
                         const struct session_claims *c)
 {
-    struct session_names names;
+    struct session_names names = {.id = ""};
 
     session_names(u, c, &names);
     xml_text(b, id_name, names.id);

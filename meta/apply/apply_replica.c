@@ -354,7 +354,7 @@ int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
                   bool *wins)
 {
     const struct command *c = s->c;
-    struct replica_row r;
+    struct replica_row r = {.there = false};
     uint64_t *stamp =
         c->type == COMMAND_OBJECT_TAGS ? &r.tags_stamp : &r.hold_stamp;
     int rc;
