@@ -97,6 +97,21 @@ static void the_older_schema_sends_markers(void **state)
     s3_replication_free(&r);
 }
 
+static void erasures_are_sent_under_any_rule_and_removals_if_asked(void **state)
+{
+    struct s3_replication r;
+
+    (void)state;
+    must_read(RULE("<Prefix>a</Prefix><DeleteReplication>" ON
+                   "</DeleteReplication>" DR) RULE("<Prefix>b</Prefix>" DR),
+              &r);
+    assert_true(s3_replication_removes(&r, "ab", false));
+    assert_false(s3_replication_removes(&r, "bb", false));
+    assert_true(s3_replication_removes(&r, "bb", true));
+    assert_false(s3_replication_removes(&r, "cb", true));
+    s3_replication_free(&r);
+}
+
 static void what_is_not_there_is_refused(void **state)
 {
     static const struct {
@@ -113,11 +128,6 @@ static void what_is_not_there_is_refused(void **state)
         {RULE(DR) RULE(TO("arn:aws:s3:dr::other")), S3_NotImplemented},
         {RULE("<Destination><Bucket>arn:aws:s3:dr::copy</Bucket><StorageClass>"
               "GLACIER</StorageClass></Destination>"),
-         S3_NotImplemented},
-        {RULE("<DeleteReplication>" ON "</DeleteReplication>" DR),
-         S3_NotImplemented},
-        {RULE("<SourceSelectionCriteria><ReplicaModifications>" ON
-              "</ReplicaModifications></SourceSelectionCriteria>" DR),
          S3_NotImplemented},
         {RULE("<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"
               "<DeleteMarkerReplication>" ON "</DeleteMarkerReplication>" DR),
@@ -141,6 +151,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_rule_of_the_highest_priority_counts),
         cmocka_unit_test(the_older_schema_sends_markers),
+        cmocka_unit_test(
+            erasures_are_sent_under_any_rule_and_removals_if_asked),
         cmocka_unit_test(what_is_not_there_is_refused),
     };
 
