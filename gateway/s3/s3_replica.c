@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/sigv4.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
@@ -12,10 +13,6 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_tags.h"
 #include "store/store.h"
-
-#define AHEAD_MS                                                \
-    (15 * 60 * 1000) /* as far as a signature's time may be off \
-                      */
 
 /* ---- the name ---- */
 
@@ -49,7 +46,7 @@ static bool take_name(struct request *r, struct command_replica *out)
 /* Later writes are dated after a replica, so it must not be in the future. */
 static bool judge_time(struct request *r, const char *field, uint64_t ms)
 {
-    if (ms > r->time_ms + AHEAD_MS) {
+    if (ms > r->time_ms + SIGV4_SKEW_MAX_MS) {
         reply_error(r, S3_InvalidArgument,
                     "%s: its time is more than 15 minutes ahead of the "
                     "receiving store's clock",
@@ -112,12 +109,9 @@ static void ask(struct request *r, struct command_more *more)
 
 static void delete_one(struct request *r, struct command_more *more)
 {
-    static const struct meta_condition none = {NULL, NULL};
-
     if (more->replica.how != REPLICA_MARKER ||
         judge_time(r, REPLICA_HEADER, more->replica.modified_ms)) {
-        command_object_delete(&r->command, r->bucket, r->key, &none,
-                              r->date_ms);
+        command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
         command_add_more(&r->command, 0, more);
         propose(r);
     }
