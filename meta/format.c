@@ -8,7 +8,7 @@
 
 /* The tests build a program of the next format out of this one (Makefile). */
 #ifndef GODWIT_FORMAT
-#define GODWIT_FORMAT 7
+#define GODWIT_FORMAT 8
 #endif
 
 /* Of what older programs do not know though they know its command. */
