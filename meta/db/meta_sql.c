@@ -675,7 +675,7 @@ const char *const meta_sql[STMT_COUNT] = {
         " ORDER BY next, number LIMIT 1",
     [STMT_OWED_FAILED] =
         "SELECT count(*), min(since), max(trouble), min(next) FROM owed"
-        " WHERE bucket = ?1 AND trouble <> ''",
+        " INDEXED BY owed_failed WHERE bucket = ?1 AND trouble <> ''",
     [STMT_OWED_ERASED] =
         "SELECT 1 FROM owed WHERE bucket = ?1 AND what & 16 LIMIT 1",
     [STMT_REPLICA_GET] = REPLICA_GET " AND site = ?4 AND origin = ?5",
@@ -691,9 +691,9 @@ const char *const meta_sql[STMT_COUNT] = {
         "DELETE FROM replica WHERE (" REPLICA_KEY ") IN (SELECT " REPLICA_KEY
         " FROM replica INDEXED BY replica_removed"
         " WHERE bucket = ?1 AND removed > 0 AND removed < ?2"
-        " AND NOT EXISTS (SELECT 1 FROM owed WHERE bucket = ?1"
-        " AND trouble <> '') ORDER BY removed, key, modified, site, origin"
-        " LIMIT 2)",
+        " AND NOT EXISTS (SELECT 1 FROM owed INDEXED BY owed_failed"
+        " WHERE bucket = ?1 AND trouble <> '')"
+        " ORDER BY removed, key, modified, site, origin LIMIT 2)",
     [STMT_REPLICA_CLEAR] = "DELETE FROM replica WHERE bucket = ?1",
     [STMT_LINK_MAKE] =
         "INSERT INTO link VALUES (?1, 0, 0, 0, x'', 0)"
@@ -709,8 +709,8 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT walk FROM link WHERE bucket = ?1 AND walked <> 0",
     [STMT_LINK_LIST] =
         "SELECT l.bucket, b.name, b.flags & 64 <> 0, l.owed, l.bytes, l.walk,"
-        " l.reached, l.walked FROM link l JOIN bucket b ON b.id = l.bucket"
-        " ORDER BY b.name",
+        " l.reached, l.walked FROM link l"
+        " CROSS JOIN bucket b ON b.id = l.bucket ORDER BY b.name",
 
     [STMT_BUCKET_OWNER] = "UPDATE bucket SET owner = ?2 WHERE id = ?1",
     [STMT_USAGE_GET] = "SELECT " USAGE_COLUMNS " FROM usage WHERE bucket = ?1",
