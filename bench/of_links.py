@@ -41,8 +41,10 @@ def put(server: Server, bucket: str, seconds: float) -> dict[str, float]:
 
 
 def await_idle(server: Server) -> None:
+    """Asks by HTTP: starting `godwit link ls` so often would slow the link down."""
+    raw = server.raw()
     while any(link["owed"] > 0 or link["existing"] != "done" for link in
-              json.loads(server.cli("link", "ls", "--json").stdout)["links"]):
+              json.loads(raw.request("GET", path="/-/links").body)["links"]):
         time.sleep(0.05)
 
 
@@ -92,5 +94,6 @@ def measure(result: Any, flags: list[str], rounds: int, seconds: float) -> None:
     result.figure("PUT rate, linked / not linked", queued / plain, 0.95)
     result.figure("catching up / godwit cp", by_link / by_cp, 0.8)
     result.figure("clients' p99, catching up / idle", busy / idle, 1.2, at_least=False)
-    result.text += ["Both servers and the load share this machine's processors and disk.", ""]
+    result.text += ["Both servers and the load share this machine's processors and disk. So the",
+                    "clients' p99 includes the work of the remote, too.", ""]
     result.write()
