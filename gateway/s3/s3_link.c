@@ -9,6 +9,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/jobs/link_status.h"
 #include "store/keys/remote.h"
 #include "store/store.h"
 
@@ -96,36 +97,13 @@ bool s3_link_fits(struct request *r, struct buf *value)
 
 /* ---- telling ---- */
 
-static const char *status_of(struct request *r, const struct meta_object *o,
-                             const struct s3_replication *rules)
-{
-    const struct s3_replication_rule *rule =
-        s3_replication_rule_of(rules, r->key, o->tags, o->tags_len);
-    bool before = o->modified_ms < rules->since_ms;
-    uint64_t walked;
-
-    if (rule == NULL || (before && !rule->existing)) {
-        return NULL;
-    }
-    switch (
-        meta_owed_of(r->store->meta, r->bucket, r->key, o->version, &walked)) {
-        case META_OWED_FAILED:
-            return "FAILED";
-        case META_OWED_PENDING:
-            return "PENDING";
-        default:
-            return before && walked != rules->walk ? "PENDING" : "COMPLETED";
-    }
-}
-
 void s3_link_reply(struct request *r, const struct meta_object *o)
 {
-    const char *status = o->is_replica ? "REPLICA" : NULL;
+    const char *status =
+        link_status(r->store, r->target != NULL ? r->target->links : NULL,
+                    r->bucket, r->key, o);
 
-    if (status == NULL && r->target != NULL && r->target->links != NULL) {
-        status = status_of(r, o, r->target->links);
-    }
-    if (status != NULL) {
+    if (status[0] != '\0') {
         reply_header(r, STATUS, "%s", status);
     }
 }

@@ -14,17 +14,11 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "base/rng.h"
-#include "base/text.h"
-#include "crypto/digest.h"
-#include "meta/meta.h"
-#include "meta/meta_limit.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/owner_id.h"
-#include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
-#include "store/objects/sse.h"
-#include "store/objects/store_put.h"
+#include "store/objects/store_write.h"
 #include "store/store.h"
 
 #define LINE_MAX_BYTES ((size_t)40 << 10) /* the longest: URI and headers */
@@ -172,71 +166,19 @@ static int check_owner(struct store *store, const struct open_log *o,
     return rc;
 }
 
-/* Encrypted as the target bucket has it by default. */
-static int make_sse(struct store *store, const char *bucket, const char *key,
-                    struct sse **out, struct err *err)
-{
-    struct sse_how how = {.kind = SSE_NONE};
-    int rc;
-
-    (void)sse_default(store, bucket, key, true, &how);
-    rc = sse_make(store, &how, true, NULL, out, err);
-    /* A master key that is disabled may be enabled again: the lines wait. */
-    return rc == ERR_DENIED ? ERR_UNAVAILABLE : rc;
-}
-
-/* Store the lines as the object @key of the target bucket. */
-static int put_object(struct store *store, const struct open_log *o,
-                      const char *key, struct sse *sse, struct err *err)
-{
-    struct store_put_how how = {
-        .bucket = o->to.target, .sse = sse, .size_bytes = o->lines.len};
-    struct store_put *put = store_put_open(store, &how);
-    struct meta_content content;
-    char etag[2 * DIGEST_MAX + 1];
-    uint8_t md5[DIGEST_MAX];
-    struct buf attrs = {0}, command = {0};
-    int rc = store_put_write(put, o->lines.data, o->lines.len, err);
-
-    s3_attrs_begin(&attrs);
-    s3_attrs_add(&attrs, "content-type", "text/plain");
-    text_hex(md5, digest_of(DIGEST_MD5, o->lines.data, o->lines.len, md5),
-             etag);
-    if (sse != NULL) {
-        sse_etag(sse, md5, etag);
-        sse_attrs(sse, &attrs);
-    }
-    if (rc == 0) {
-        rc = store_put_commit(put, o->lines.len, &content, err);
-    }
-    if (rc == 0) {
-        command_object_put(&command, o->to.target, key, NULL, &content, etag,
-                           attrs.data, attrs.len, store_date_ms(store));
-        rc = meta_propose_within(store->meta, o->to.target, key, &command, NULL,
-                                 err);
-    }
-    /* Unknown: the catalogue may yet name the shards. */
-    store_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
-    buf_free(&command);
-    buf_free(&attrs);
-    return rc;
-}
-
 static int deliver(struct server_logs *l, const struct open_log *o,
                    struct err *err)
 {
-    struct store *store = l->store;
-    char *key = name_of(store, o, clock_real_ms());
-    struct sse *sse = NULL;
-    int rc = check_owner(store, o, err);
+    char *key = name_of(l->store, o, clock_real_ms());
+    const struct store_write w = {.bucket = o->to.target,
+                                  .key = key,
+                                  .content_type = "text/plain",
+                                  .bytes = &o->lines};
+    int rc = check_owner(l->store, o, err);
 
     if (rc == 0) {
-        rc = make_sse(store, o->to.target, key, &sse, err);
+        rc = store_write(l->store, &w, err);
     }
-    if (rc == 0) {
-        rc = put_object(store, o, key, sse, err);
-    }
-    sse_free(sse);
     free(key);
     return rc;
 }
