@@ -43,6 +43,11 @@
     X(GetBucketWebsite, "s3:GetBucketWebsite", NULL)                           \
     X(PutBucketWebsite, "s3:PutBucketWebsite", NULL)                           \
     X(DeleteBucketWebsite, "s3:DeleteBucketWebsite", NULL)                     \
+    X(GetBucketInventoryConfiguration, "s3:GetInventoryConfiguration", NULL)   \
+    X(PutBucketInventoryConfiguration, "s3:PutInventoryConfiguration", NULL)   \
+    X(ListBucketInventoryConfigurations, "s3:GetInventoryConfiguration", NULL) \
+    X(DeleteBucketInventoryConfiguration, "s3:PutInventoryConfiguration",      \
+      NULL)                                                                    \
     X(GetBucketPolicy, "s3:GetBucketPolicy", NULL)                             \
     X(PutBucketPolicy, "s3:PutBucketPolicy", NULL)                             \
     X(DeleteBucketPolicy, "s3:DeleteBucketPolicy", NULL)                       \

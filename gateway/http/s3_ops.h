@@ -163,6 +163,13 @@
     X(PutBucketWebsite, XML, s3_put_bucket_config)                    \
     X(DeleteBucketWebsite, NONE, s3_delete_bucket_config)
 
+/* Inventory configurations: s3_inventory.c. */
+#define S3_INVENTORY_OPS(X)                                         \
+    X(GetBucketInventoryConfiguration, NONE, s3_get_inventory)      \
+    X(PutBucketInventoryConfiguration, XML, s3_put_inventory)       \
+    X(ListBucketInventoryConfigurations, NONE, s3_list_inventories) \
+    X(DeleteBucketInventoryConfiguration, NONE, s3_delete_inventory)
+
 /* Tags by another API: s3_control.h. */
 #define S3_CONTROL_OPS(X)                                   \
     X(ListTagsForResource, NONE, s3_list_tags_for_resource) \
@@ -181,6 +188,7 @@
     X(GetBucketAbsent, FAST, s3_get_bucket_absent)          \
     X(DeleteBucketAbsent, FAST, s3_delete_bucket_absent)    \
     S3_CONFIG_OPS(X)                                        \
+    S3_INVENTORY_OPS(X)                                     \
     S3_POLICY_OPS(X)                                        \
     X(ListObjects, NONE, s3_list_objects)                   \
     X(ListObjectsV2, NONE, s3_list_objects_v2)              \

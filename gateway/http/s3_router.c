@@ -111,8 +111,9 @@ static const struct route {
     {"DELETE", BUCKET, "analytics", S3_OP_DeleteBucketAbsent},
     {"GET", BUCKET, "intelligent-tiering", S3_OP_GetBucketAbsent},
     {"DELETE", BUCKET, "intelligent-tiering", S3_OP_DeleteBucketAbsent},
-    {"GET", BUCKET, "inventory", S3_OP_GetBucketAbsent},
-    {"DELETE", BUCKET, "inventory", S3_OP_DeleteBucketAbsent},
+    {"GET", BUCKET, "inventory", S3_OP_GetBucketInventoryConfiguration},
+    {"PUT", BUCKET, "inventory", S3_OP_PutBucketInventoryConfiguration},
+    {"DELETE", BUCKET, "inventory", S3_OP_DeleteBucketInventoryConfiguration},
     {"GET", BUCKET, "metrics", S3_OP_GetBucketAbsent},
     {"GET", BUCKET, "abac", S3_OP_GetBucketAbsent},
     {"DELETE", BUCKET, "metrics", S3_OP_DeleteBucketAbsent},
@@ -280,6 +281,10 @@ static enum s3_op judge(const struct s3_route_input *in,
             return find_param(in, "query") != NULL      ? S3_OP_FindObjects
                    : find_param(in, "calendar") != NULL ? S3_OP_Calendar
                                                         : found->op;
+        case S3_OP_GetBucketInventoryConfiguration:
+            return find_param(in, "id") != NULL
+                       ? found->op
+                       : S3_OP_ListBucketInventoryConfigurations;
         case S3_OP_ListObjectsV2:
             if (strcmp(find_param(in, "list-type"), "2") != 0) {
                 return refuse(refusal, why, S3_InvalidArgument,

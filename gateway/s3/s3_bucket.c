@@ -6,7 +6,7 @@
  *
  * Source: AWS S3 API Reference, CreateBucket, HeadBucket, DeleteBucket,
  * GetBucketLocation, GetBucketWebsite, GetBucketReplication,
- * ListBucketInventoryConfigurations and their like.
+ * ListBucketMetricsConfigurations and their like.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -134,6 +134,8 @@ static bool is_change(const struct command *c)
         case COMMAND_OBJECT_DELETE:
         case COMMAND_OBJECTS_DELETE:
             return c->bypass; /* of a retention */
+        case COMMAND_BUCKET_RECORD:
+            return c->note.len > 0;
         default:
             return true;
     }

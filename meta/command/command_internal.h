@@ -123,6 +123,10 @@ void decode_replica(struct decoder *d, struct command *c,
 /* An item of OWED_WALK. */
 void decode_walked(struct decoder *d, struct command_item *out);
 
+/* ---- command_record.c ---- */
+
+void decode_record(struct decoder *d, struct command *c);
+
 /* ---- command_usage.c ---- */
 
 void decode_usage(struct decoder *d, struct command *c);

@@ -71,6 +71,7 @@ struct err;
     X(CONFIG_REMOVE)          \
     X(CONFIG_CLEAR)           \
     X(CONFIG_ALL)             \
+    X(RECORD_LIST)            \
     X(BUCKET_FLAGS)           \
     X(BUCKET_HAS_HISTORY)     \
     X(CONFIG_GET)             \

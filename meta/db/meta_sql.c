@@ -232,6 +232,9 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_CONFIG_ALL] =
         "SELECT value FROM bucket_config WHERE kind = ?1"
         " AND bucket <> 0", /* there kinds are partitions */
+    [STMT_RECORD_LIST] =
+        "SELECT name, value FROM bucket JOIN bucket_config"
+        " ON bucket_config.bucket = id AND kind = ?1 ORDER BY name",
     [STMT_BUCKETS_TOLD] =
         "SELECT name, owner, created FROM bucket"
         " WHERE name > ?1 AND id IN (SELECT bucket FROM bucket_config"

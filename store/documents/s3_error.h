@@ -191,6 +191,7 @@
       "The storage is full; the write was refused and nothing was changed.")   \
     X(TooManyBuckets, 400,                                                     \
       "You have attempted to create more buckets than allowed.")               \
+    X(TooManyConfigurations, 400, "The bucket has too many configurations.")   \
     X(ValidationError, 400, "A value does not satisfy its constraint.")        \
     X(XAmzContentSHA256Mismatch, 400,                                          \
       "The provided 'x-amz-content-sha256' header does not match what was "    \

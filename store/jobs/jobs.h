@@ -26,6 +26,7 @@ struct jobs;
     X(eraser)     \
     X(events)     \
     X(links)      \
+    X(inventory)  \
     X(usage)      \
     X(rates)      \
     X(access_log) \

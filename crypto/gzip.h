@@ -1,0 +1,20 @@
+/* gzip.h: compresses bytes in the gzip format.
+ *
+ * It is in this folder because isa-l does the work, as it does for the CRCs.
+ *
+ * Source: RFC 1952.
+ * Threads: any; no state.
+ */
+#ifndef GODWIT_CRYPTO_GZIP_H
+#define GODWIT_CRYPTO_GZIP_H
+
+#include <stddef.h>
+
+struct buf;
+
+#define GZIP_INPUT_MAX ((size_t)1 << 30) /* isa-l counts in 32 bits */
+
+/* Appends one gzip member that holds the @len bytes at @p. */
+void gzip_append(struct buf *out, const void *p, size_t len);
+
+#endif

@@ -1,0 +1,32 @@
+/* command_record.h: records that a bucket has besides its configuration.
+ *
+ * A record is an opaque value that several writers change, such as requests
+ * and a job. It is replaced only if it is still what the writer has read, so no
+ * change is lost. Records are deleted with their bucket.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_META_COMMAND_RECORD_H
+#define GODWIT_META_COMMAND_RECORD_H
+
+#include "meta/command/command.h"
+
+/* Records share the table bucket_config with enum meta_config_kind. */
+enum meta_record_kind {
+    META_RECORD_INVENTORY = 100, /* store/documents/s3_inventory.h */
+    META_RECORD_MOVE,            /* store/documents/move_state.h */
+    META_RECORD_END
+};
+
+#define META_RECORD_DIGEST 32 /* SHA-256 */
+
+/* Replaces a record by @value, or removes it if that is empty. @read is the
+ * value that the proposer has read, and empty if there was none. If @note is
+ * not "", the audit log gets an entry with it. ERR_NO_BUCKET; ERR_PRECONDITION
+ * if the record differs from @read. */
+void command_bucket_record(struct buf *out, const char *bucket,
+                           enum meta_record_kind kind, const struct buf *read,
+                           const struct buf *value, const char *note,
+                           uint64_t time_ms);
+
+#endif

@@ -1,0 +1,90 @@
+/* s3_inventory.h: the inventory configurations of a bucket.
+ *
+ * They are all in the bucket's record META_RECORD_INVENTORY, ordered by id.
+ * docs/DISK.md gives its format.
+ *
+ * Source: AWS S3 API Reference, PutBucketInventoryConfiguration.
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_S3_INVENTORY_H
+#define GODWIT_STORE_S3_INVENTORY_H
+
+#include "base/wire.h"
+#include "store/documents/s3_encryption.h"
+#include "store/documents/s3_error.h"
+
+struct buf;
+struct err;
+
+#define S3_INVENTORY_ID_MAX 64
+#define S3_INVENTORIES_MAX 1000     /* in a bucket, as on AWS */
+#define S3_INVENTORY_PREFIX_MAX 800 /* so that a report's names fit in a key \
+                                     */
+
+/* The optional fields, in the order of their columns. */
+#define S3_INVENTORY_FIELDS(X)      \
+    X(Size)                         \
+    X(LastModifiedDate)             \
+    X(ETag)                         \
+    X(StorageClass)                 \
+    X(IsMultipartUploaded)          \
+    X(ReplicationStatus)            \
+    X(EncryptionStatus)             \
+    X(ObjectLockRetainUntilDate)    \
+    X(ObjectLockMode)               \
+    X(ObjectLockLegalHoldStatus)    \
+    X(IntelligentTieringAccessTier) \
+    X(BucketKeyStatus)              \
+    X(ChecksumAlgorithm)
+
+enum s3_inventory_field {
+#define X(name) INVENTORY_##name,
+    S3_INVENTORY_FIELDS(X)
+#undef X
+        INVENTORY_FIELDS
+};
+extern const char *const s3_inventory_fields[INVENTORY_FIELDS];
+
+struct s3_inventory {
+    char id[S3_INVENTORY_ID_MAX + 1];
+    bool enabled, all_versions, weekly;
+    uint32_t fields;               /* a bit for each enum s3_inventory_field */
+    char filter[META_KEY_MAX + 1]; /* only keys with this prefix are listed */
+    /* The destination: */
+    char bucket[META_BUCKET_MAX + 1];
+    char account[13]; /* that must own the bucket; "" for any */
+    char prefix[S3_INVENTORY_PREFIX_MAX + 1];
+    struct s3_encryption encryption; /* SSE_NONE: the bucket's default */
+};
+
+/* Parses an <InventoryConfiguration>, and appends the form in which it is
+ * stored to @stored, unless that is NULL. Returns S3_OK, or an error with its
+ * message in @err. */
+enum s3_error s3_inventory_read(const void *p, size_t len,
+                                struct s3_inventory *out, struct buf *stored,
+                                struct err *err);
+
+/* Returns the start of the next day in UTC, or of the next Sunday. */
+uint64_t s3_inventory_next_ms(bool weekly, uint64_t now_ms);
+
+/* One configuration in the record. */
+struct s3_inventory_entry {
+    char id[S3_INVENTORY_ID_MAX + 1];
+    uint64_t due_ms; /* when its next report is to be written */
+    const uint8_t *document;
+    size_t len;
+};
+/* Reads the next entry from @r, a reader of the record. Returns false at the
+ * end. The entry points into the record. */
+bool s3_inventory_next(struct wire_reader *r, struct s3_inventory_entry *out);
+/* Finds the entry @id. Returns false if there is none. */
+bool s3_inventory_find(const struct buf *record, const char *id,
+                       struct s3_inventory_entry *out);
+/* Appends a copy of @record in which @entry is added, or replaces the one with
+ * its id. An entry without a document removes that one. Returns the number of
+ * entries in the copy. */
+size_t s3_inventory_set(const struct buf *record,
+                        const struct s3_inventory_entry *entry,
+                        struct buf *out);
+
+#endif

@@ -1,0 +1,421 @@
+#include "store/jobs/inventory.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "crypto/gzip.h"
+#include "meta/meta.h"
+#include "meta/meta_record.h"
+#include "meta/read/meta_user.h"
+#include "store/documents/inventory_csv.h"
+#include "store/documents/s3_inventory.h"
+#include "store/documents/version_id.h"
+#include "store/identity/access.h"
+#include "store/jobs/jobs.h"
+#include "store/jobs/link_status.h"
+#include "store/keys/master_keys.h"
+#include "store/objects/sse.h"
+#include "store/objects/store_write.h"
+#include "store/store.h"
+
+#define LOOK_MS 500
+#define READ_MS 60000 /* between two reads of records that did not change */
+#define RETRY_MS 3600000
+#define WEEK_MS ((uint64_t)7 * 86400000)
+#define PAGE 1000
+#define FILE_BYTES ((size_t)16 << 20) /* of CSV, which is held in memory */
+
+struct inventory {
+    struct store *store;
+    struct job *job;
+    uint64_t revision, read_ms; /* when the records were last read */
+    struct metric *reports, *failures;
+};
+
+struct report {
+    struct store *store;
+    const char *bucket;
+    const struct s3_inventory *config;
+    struct access_bucket *source;
+    uint64_t began_ms;
+    struct buf csv;   /* lines that are not yet in a file */
+    struct buf files; /* for the manifest, as JSON */
+    struct buf links; /* for symlink.txt */
+};
+
+/* ---- the destination ---- */
+
+char *inventory_key(const char *bucket, const struct s3_inventory *c,
+                    const char *name)
+{
+    size_t len = strlen(c->prefix);
+
+    return mem_printf("%s%s%s/%s/%s", c->prefix,
+                      len > 0 && c->prefix[len - 1] != '/' ? "/" : "", bucket,
+                      c->id, name);
+}
+
+/* Returns what the destination's policy says about the account of @owner. */
+static enum iam_effect judge_policy(const struct access_bucket *to,
+                                    const char *owner, const char *bucket,
+                                    const struct s3_inventory *c,
+                                    const char *key)
+{
+    char account[13], principal[ACCESS_ARN_MAX];
+    char *source = mem_printf("arn:aws:s3:::%s", bucket);
+    char *resource = mem_printf("arn:aws:s3:::%s/%s", c->bucket, key);
+    const char *values[] = {
+        source, account, "true",
+        c->encryption.kind == SSE_KMS ? "aws:kms" : "AES256"};
+    const struct iam_key keys[] = {
+        {"aws:sourcearn", &values[0], 1},
+        {"aws:sourceaccount", &values[1], 1},
+        {"aws:securetransport", &values[2], 1},
+        {"s3:x-amz-server-side-encryption", &values[3], 1}};
+    const struct iam_request q = {
+        .principal = principal,
+        .account = account,
+        .action = "s3:putobject",
+        .resource = resource,
+        .keys = keys,
+        .key_count = c->encryption.kind == SSE_NONE ? 3 : 4};
+    enum iam_effect effect;
+
+    access_account(owner, account);
+    snprintf(principal, sizeof principal, "arn:aws:iam::%s:root", account);
+    effect = to->policy != NULL ? iam_judge(to->policy, &q) : IAM_NOTHING;
+    free(source);
+    free(resource);
+    if (effect == IAM_ALLOW && to->policy_public &&
+        (to->block & ACCESS_RESTRICT) != 0) {
+        effect = IAM_NOTHING;
+    }
+    return to->unreadable ? IAM_DENY : effect;
+}
+
+int inventory_may_write(struct store *store, const char *bucket,
+                        const struct s3_inventory *c, const char *key,
+                        struct err *err)
+{
+    struct access_bucket *from = NULL, *to = NULL;
+    int rc = access_bucket(store, bucket, &from, err);
+
+    if (rc == 0) {
+        rc = access_bucket(store, c->bucket, &to, err);
+    }
+    if (rc == 0) {
+        enum iam_effect effect = judge_policy(to, from->owner, bucket, c, key);
+        bool own = strcmp(from->owner, to->owner) == 0 ||
+                   access_is_root(store, from->owner);
+        char account[13];
+        access_account(to->owner, account);
+        if (effect == IAM_DENY || (effect != IAM_ALLOW && !own)) {
+            rc = err_set(err, ERR_DENIED,
+                         "the owner of %s may not write to the bucket %s",
+                         bucket, c->bucket);
+        } else if (c->account[0] != '\0' && strcmp(c->account, account) != 0) {
+            rc = err_set(err, ERR_DENIED, "the account %s does not own %s",
+                         c->account, c->bucket);
+        }
+    }
+    access_bucket_free(from);
+    access_bucket_free(to);
+    return rc;
+}
+
+static int write_object(struct report *r, const char *name, const char *type,
+                        const struct buf *bytes, struct err *err)
+{
+    const struct s3_inventory *c = r->config;
+    char *key = inventory_key(r->bucket, c, name);
+    struct sse_how sse = {.kind = c->encryption.kind};
+    const struct store_write w = {.bucket = c->bucket,
+                                  .key = key,
+                                  .content_type = type,
+                                  .sse = sse.kind != SSE_NONE ? &sse : NULL,
+                                  .bytes = bytes};
+    int rc = inventory_may_write(r->store, r->bucket, c, key, err);
+
+    strcpy(sse.name, sse.kind == SSE_KMS ? c->encryption.name : MASTER_S3);
+    if (rc == 0) {
+        rc = store_write(r->store, &w, err);
+    }
+    free(key);
+    return rc;
+}
+
+/* ---- one report ---- */
+
+static char *md5_of(const struct buf *b, char out[2 * DIGEST_MAX + 1])
+{
+    uint8_t md5[DIGEST_MAX];
+
+    return text_hex(md5, digest_of(DIGEST_MD5, b->data, b->len, md5), out);
+}
+
+/* Writes the lines that have gathered as one data file. */
+static int write_file(struct report *r, struct err *err)
+{
+    char name[64], md5[2 * DIGEST_MAX + 1], *key;
+    struct buf packed = {0};
+    int rc;
+
+    snprintf(name, sizeof name, "data/%016llx%016llx.csv.gz",
+             (unsigned long long)rng_u64(), (unsigned long long)rng_u64());
+    gzip_append(&packed, r->csv.data, r->csv.len);
+    buf_clear(&r->csv);
+    rc = write_object(r, name, "application/gzip", &packed, err);
+    key = inventory_key(r->bucket, r->config, name);
+    buf_str(&r->files, r->files.len > 0 ? ",{" : "{");
+    put_json_member(&r->files, "key", key, false);
+    put_json_u64(&r->files, "size", packed.len, false);
+    put_json_member(&r->files, "MD5checksum", md5_of(&packed, md5), true);
+    buf_char(&r->files, '}');
+    buf_printf(&r->links, "s3://%s/%s\n", r->config->bucket, key);
+    buf_free(&packed);
+    free(key);
+    return rc;
+}
+
+static int add_line(struct report *r, const struct meta_list_entry *e,
+                    struct err *err)
+{
+    struct meta_object o = {0};
+    char id[VERSION_ID_TEXT];
+    struct inventory_line line = {
+        .bucket = r->bucket,
+        .entry = e,
+        .version_id = e->version > META_VERSION_NULL
+                          ? version_id_text(e->version, id)
+                          : "",
+        .replication = "",
+        .object = &o};
+
+    if (!e->is_marker && inventory_csv_needs_object(r->config)) {
+        int rc = meta_version_get(r->store->meta, r->bucket, e->name,
+                                  e->version, false, &o, err);
+        if (rc != 0) { /* it may have been deleted since it was listed */
+            return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+        }
+        line.replication =
+            link_status(r->store, r->source->links, r->bucket, e->name, &o);
+    }
+    inventory_csv_line(r->config, &line, &r->csv);
+    meta_object_free(&o);
+    return r->csv.len >= FILE_BYTES ? write_file(r, err) : 0;
+}
+
+static int write_files(struct report *r, struct job *job, struct err *err)
+{
+    char after[META_KEY_MAX + 1] = "";
+    struct meta_list_query q = {.bucket = r->bucket,
+                                .prefix = r->config->filter,
+                                .delimiter = "",
+                                .after = after,
+                                .max = PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list page = {0};
+        rc = !job_goes_on(job) ? err_set(err, ERR_CLOSED, "the server stops")
+             : r->config->all_versions
+                 ? meta_list_versions(r->store->meta, &q, &page, err)
+                 : meta_list_objects(r->store->meta, &q, &page, err);
+        for (size_t i = 0; rc == 0 && i < page.count; i++) {
+            rc = add_line(r, &page.entries[i], err);
+        }
+        more = page.truncated;
+        if (page.count > 0) {
+            strcpy(after, page.entries[page.count - 1].name);
+            q.after_version = page.entries[page.count - 1].version;
+        }
+        job_did(job, page.count);
+        meta_list_free(&page);
+    }
+    return rc == 0 && r->csv.len > 0 ? write_file(r, err) : rc;
+}
+
+static void put_manifest(const struct report *r, struct buf *out)
+{
+    buf_printf(out,
+               "{\"sourceBucket\":\"%s\","
+               "\"destinationBucket\":\"arn:aws:s3:::%s\","
+               "\"version\":\"2016-11-30\",\"creationTimestamp\":\"%llu\","
+               "\"fileFormat\":\"CSV\",\"fileSchema\":\"",
+               r->bucket, r->config->bucket, (unsigned long long)r->began_ms);
+    inventory_csv_schema(r->config, out);
+    buf_str(out, "\",\"files\":[");
+    buf_append(out, r->files.data, r->files.len);
+    buf_str(out, "]}\n");
+}
+
+static int write_manifest(struct report *r, struct err *err)
+{
+    time_t seconds = (time_t)(r->began_ms / 1000);
+    char name[64], md5[2 * DIGEST_MAX + 1];
+    struct buf manifest = {0}, checksum = {0};
+    struct tm tm;
+    int rc = 0;
+
+    gmtime_r(&seconds, &tm);
+    put_manifest(r, &manifest);
+    buf_printf(&checksum, "%s\n", md5_of(&manifest, md5));
+    if (r->links.len > 0) {
+        strftime(name, sizeof name, "hive/dt=%Y-%m-%d-%H-%M/symlink.txt", &tm);
+        rc = write_object(r, name, "text/plain", &r->links, err);
+    }
+    if (rc == 0) {
+        strftime(name, sizeof name, "%Y-%m-%dT%H-%MZ/manifest.json", &tm);
+        rc = write_object(r, name, "application/json", &manifest, err);
+    }
+    if (rc == 0) {
+        strftime(name, sizeof name, "%Y-%m-%dT%H-%MZ/manifest.checksum", &tm);
+        rc = write_object(r, name, "text/plain", &checksum, err);
+    }
+    buf_free(&manifest);
+    buf_free(&checksum);
+    return rc;
+}
+
+static int write_report(struct inventory *v, const char *bucket,
+                        const struct s3_inventory *c, struct err *err)
+{
+    struct report r = {.store = v->store,
+                       .bucket = bucket,
+                       .config = c,
+                       .began_ms = store_date_ms(v->store)};
+    char task[JOB_TASK_MAX];
+    int rc = access_bucket(v->store, bucket, &r.source, err);
+
+    snprintf(task, sizeof task, "listing %s", bucket);
+    job_begin(v->job, task, 0);
+    if (rc == 0) {
+        rc = write_files(&r, v->job, err);
+    }
+    if (rc == 0) {
+        rc = write_manifest(&r, err);
+    }
+    access_bucket_free(r.source);
+    buf_free(&r.csv);
+    buf_free(&r.files);
+    buf_free(&r.links);
+    return rc;
+}
+
+/* ---- the schedule ---- */
+
+struct postponed {
+    const struct s3_inventory_entry *entry;
+    uint64_t due_ms;
+};
+
+/* A configuration that was replaced in the meantime stays due. */
+static int postpone(void *arg, const struct buf *old, struct buf *out,
+                    struct err *err)
+{
+    const struct postponed *p = arg;
+    struct s3_inventory_entry e;
+
+    if (!s3_inventory_find(old, p->entry->id, &e) ||
+        e.due_ms != p->entry->due_ms || e.len != p->entry->len ||
+        memcmp(e.document, p->entry->document, e.len) != 0) {
+        return err_set(err, ERR_NOT_FOUND, "the configuration has changed");
+    }
+    e.due_ms = p->due_ms;
+    s3_inventory_set(old, &e, out);
+    return 0;
+}
+
+static void report_if_due(struct inventory *v, const char *bucket,
+                          const struct s3_inventory_entry *e)
+{
+    uint64_t now_ms = store_date_ms(v->store);
+    struct postponed p = {.entry = e};
+    const struct meta_record_change change = {.bucket = bucket,
+                                              .kind = META_RECORD_INVENTORY,
+                                              .change = postpone,
+                                              .arg = &p};
+    struct err err = {{0}};
+    struct s3_inventory c;
+    int rc;
+
+    /* A time that is over a week ahead comes from a wrong clock. */
+    if ((e->due_ms > now_ms && e->due_ms <= now_ms + WEEK_MS) ||
+        s3_inventory_read(e->document, e->len, &c, NULL, &err) != S3_OK ||
+        !c.enabled) {
+        return;
+    }
+    rc = write_report(v, bucket, &c, &err);
+    if (!job_goes_on(v->job)) {
+        return;
+    }
+    if (rc != 0) {
+        log_line(LOG_WARN, "could not write an inventory report", "bucket",
+                 bucket, "id", c.id, "reason", err.text, NULL);
+    }
+    p.due_ms = rc == 0 ? s3_inventory_next_ms(c.weekly, now_ms)
+                       : store_date_ms(v->store) + RETRY_MS;
+    meta_record_change(v->store->meta, &change, NULL);
+    metric_add(rc == 0 ? v->reports : v->failures, 1);
+}
+
+static uint64_t inventory_round(void *state)
+{
+    struct inventory *v = state;
+    uint64_t revision = meta_access_revision(v->store->meta);
+    struct meta_record *list = NULL;
+    size_t count = 0;
+
+    if ((revision == v->revision && clock_mono_ms() < v->read_ms + READ_MS) ||
+        meta_records(v->store->meta, META_RECORD_INVENTORY, &list, &count,
+                     NULL) != 0) {
+        return LOOK_MS;
+    }
+    v->revision = revision;
+    v->read_ms = clock_mono_ms();
+    for (size_t i = 0; i < count; i++) {
+        struct s3_inventory_entry e;
+        struct wire_reader r;
+        wire_init(&r, list[i].value, list[i].len);
+        while (job_goes_on(v->job) && store_leads(v->store) &&
+               s3_inventory_next(&r, &e)) {
+            report_if_due(v, list[i].bucket, &e);
+        }
+    }
+    meta_records_free(list, count);
+    return LOOK_MS;
+}
+
+static void *inventory_open(void *store, struct job *job)
+{
+    struct inventory *v = mem_alloc(sizeof *v);
+
+    v->store = store;
+    v->job = job;
+    v->revision = UINT64_MAX;
+    v->reports = metric_counter("godwit_inventory_reports_total", NULL,
+                                "Inventory reports written.");
+    v->failures =
+        metric_counter("godwit_inventory_failures_total", NULL,
+                       "Inventory reports that could not be written.");
+    return v;
+}
+
+const struct job_kind inventory_job = {
+    JOB_NAME("inventory"),
+    .purpose = "writes the inventory reports of buckets",
+    .place = JOB_LEADER,
+    .open = inventory_open,
+    .round = inventory_round,
+    .close = free,
+};
