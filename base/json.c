@@ -233,7 +233,7 @@ size_t json_count(const char *json, const char *path)
     if (p == NULL || *p != '[') {
         return 0;
     }
-    while (element(p, count) != NULL) {
+    for (p = element(p, 0); p != NULL; p = json_next(p)) {
         count++;
     }
     return count;
