@@ -6,6 +6,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -16,6 +17,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "crypto/digest.h"
 #include "crypto/x509_dates.h"
 
 #define CA_DAYS (20 * 365)
@@ -286,6 +288,29 @@ static EVP_PKEY *read_key(const struct buf *pem, struct err *err)
     return key;
 }
 
+/* Like read_key, but remembers the last key, because parsing a key takes many
+ * times as long as signing with it. */
+static EVP_PKEY *read_ca_key(const struct buf *pem, struct err *err)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static uint8_t last_sum[PKI_FINGERPRINT];
+    static EVP_PKEY *last;
+    uint8_t sum[DIGEST_MAX];
+    EVP_PKEY *key;
+
+    digest_of(DIGEST_SHA256, pem->data, pem->len, sum);
+    pthread_mutex_lock(&mutex);
+    if (last == NULL || memcmp(sum, last_sum, sizeof last_sum) != 0) {
+        EVP_PKEY_free(last);
+        last = read_key(pem, err);
+        memcpy(last_sum, sum, sizeof last_sum);
+    }
+    key = last;
+    CHECK(key == NULL || EVP_PKEY_up_ref(key) == 1);
+    pthread_mutex_unlock(&mutex);
+    return key;
+}
+
 /* NULL, too, when it is of another curve. */
 static EVP_PKEY *read_own_key(const struct buf *pem, struct err *err)
 {
@@ -374,7 +399,7 @@ static int issue_to(const struct buf *ca_key, const struct buf *ca_cert,
     if (key == NULL) {
         return rc;
     }
-    ck = read_key(ca_key, err);
+    ck = read_ca_key(ca_key, err);
     if (ck != NULL &&
         pki_cert_read(ca_cert->data, ca_cert->len, &info, err) == 0) {
         ca = read_cert(ca_cert->data, ca_cert->len, err);
@@ -687,7 +712,7 @@ int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
 int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
                     struct buf *signature, struct err *err)
 {
-    EVP_PKEY *key = read_key(ca_key, err);
+    EVP_PKEY *key = read_ca_key(ca_key, err);
     uint8_t out[PKI_SIGNATURE_MAX];
     size_t out_len = sizeof out;
     EVP_MD_CTX *ctx;

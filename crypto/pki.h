@@ -28,7 +28,8 @@
  *
  * The catalogue keeps only the SHA-256 of the secret. Keys and certificates are
  * PEM in struct buf, without a NUL at the end; wipe keys with buf_wipe.
- * Source: RFC 5280, RFC 2986 (requests). Threads: any; no state.
+ * Source: RFC 5280, RFC 2986 (requests).
+ * Threads: any. The only state is a parsed copy of the CA key used last.
  */
 #ifndef GODWIT_CRYPTO_PKI_H
 #define GODWIT_CRYPTO_PKI_H

@@ -487,6 +487,15 @@ static void a_policy_is_signed_by_its_ca_alone(void **state)
     }
     assert_int_equal(pki_sign_policy(&w.ca_cert, text, 2, &signature, &err),
                      ERR_BAD_INPUT);
+    for (int i = 0; i < 3; i++) { /* the remembered key follows the caller's */
+        const struct world *ca = i == 1 ? &other : &w;
+        buf_clear(&signature);
+        assert_int_equal(
+            pki_sign_policy(&ca->ca_key, text, 2, &signature, &err), 0);
+        assert_int_equal(pki_verify_policy(&ca->ca_cert, text, 2,
+                                           signature.data, signature.len, &err),
+                         0);
+    }
     buf_free(&signature);
     drop(&w);
     drop(&other);
