@@ -79,6 +79,23 @@ static void print_chunk(const char *c)
     free(id);
 }
 
+static void print_away(const char *a)
+{
+    char *remote = json_text(a, "remote"), *bucket = json_text(a, "bucket");
+    char *class = json_text(a, "class");
+
+    printf("\n  ");
+    if (json_u64(a, "part") > 0) {
+        printf("part %llu: ", (unsigned long long)json_u64(a, "part"));
+    }
+    printf("%llu bytes in bucket %s of remote %s, %s%s\n",
+           (unsigned long long)json_u64(a, "bytes"), bucket, remote,
+           class[0] != '\0' ? "encrypted, class " : "not moved in yet", class);
+    free(remote);
+    free(bucket);
+    free(class);
+}
+
 static void print_object(const char *json)
 {
     char *kept = json_text(json, "kept");
@@ -94,6 +111,9 @@ static void print_object(const char *json)
     }
     for (size_t i = 0; i < count; i++) {
         print_chunk(json_item(json, "chunks", i));
+    }
+    for (size_t i = 0; i < json_count(json, "away"); i++) {
+        print_away(json_item(json, "away", i));
     }
     if (json_true(json, "truncated")) {
         printf("\n  ... and more chunks\n");

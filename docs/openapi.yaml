@@ -1363,7 +1363,11 @@ components:
       type: object
       required: [bucket, key, bytes, kept, parts, chunks, shards_lost, truncated]
       properties:
-        kept: {enum: [catalogue, shards, parts]}
+        kept: {enum: [catalogue, shards, parts, remote]}
+        away:
+          type: array
+          description: The bytes that are stored at remotes; class is empty while they are being moved in
+          items: {type: object, required: [part, bytes, class, remote, bucket]}
         chunks:
           type: array
           items:

@@ -1,6 +1,7 @@
 #include "meta/format.h"
 
 #include "meta/command/command.h"
+#include "meta/command/command_away.h"
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_link.h"
 #include "meta/command/event.h"
@@ -72,6 +73,10 @@ uint32_t format_of_options(const struct command *c)
          c->config == META_CONFIG_REPLICATION &&
          command_link_is_ordered(c->content.p, c->content.len))) {
         format = META_FORMAT_REPLICAS;
+    }
+    if (c->kind == COMMAND_MANIFEST &&
+        command_is_away(c->content.p, c->content.len)) {
+        format = META_FORMAT_AWAY;
     }
     return format;
 }

@@ -12,6 +12,8 @@
 #define VERSION_PLAIN 1
 #define VERSION_PACKED 2
 #define VERSION_SLICE 3
+#define VERSION_AWAY 4
+#define AWAY_COPY_AT 32
 #define CHUNK_BYTES 12
 #define PACKED_CHUNK_BYTES 16
 
@@ -168,8 +170,8 @@ static bool slice_fits(const struct manifest *m)
            m->slice.bytes <= plain - m->slice.at;
 }
 
-int manifest_decode(const void *p, size_t len, struct manifest *out,
-                    struct err *err)
+static int decode_run(const void *p, size_t len, struct manifest *out,
+                      struct err *err)
 {
     struct manifest m = {0};
     struct wire_reader r;
@@ -209,6 +211,29 @@ int manifest_decode(const void *p, size_t len, struct manifest *out,
         return rc;
     }
     *out = m;
+    return 0;
+}
+
+int manifest_decode(const void *p, size_t len, struct manifest *out,
+                    struct err *err)
+{
+    const uint8_t *head = p, *copy;
+    struct wire_reader r;
+    size_t copy_len = 0;
+
+    if (len < AWAY_COPY_AT || head[0] != VERSION_AWAY ||
+        load_u32(head + 4) != UINT32_MAX) {
+        return decode_run(p, len, out, err);
+    }
+    wire_init(&r, head + AWAY_COPY_AT, len - AWAY_COPY_AT);
+    copy = get_blob(&r, len, &copy_len);
+    if (!wire_ok(&r)) {
+        return err_set(err, ERR_CORRUPT, "manifest: it is truncated");
+    }
+    if (copy_len > 0) {
+        return decode_run(copy, copy_len, out, err);
+    }
+    *out = (struct manifest){.count = 0};
     return 0;
 }
 

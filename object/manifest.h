@@ -32,6 +32,10 @@
  *      44    1  shift as in version 2, or 0: the chunk is not compressed
  *      45   ..  the chunk, as in version 2; with shift 0 as in version 1
  *
+ * Version 4 is for bytes that are stored at a remote
+ * (meta/command/command_away.h). It decodes to what of them is on the drives: a
+ * restored copy, whose manifest is the blob at offset 32, or else no chunks.
+ *
  * A chunk's length and checksum describe the stored bytes, so the code that
  * moves and rebuilds shards need not know about compression.
  *

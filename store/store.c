@@ -24,6 +24,7 @@
 #include "store/jobs/timekeeper.h"
 #include "store/keys/master_keys.h"
 #include "store/limits/rates.h"
+#include "store/objects/away_remote.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
 #include "store/open/open.h"
@@ -57,6 +58,7 @@ struct store *store_new(const struct server_options *options)
     store->lock_fd = -1;
     store->rules = bucket_rules_new();
     store->bundler = bundler_new(store);
+    store->away = away_new();
     store->access = access_new();
     store->sessions = sessions_new();
     store->issuers = issuers_new();
@@ -75,6 +77,7 @@ void store_free(struct store *store)
     lifecycle_free(store->lifecycle);
     bucket_rules_free(store->rules);
     bundler_free(store->bundler);
+    away_free(store->away);
     access_free(store->access);
     sessions_free(store->sessions);
     issuers_free(store->issuers);
@@ -168,6 +171,7 @@ static void stop_background(struct store *store)
     jobs_deliver(store->jobs);
     meta_leave(store->meta);
     object_store_leave(store->objects);
+    away_leave(store->away);
     jobs_stop(store->jobs);
 }
 

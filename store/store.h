@@ -22,6 +22,7 @@
 
 struct access;
 struct audit;
+struct away;
 struct bucket_rules;
 struct bundler;
 struct cluster;
@@ -72,6 +73,7 @@ struct store {
     struct object_store *objects;
     struct bucket_rules *rules;
     struct bundler *bundler;
+    struct away *away;
     struct access *access;
     struct sessions *sessions;
     struct issuers *issuers;

@@ -5,6 +5,7 @@
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
 #include "object/object_explain.h"
@@ -20,6 +21,8 @@ struct explain {
     bool in_chunk;   /* the chunk's array is open */
     uint32_t chunk;
     unsigned lost;
+    struct buf away; /* the items of the member "away" */
+    uint32_t away_count;
 };
 
 static const char *state_text(enum object_shard_state s)
@@ -103,11 +106,33 @@ static void on_shard(void *arg, const struct object_shard *s)
     x->lost += s->state != OBJECT_SHARD_HERE;
 }
 
+static void note_away(struct explain *x, const struct meta_away *a)
+{
+    struct buf *b = &x->away;
+
+    buf_str(b, x->away_count++ > 0 ? ",{" : "{");
+    put_json_u64(b, "part", x->part, false);
+    put_json_u64(b, "bytes", a->bytes, false);
+    put_json_member(b, "class", a->sealed ? a->place : "", false);
+    put_json_member(b, "remote", a->remote, false);
+    put_json_member(b, "bucket", a->bucket, true);
+    buf_char(b, '}');
+}
+
+static bool is_full(const struct explain *x)
+{
+    return x->chunks >= CHUNKS_MAX || x->away_count >= CHUNKS_MAX;
+}
+
 static int explain_run(struct explain *x, const uint8_t *manifest, size_t len,
                        struct err *err)
 {
+    struct meta_away a;
     int rc = 0;
 
+    if (command_away_decode(manifest, len, &a)) {
+        note_away(x, &a);
+    }
     if (manifest != NULL && x->chunks < CHUNKS_MAX) {
         rc = object_explain(x->r->store->objects, manifest, len, 0,
                             CHUNKS_MAX - x->chunks, on_shard, x, err);
@@ -121,8 +146,7 @@ static int explain_parts(struct explain *x, const struct meta_object *o,
 {
     int rc = 0;
 
-    for (uint32_t n = 1; n <= o->parts && x->chunks < CHUNKS_MAX && rc == 0;
-         n++) {
+    for (uint32_t n = 1; n <= o->parts && !is_full(x) && rc == 0; n++) {
         struct meta_part part = {0};
         rc = meta_part_get(x->r->store->meta, o->body, n, &part, err);
         if (rc == 0) {
@@ -136,9 +160,10 @@ static int explain_parts(struct explain *x, const struct meta_object *o,
 
 static const char *kept_where(const struct meta_object *o)
 {
-    return o->parts > 0          ? "parts"
-           : o->manifest != NULL ? "shards"
-                                 : "catalogue";
+    return o->parts > 0                                    ? "parts"
+           : command_is_away(o->manifest, o->manifest_len) ? "remote"
+           : o->manifest != NULL                           ? "shards"
+                                                           : "catalogue";
 }
 
 void admin_explain(struct request *r)
@@ -178,9 +203,12 @@ void admin_explain(struct request *r)
     buf_str(b, "\"chunks\":[");
     rc = o.parts > 0 ? explain_parts(&x, &o, &err)
                      : explain_run(&x, o.manifest, o.manifest_len, &err);
+    buf_str(b, "],\"away\":[");
+    buf_append(b, x.away.data, x.away.len);
+    buf_free(&x.away);
     buf_str(b, "],");
     put_json_u64(b, "shards_lost", x.lost, false);
-    put_json_bool(b, "truncated", x.chunks >= CHUNKS_MAX, true);
+    put_json_bool(b, "truncated", is_full(&x), true);
     buf_str(b, "}\n");
     meta_registry_free(&x.registry);
     meta_object_free(&o);

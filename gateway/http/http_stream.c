@@ -49,6 +49,7 @@ struct stream {
     unsigned target;  /* being filled */
     bool filling;     /* a worker has the target */
     int status;
+    struct workers *workers; /* that fill the windows */
     struct work work;
     struct loop_call call;
 };
@@ -113,12 +114,27 @@ static void on_filled(struct loop_call *call)
     request_release(r);
 }
 
+static int no_worker(struct request *r)
+{
+    return err_set(&r->err, ERR_BUSY, "no worker thread is free for the read");
+}
+
 static void fill_in_worker(struct work *w)
 {
     struct stream *s = LIST_OF(w, struct stream, work);
     struct request *r = s->request;
+    struct workers *wanted =
+        s->from->workers != NULL ? s->from->workers(r) : s->workers;
 
-    s->status = fill_window(s, &s->windows[s->target], &r->err);
+    if (wanted == s->workers) {
+        s->status = fill_window(s, &s->windows[s->target], &r->err);
+    } else { /* the next part is stored somewhere else */
+        s->workers = wanted;
+        if (workers_run(wanted, &s->work)) {
+            return;
+        }
+        s->status = no_worker(r);
+    }
     s->call.fn = on_filled;
     loop_post(r->http->loop, &s->call);
 }
@@ -135,9 +151,8 @@ static void fill_ahead(struct stream *s)
     s->target = 1 - s->current;
     s->work.fn = fill_in_worker;
     request_hold(r);
-    if (!workers_run(r->store->workers, &s->work)) {
-        s->status =
-            err_set(&r->err, ERR_BUSY, "no worker thread is free for the read");
+    if (!workers_run(s->workers, &s->work)) {
+        s->status = no_worker(r);
         s->filling = false;
         request_release(r);
     }
@@ -225,6 +240,7 @@ static struct stream *stream_new(struct request *r, uint64_t size,
     s->magic = STREAM_MAGIC;
     s->request = r;
     s->from = from;
+    s->workers = r->store->workers;
     s->size = s->left = size;
     s->paced = pace_limits_download(r);
     atomic_fetch_add(&r->gateway->streams, 1);

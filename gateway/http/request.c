@@ -350,9 +350,15 @@ static void run_work(struct work *w)
 
 void request_in_worker(struct request *r, void (*fn)(struct request *r))
 {
+    request_in_workers(r, r->store->workers, fn);
+}
+
+void request_in_workers(struct request *r, struct workers *workers,
+                        void (*fn)(struct request *r))
+{
     r->work_fn = fn;
     r->work.fn = run_work;
-    if (!workers_run(r->store->workers, &r->work)) {
+    if (!workers_run(workers, &r->work)) {
         reply_error(r, S3_SlowDown,
                     "too many requests are waiting for a worker thread");
         request_done(r);

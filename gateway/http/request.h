@@ -285,6 +285,9 @@ void reply_err(struct request *r, int code, const struct err *err);
 /* Go on in @fn on a worker; the handler returns at once after this. Replies
  * SlowDown by itself when the workers' queue is full. */
 void request_in_worker(struct request *r, void (*fn)(struct request *r));
+/* The same on one of @workers. */
+void request_in_workers(struct request *r, struct workers *workers,
+                        void (*fn)(struct request *r));
 /* Propose r->command, which says who has it proposed, and wait; the status.
  * For what changes who may what: for apply's entry in the audit log. @p may be
  * NULL. */
@@ -333,6 +336,9 @@ struct reply_source {
     /* The same to @out, without waiting: how many. 0: ask next. On the loop,
      * too. NULL: never. */
     size_t (*now)(struct request *r, void *out, size_t max);
+    /* Returns the threads on which to call @next. It is called on a worker.
+     * NULL: the store's. */
+    struct workers *(*workers)(struct request *r);
 };
 
 /* Reply with @size bytes of @from (kept). The first window is at hand when the

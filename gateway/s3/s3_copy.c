@@ -19,17 +19,20 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/s3_conditions.h"
+#include "gateway/s3/s3_get.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_range.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
 #include "meta/meta_limit.h"
+#include "meta/read/meta_away.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
+#include "store/objects/away_remote.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
 
@@ -46,6 +49,7 @@ struct source {
     uint64_t which; /* as asked: a version, or the current one */
     struct s3_reading reading;
     struct meta_object object;
+    bool away; /* some of its bytes are stored at a remote */
 };
 
 static void source_free(struct source *s)
@@ -137,6 +141,9 @@ static bool read_source(struct request *r, struct source *s, bool with_content)
             return false;
         }
     }
+    if (rc == 0 && !s->object.is_marker) {
+        rc = meta_body_is_away(r->store->meta, s->object.body, &s->away, &err);
+    }
     if (rc != 0) {
         reply_err(r, rc, &err);
         return false;
@@ -152,6 +159,23 @@ static bool read_source(struct request *r, struct source *s, bool with_content)
         return false;
     }
     return s3_object_allowed(r, &s->reading, &s->object) && judge_source(r, s);
+}
+
+/* Copies the source's bytes. Only a few workers may wait for remotes. */
+static int move_bytes(const struct source *s, struct s3_move *m,
+                      struct err *err)
+{
+    int rc;
+
+    if (!s->away) {
+        return s3_move_bytes(m, err);
+    }
+    if (!away_wait_begin(m->store)) {
+        return err_set(err, ERR_BUSY, "too many copies read from remotes");
+    }
+    rc = s3_move_bytes(m, err);
+    away_wait_end(m->store);
+    return rc;
 }
 
 static void show_checksum(struct buf *b, const void *attrs, size_t len)
@@ -181,7 +205,7 @@ struct object_copy {
     bool replace;    /* ... are the copy's */
     struct sse *sse; /* what the copy is sealed with; NULL: nothing */
     bool anew;       /* the bytes are stored anew, sealed by it */
-    bool apart;      /* ... only as the copy is in another partition */
+    bool apart;      /* ... only because of where source or copy is stored */
     bool sealed;     /* the source is, with: */
     uint8_t key[AEAD_KEY];
 };
@@ -259,7 +283,7 @@ static bool plan(struct object_copy *c)
         to = from;
     }
     c->anew = !may_share(&from, &to) || wants_other_checksum(c);
-    c->apart = !c->anew && (is_zoned(c) ||
+    c->apart = !c->anew && (c->source.away || is_zoned(c) ||
                             !meta_together(r->store->meta, c->source.bucket,
                                            c->source.key, r->bucket, r->key));
     c->anew = c->anew || c->apart;
@@ -390,7 +414,7 @@ enum shared { SHARED_REPLIED, SHARED_CHANGED };
 
 /* ERR_PRECONDITION says either that the source changed since it was read, or
  * that a condition on the destination does not hold: the first when the source
- * has another body now. */
+ * has another body now, or has moved to a remote. */
 static enum shared share(struct object_copy *c)
 {
     struct request *r = c->request;
@@ -415,7 +439,7 @@ static enum shared share(struct object_copy *c)
     if (!read_source(r, &c->source, false)) {
         return SHARED_REPLIED;
     }
-    if (c->source.object.body == body) {
+    if (c->source.object.body == body && !c->source.away) {
         reply_err(r, rc, &err);
         return SHARED_REPLIED;
     }
@@ -495,7 +519,7 @@ static void store_anew(struct object_copy *c)
     if (!choose_kind(c, &m.kind)) {
         return;
     }
-    rc = s3_move_bytes(&m, &err);
+    rc = move_bytes(&c->source, &m, &err);
     if (rc == 0) {
         copy_attrs(c, m.kind, same ? NULL : m.value, &attrs);
         rc = propose_moved(c, &m, etag, &attrs, &err);
@@ -503,7 +527,7 @@ static void store_anew(struct object_copy *c)
     if (rc == 0) {
         reply_copied(c, etag, &attrs);
     } else {
-        reply_err(r, rc, &err);
+        s3_get_reply_err(r, rc, &err);
     }
     /* When the outcome is unknown the shards may be named: they stay, and are
      * orphans if they are not. */
@@ -705,14 +729,14 @@ void s3_copy_part(struct request *r)
         read_source(r, &c.source, true) && s3_sse_new(r, &c.sse) &&
         s3_sse_open_source(r, &c.source.object, &c.sealed, c.key) &&
         parse_range(&c)) {
-        rc = s3_move_bytes(&c.move, &err);
+        rc = move_bytes(&c.source, &c.move, &err);
         if (rc == 0) {
             rc = propose_part(&c, &err);
         }
         if (rc == 0) {
             reply_part_copied(&c);
         } else {
-            reply_err(r, rc, &err);
+            s3_get_reply_err(r, rc, &err);
         }
         s3_move_close(&c.move, rc == 0 || rc == ERR_UNKNOWN);
     }

@@ -281,9 +281,25 @@ static size_t now(struct request *r, void *out, size_t max)
     return store_get_now(&g->reader, out, max);
 }
 
-static const struct reply_source bytes = {next, now};
+static struct workers *workers_of(struct request *r)
+{
+    struct get *g = r->state;
 
-static void stream_in_worker(struct request *r)
+    return store_get_workers(&g->reader);
+}
+
+static const struct reply_source bytes = {next, now, workers_of};
+
+void s3_get_reply_err(struct request *r, int rc, const struct err *err)
+{
+    if (rc == ERR_LOCKED) {
+        reply_error(r, S3_InvalidObjectState, "%s", err->text);
+    } else {
+        reply_err(r, rc, err);
+    }
+}
+
+static void stream(struct request *r)
 {
     struct get *g = r->state;
     struct err err = {{0}};
@@ -296,9 +312,21 @@ static void stream_in_worker(struct request *r)
     }
     if (rc != 0) {
         buf_clear(&r->reply_headers);
-        reply_err(r, rc == ERR_CORRUPT ? ERR_UNAVAILABLE : rc, &err);
+        s3_get_reply_err(r, rc == ERR_CORRUPT ? ERR_UNAVAILABLE : rc, &err);
     }
     request_done(r);
+}
+
+/* Bytes at a remote are read by that remote's own threads. */
+static void stream_in_worker(struct request *r)
+{
+    struct workers *workers = workers_of(r);
+
+    if (workers == r->store->workers) {
+        stream(r);
+    } else {
+        request_in_workers(r, workers, stream);
+    }
 }
 
 /* ---- operations ---- */

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+struct err;
 struct meta_object;
 struct request;
 
@@ -19,5 +20,7 @@ bool s3_get_open(struct request *r, int status);
 const struct meta_object *s3_get_row(const struct request *r);
 /* Answer with what is open: to a HEAD its headers. The last call on @r. */
 void s3_get_answer(struct request *r);
+/* Like reply_err, for an error of store_get_take. */
+void s3_get_reply_err(struct request *r, int rc, const struct err *err);
 
 #endif

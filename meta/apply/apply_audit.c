@@ -112,6 +112,9 @@ static bool is_change(const struct command *c)
         case COMMAND_BODY_RECODE:
         case COMMAND_BUNDLE_MOVE:
         case COMMAND_BUNDLE_HOLE:
+        case COMMAND_AWAY_BEGIN:
+        case COMMAND_AWAY_CHANGE:
+        case COMMAND_VERSION_PLACE:
         case COMMAND_ERASE_SOME:
         case COMMAND_ERASE_SHARE:
         case COMMAND_ERASE_PLACE:

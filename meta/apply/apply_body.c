@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_away.h"
 
 /* ---- runs and garbage ---- */
 
@@ -55,33 +55,41 @@ static int run_write(struct step *s, const struct run_row *r)
     return step_run(s, STMT_RUN_REFS, q);
 }
 
-int apply_content_check(struct step *s)
+int apply_manifest_check(struct step *s, const uint8_t *manifest, size_t len)
 {
+    const struct command_bytes m = {manifest, len};
     struct run_row r;
     int rc;
 
-    if (s->c->kind != COMMAND_MANIFEST) {
-        return 0;
+    if (command_is_away(manifest, len)) {
+        return apply_away_check(s, manifest, len);
     }
-    rc = apply_run_read(s, s->c->content.p, &r);
+    rc = apply_run_read(s, manifest, &r);
     if (rc == 0 && !r.there) {
-        rc = bundle_judge_first(s, &s->c->content);
+        rc = bundle_judge_first(s, &m);
     } else if (rc == 0 && r.garbage != 0) {
         s->status = ERR_BUSY;
     }
     return rc;
 }
 
-int apply_content_keep(struct step *s)
+int apply_content_check(struct step *s)
+{
+    return s->c->kind == COMMAND_MANIFEST
+               ? apply_manifest_check(s, s->c->content.p, s->c->content.len)
+               : 0;
+}
+
+int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
 {
     struct run_row r;
     sqlite3_stmt *q;
     int rc;
 
-    if (s->c->kind != COMMAND_MANIFEST) {
-        return 0;
+    if (command_is_away(manifest, len)) {
+        return apply_away_keep(s, manifest, len);
     }
-    rc = apply_run_read(s, s->c->content.p, &r);
+    rc = apply_run_read(s, manifest, &r);
     if (rc != 0) {
         return rc;
     }
@@ -96,10 +104,17 @@ int apply_content_keep(struct step *s)
     return step_run(s, STMT_RUN_INSERT, q);
 }
 
+int apply_content_keep(struct step *s)
+{
+    return s->c->kind == COMMAND_MANIFEST
+               ? apply_manifest_keep(s, s->c->content.p, s->c->content.len)
+               : 0;
+}
+
 /* When the cluster's time has been later than it is, whoever proposed this
  * dated it so: that day may be far off, and the drives would fill up until
  * then. */
-static uint64_t since_ms(const struct step *s)
+uint64_t apply_released_ms(const struct step *s)
 {
     const struct meta_state *state = &s->a->state;
 
@@ -110,8 +125,12 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
 {
     struct run_row r;
     sqlite3_stmt *q;
-    int rc = apply_run_read(s, manifest, &r);
+    int rc;
 
+    if (command_is_away(manifest, len)) {
+        return apply_away_release(s, manifest, len);
+    }
+    rc = apply_run_read(s, manifest, &r);
     if (rc != 0) {
         return rc;
     }
@@ -124,7 +143,7 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
     r.refs--;
     if (r.refs == 0) {
         q = meta_db_stmt(s->db, STMT_GARBAGE_INSERT);
-        bind_u64(q, 1, since_ms(s));
+        bind_u64(q, 1, apply_released_ms(s));
         bind_bytes(q, 2, manifest, len);
         rc = step_run(s, STMT_GARBAGE_INSERT, q);
         if (rc != 0) {
@@ -290,9 +309,7 @@ int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
 
 _Static_assert(COMMAND_MANIFEST == 2, "in the text of statements, too");
 
-/* What the row has of the manifest that the command names, as a copy, or NULL
- * of bytes that stand in it (a run of zeros); else status ERR_PRECONDITION. */
-static int recoded_row(struct step *s, uint8_t **manifest, size_t *len)
+int apply_recoded_row(struct step *s, uint8_t **manifest, size_t *len)
 {
     bool part = s->c->number > 0;
     enum meta_statement name = part ? STMT_PART_GET : STMT_BODY_GET;
@@ -328,36 +345,43 @@ static int recoded_row(struct step *s, uint8_t **manifest, size_t *len)
     return 0;
 }
 
+int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
+                          size_t old_len, bool leaves)
+{
+    bool part = s->c->number > 0;
+    enum meta_statement name = part ? STMT_PART_CONTENT : STMT_BODY_CONTENT;
+    sqlite3_stmt *q;
+    int rc = apply_content_keep(s);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = meta_db_stmt(s->db, name);
+    bind_u64(q, 1, body);
+    if (part) {
+        bind_u64(q, 2, s->c->number);
+    }
+    bind_bytes(q, part ? 3 : 2, s->c->content.p, s->c->content.len);
+    rc = step_run(s, name, q);
+    if (rc != 0 || old == NULL) {
+        return rc;
+    }
+    rc = apply_manifest_release(s, old, old_len);
+    return rc == 0 && leaves && !part ? bundle_leave(s, body, old, old_len)
+                                      : rc;
+}
+
 int apply_body_recode(struct step *s)
 {
-    enum meta_statement name =
-        s->c->number > 0 ? STMT_PART_CONTENT : STMT_BODY_CONTENT;
     uint8_t *manifest = NULL;
-    sqlite3_stmt *q;
     size_t len = 0;
-    int rc = recoded_row(s, &manifest, &len);
+    int rc = apply_recoded_row(s, &manifest, &len);
 
     if (rc == 0 && s->status == 0) {
         rc = apply_content_check(s);
     }
     if (rc == 0 && s->status == 0) {
-        rc = apply_content_keep(s);
-    }
-    if (rc == 0 && s->status == 0) {
-        q = meta_db_stmt(s->db, name);
-        bind_u64(q, 1, s->c->body);
-        if (s->c->number > 0) {
-            bind_u64(q, 2, s->c->number);
-        }
-        bind_bytes(q, s->c->number > 0 ? 3 : 2, s->c->content.p,
-                   s->c->content.len);
-        rc = step_run(s, name, q);
-    }
-    if (rc == 0 && s->status == 0 && manifest != NULL) {
-        rc = apply_manifest_release(s, manifest, len);
-    }
-    if (rc == 0 && s->status == 0 && manifest != NULL && s->c->number == 0) {
-        rc = bundle_leave(s, s->c->body, manifest, len);
+        rc = apply_content_replace(s, s->c->body, manifest, len, true);
     }
     free(manifest);
     return rc;

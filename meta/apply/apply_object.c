@@ -1,7 +1,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_away.h"
 
 /* ---- buckets ---- */
 
@@ -310,7 +310,10 @@ int apply_object_copy(struct step *s)
         s->status = ERR_PRECONDITION;
         return 0;
     }
-    rc = version_judge_room(s, bucket, &old, src.size_bytes, nothing);
+    rc = apply_away_judge_copy(s, src.body);
+    if (rc == 0 && s->status == 0) {
+        rc = version_judge_room(s, bucket, &old, src.size_bytes, nothing);
+    }
     if (rc != 0 || s->status != 0) {
         return rc;
     }

@@ -87,7 +87,8 @@ void decode_content(struct decoder *d, struct command *c)
         case COMMAND_MANIFEST:
             /* sizes are signed 64-bit numbers in the database */
             good = c->content.len >= COMMAND_RUN_SIZE &&
-                   c->size_bytes <= (uint64_t)INT64_MAX;
+                   c->size_bytes <= (uint64_t)INT64_MAX &&
+                   command_away_is_sound(&c->content);
             break;
         default:
             good = false;

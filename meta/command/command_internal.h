@@ -57,6 +57,12 @@ void decode_items(struct decoder *d, struct command *c, size_t max);
 void decode_content(struct decoder *d, struct command *c);
 void command_put_content(struct buf *out, const struct meta_content *c);
 
+/* ---- command_away.c ---- */
+
+void decode_away(struct decoder *d, struct command *c);
+/* Returns false for a manifest of version 4 that a body must not have. */
+bool command_away_is_sound(const struct command_bytes *manifest);
+
 /* ---- command_bundle.c ---- */
 
 void decode_bundle(struct decoder *d, struct command *c);

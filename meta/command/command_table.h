@@ -74,6 +74,10 @@
     X(ERASE_CLEAN, 66, 1, erase, erase_clean)                 \
     X(ERASE_SHARE, 67, 1, erase, erase_some)                  \
     X(ERASE_PLACE, 68, 2, erase, erase_place)                 \
+    X(AWAY_BEGIN, 70, 8, away, away_begin)                    \
+    X(AWAY_CHANGE, 71, 8, away, away_change)                  \
+    X(VERSION_PLACE, 72, 8, away, version_place)              \
+    X(CLASS_PUT, 73, 8, away, class_put)                      \
     X(CLOCK_VOTE, 80, 1, cluster, clock_vote)                 \
     X(CLOCK_FOLLOW, 81, 3, cluster, clock_follow)             \
     X(CLOCK_SET_BACK, 82, 3, cluster, clock_set_back)         \

@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define META_FORMAT 11
+#define META_FORMAT 12
 /* The oldest format whose programs can use a database of META_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
@@ -36,6 +36,8 @@ struct err;
 #define META_FORMAT_USAGE 9
 /* The first format whose programs obey table key_terms. */
 #define META_FORMAT_KEY_TERMS 11
+/* The first format whose programs know bytes that are stored at a remote. */
+#define META_FORMAT_AWAY_TABLES 12
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -132,6 +134,23 @@ struct err;
     X(HOLLOW_LIST)            \
     X(FORGOTTEN_GET)          \
     X(FORGOTTEN_SET)          \
+    X(AWAY_GET)               \
+    X(AWAY_INSERT)            \
+    X(AWAY_SET)               \
+    X(AWAY_REMOVE)            \
+    X(AWAY_FROM)              \
+    X(AWAY_UNUSED)            \
+    X(AWAY_COUNT_ADD)         \
+    X(AWAY_COUNT_GET)         \
+    X(BODY_AWAY)              \
+    X(BODY_CLONE)             \
+    X(PARTS_CLONE)            \
+    X(VERSION_PLACE)          \
+    X(HISTORY_PLACE)          \
+    X(CLASS_LIST)             \
+    X(CLASS_PUT)              \
+    X(CLASS_REMOVE)           \
+    X(CLASS_OF_REMOTE)        \
     X(GARBAGE_INSERT)         \
     X(GARBAGE_GET)            \
     X(GARBAGE_REMOVE)         \

@@ -359,6 +359,22 @@ static const char *const key_terms =
     " id TEXT PRIMARY KEY, terms BLOB NOT NULL, used INTEGER NOT NULL,"
     " service TEXT NOT NULL) STRICT, WITHOUT ROWID;";
 
+/* Format 12. Storage classes, the bytes that they hold at remotes (state: enum
+ * meta_away_state), and the sums of all bytes that are away (apply_away.c). */
+static const char *const classes =
+    "CREATE TABLE class ("
+    " name TEXT PRIMARY KEY, remote TEXT NOT NULL, document TEXT NOT NULL)"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE TABLE away ("
+    " place TEXT NOT NULL, id BLOB NOT NULL, state INTEGER NOT NULL,"
+    " refs INTEGER NOT NULL, missing INTEGER NOT NULL, since INTEGER NOT NULL,"
+    " manifest BLOB NOT NULL, PRIMARY KEY (place, id)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX away_unused ON away (place, state, since) WHERE refs = 0;"
+    "CREATE TABLE away_count ("
+    " place TEXT PRIMARY KEY, runs INTEGER NOT NULL, bytes INTEGER NOT NULL,"
+    " unused INTEGER NOT NULL, missing INTEGER NOT NULL)"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -371,7 +387,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&links},
     {&usage},
     {&fleets, &replicas},
-    {&key_terms}};
+    {&key_terms},
+    {&classes}};
 
 const char *meta_sql_step(int format, int n)
 {

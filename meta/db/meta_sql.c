@@ -306,6 +306,47 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_FORGOTTEN_SET] =
         "INSERT INTO bundle_forgotten VALUES (1, ?1)"
         " ON CONFLICT DO UPDATE SET hi = max(hi, ?1)",
+    [STMT_AWAY_GET] =
+        "SELECT state, refs, missing FROM away WHERE place = ?1 AND id = ?2",
+    [STMT_AWAY_INSERT] = "INSERT INTO away VALUES (?1, ?2, ?3, 0, 0, ?4, ?5)",
+    [STMT_AWAY_SET] =
+        "UPDATE away SET state = ?3, refs = ?4, missing = ?5,"
+        " since = ifnull(?6, since) WHERE place = ?1 AND id = ?2",
+    [STMT_AWAY_REMOVE] = "DELETE FROM away WHERE place = ?1 AND id = ?2",
+    [STMT_AWAY_FROM] =
+        "SELECT id, state, missing, manifest FROM away"
+        " WHERE place = ?1 AND id >= ?2 ORDER BY id LIMIT ?3",
+    [STMT_AWAY_UNUSED] =
+        "SELECT id, state, missing, manifest FROM away INDEXED BY away_unused"
+        " WHERE place = ?1 AND refs = 0 AND state = ?2 AND since < ?3"
+        " ORDER BY since LIMIT ?4",
+    [STMT_AWAY_COUNT_ADD] =
+        "INSERT INTO away_count VALUES (?1, ?2, ?3, ?4, ?5)"
+        " ON CONFLICT (place) DO UPDATE SET runs = runs + ?2,"
+        " bytes = bytes + ?3, unused = unused + ?4, missing = missing + ?5",
+    [STMT_AWAY_COUNT_GET] =
+        "SELECT runs, bytes, unused, missing FROM away_count"
+        " WHERE ?1 IS NULL OR place = ?1",
+    [STMT_BODY_AWAY] =
+        "SELECT 1 FROM (SELECT kind, content FROM body WHERE id = ?1"
+        " UNION ALL SELECT kind, content FROM part WHERE body = ?1)"
+        " WHERE kind = 2 AND " META_SQL_IS_AWAY " LIMIT 1",
+    [STMT_BODY_CLONE] =
+        "INSERT INTO body SELECT ?2, 1, kind, parts, content FROM body"
+        " WHERE id = ?1",
+    [STMT_PARTS_CLONE] =
+        "INSERT INTO part SELECT ?2, number, offset, size, etag, modified,"
+        " checksum, kind, content FROM part WHERE body = ?1",
+    [STMT_VERSION_PLACE] =
+        "UPDATE version SET body = ?4, attrs = ?5"
+        " WHERE bucket = ?1 AND key = ?2 AND version = 0 AND seq = ?3",
+    [STMT_HISTORY_PLACE] =
+        "UPDATE history SET body = ?4, attrs = ?5"
+        " WHERE bucket = ?1 AND key = ?2 AND seq = ?3",
+    [STMT_CLASS_LIST] = "SELECT name, document FROM class ORDER BY name",
+    [STMT_CLASS_PUT] = "INSERT OR REPLACE INTO class VALUES (?1, ?2, ?3)",
+    [STMT_CLASS_REMOVE] = "DELETE FROM class WHERE name = ?1",
+    [STMT_CLASS_OF_REMOTE] = "SELECT 1 FROM class WHERE remote = ?1",
     [STMT_GARBAGE_INSERT] =
         "INSERT INTO garbage (since, manifest)"
         " VALUES (?1, ?2)",

@@ -13,4 +13,8 @@ extern const char *const meta_sql[STMT_COUNT];
  */
 const char *meta_sql_step(int format, int n);
 
+/* SQL that is true if the manifest in the column content has version 4. */
+#define META_SQL_IS_AWAY \
+    "(substr(content, 1, 1) = x'04' AND substr(content, 5, 4) = x'ffffffff')"
+
 #endif

@@ -8,6 +8,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "meta/command/command_away.h"
+#include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
 
 #define STEP 256 /* names read in one transaction */
@@ -273,6 +275,9 @@ static const char *const dumps[] = {
     "SELECT 'hollow', * FROM hollow ORDER BY hi, lo",
     "SELECT 'bundle_forgotten', * FROM bundle_forgotten",
     "SELECT 'garbage', * FROM garbage ORDER BY id",
+    "SELECT 'class', * FROM class ORDER BY name",
+    "SELECT 'away', * FROM away ORDER BY place, id",
+    "SELECT 'away_count', * FROM away_count ORDER BY place",
     "SELECT 'layout', * FROM layout ORDER BY epoch",
     "SELECT 'cluster', * FROM cluster",
     "SELECT 'zone', * FROM zone ORDER BY id",
@@ -435,13 +440,20 @@ static void check_integrity(struct verify *v)
     sqlite3_finalize(s);
 }
 
-/* run_hi(manifest) and run_lo(manifest), NULL when it is too short. */
+/* run_hi(manifest) and run_lo(manifest), NULL when it is too short. For bytes
+ * that are away they name the restored copy, or else are NULL. */
 static void run_word(sqlite3_context *c, sqlite3_value *v, size_t at,
                      uint64_t mask)
 {
     const uint8_t *p = sqlite3_value_blob(v);
+    size_t len = (size_t)sqlite3_value_bytes(v);
+    struct meta_away a;
 
-    if (p == NULL || sqlite3_value_bytes(v) < COMMAND_RUN_SIZE) {
+    if (command_away_decode(p, len, &a)) {
+        p = a.copy.p;
+        len = a.copy.len;
+    }
+    if (p == NULL || len < COMMAND_RUN_SIZE) {
         sqlite3_result_null(c);
     } else {
         sqlite3_result_int64(c, (sqlite3_int64)(load_u64(p + at) & mask));
@@ -460,11 +472,14 @@ static void run_lo(sqlite3_context *c, int argc, sqlite3_value **argv)
     run_word(c, argv[0], 16, ~(uint64_t)LOW_BITS);
 }
 
-#define NAMED                                                             \
-    "WITH named(hi, lo, n) AS MATERIALIZED (SELECT hi, lo, count(*) FROM" \
-    " (SELECT run_hi(content) AS hi, run_lo(content) AS lo FROM body"     \
-    "  WHERE kind = 2 UNION ALL SELECT run_hi(content), run_lo(content)"  \
-    "  FROM part WHERE kind = 2) GROUP BY hi, lo)"
+#define MANIFESTS                              \
+    "(SELECT content FROM body WHERE kind = 2" \
+    " UNION ALL SELECT content FROM part WHERE kind = 2)"
+
+#define NAMED                                                              \
+    "WITH named(hi, lo, n) AS MATERIALIZED (SELECT run_hi(content) AS hi," \
+    " run_lo(content) AS lo, count(*) FROM " MANIFESTS                     \
+    " WHERE hi IS NOT NULL OR NOT " META_SQL_IS_AWAY " GROUP BY hi, lo)"
 
 /* Versions with bytes, current or not. */
 #define NAMES                                                              \
@@ -550,6 +565,18 @@ static const struct {
      NAMED " SELECT r.hi, r.lo, r.refs AS counted FROM run r"
            " LEFT JOIN named n ON n.hi = r.hi AND n.lo = r.lo"
            " WHERE r.refs <> 0 AND n.n IS NULL"},
+    {"remote bytes with a wrong reference count or state:",
+     "SELECT hex(id) AS id FROM (SELECT substr(content, 9, 16) AS id, 1 AS n"
+     " FROM " MANIFESTS " WHERE " META_SQL_IS_AWAY
+     " AND substr(content, 2, 1) = x'01' UNION ALL SELECT id, -refs FROM away)"
+     " GROUP BY id HAVING sum(n) <> 0 UNION ALL"
+     " SELECT hex(id) FROM away WHERE (state = 2) <> (refs > 0)"},
+    {"wrong count of remote bytes:",
+     "SELECT total(runs) AS runs, total(unused) AS unused FROM away_count"
+     " HAVING total(unused) <> (SELECT count(*) FROM away WHERE refs = 0)"
+     " OR total(missing) <> (SELECT total(missing) FROM away)"
+     " OR total(runs) <> (SELECT count(*) FROM " MANIFESTS
+     " WHERE " META_SQL_IS_AWAY ")"},
     {"wrong count of changes that await replication:",
      "SELECT bucket, owed, bytes FROM link l WHERE owed <>"
      " (SELECT count(*) FROM owed o WHERE o.bucket = l.bucket) OR bytes <>"

@@ -14,6 +14,7 @@
 #include "base/metrics.h"
 #include "base/text.h"
 #include "crypto/digest.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
@@ -349,7 +350,7 @@ static int judge_run(struct recode *r, uint64_t body, uint32_t part,
     struct manifest m;
     int rc;
 
-    if (manifest == NULL) {
+    if (manifest == NULL || command_is_away(manifest, len)) {
         return 0;
     }
     rc = manifest_decode(manifest, len, &m, err);

@@ -6,6 +6,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "object/object_get.h"
+#include "store/objects/away_get.h"
+#include "store/objects/away_remote.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -20,6 +22,8 @@ static void close_run(struct store_get *s)
         object_get_close(s->get);
         s->get = NULL;
     }
+    away_get_close(s->away);
+    s->away = NULL;
     meta_part_free(&s->part);
     aead_stream_free(s->stream);
     s->stream = NULL;
@@ -29,6 +33,30 @@ static void close_run(struct store_get *s)
     s->ahead_at = 0;
     s->bytes = NULL;
     s->segment_left = 0;
+}
+
+/* Opens a range of the run's stored bytes. They are at the remote of @a unless
+ * that is NULL or has a restored copy. */
+static int open_stored(struct store_get *s, const struct meta_away *a,
+                       const struct command_bytes *manifest, uint64_t offset,
+                       uint64_t length, struct err *err)
+{
+    if (a == NULL || a->copy.len > 0) {
+        return object_get_open(s->store->objects, manifest->p, manifest->len,
+                               offset, length, &s->get, err);
+    }
+    return away_get_open(s->store, a, offset, length,
+                         s->for_store ? AWAY_FOR_STORE
+                         : s->begun   ? AWAY_GOES_ON
+                                      : AWAY_FOR_CLIENT,
+                         &s->away, err);
+}
+
+static int take_stored(struct store_get *s, size_t max,
+                       struct object_bytes *out, struct err *err)
+{
+    return s->away != NULL ? away_get_take(s->away, max, out, err)
+                           : object_get_take(s->get, max, out, err);
 }
 
 /* The key of the run at hand: the object's, or its part's. */
@@ -52,8 +80,8 @@ static int start_stream(struct store_get *s, struct err *err)
 }
 
 /* Open the segments of a run that hold s->run_left bytes from s->run_offset. */
-static int open_sealed(struct store_get *s, const uint8_t *manifest,
-                       size_t manifest_len, struct err *err)
+static int open_sealed(struct store_get *s, const struct meta_away *a,
+                       const struct command_bytes *manifest, struct err *err)
 {
     uint64_t first = s->run_offset / AEAD_SEGMENT;
     uint64_t last = (s->run_offset + s->run_left - 1) / AEAD_SEGMENT;
@@ -65,9 +93,28 @@ static int open_sealed(struct store_get *s, const uint8_t *manifest,
         return rc;
     }
     end = end < sealed ? end : sealed;
-    return object_get_open(s->store->objects, manifest, manifest_len,
-                           first * SSE_SEALED, end - first * SSE_SEALED,
-                           &s->get, err);
+    return open_stored(s, a, manifest, first * SSE_SEALED,
+                       end - first * SSE_SEALED, err);
+}
+
+/* Opens s->run_left bytes from s->run_offset of the run with this manifest. */
+static int open_manifest(struct store_get *s,
+                         const struct command_bytes *manifest, struct err *err)
+{
+    struct meta_away decoded;
+    const struct meta_away *a = NULL;
+
+    if (command_is_away(manifest->p, manifest->len)) {
+        if (!command_away_decode(manifest->p, manifest->len, &decoded)) {
+            return err_set(err, ERR_CORRUPT, "manifest: it is damaged");
+        }
+        a = &decoded;
+    }
+    /* Another store's bytes are not encrypted with our key. */
+    if (s->key != NULL && (a == NULL || a->sealed)) {
+        return open_sealed(s, a, manifest, err);
+    }
+    return open_stored(s, a, manifest, s->run_offset, s->run_left, err);
 }
 
 /* Gives the next @len bytes of the run as they lie: where they were read to, or
@@ -93,8 +140,7 @@ static int take_segment(struct store_get *s, size_t len, const uint8_t **out,
             int rc;
             object_bytes_free(s->store->objects, &s->ahead);
             s->ahead_at = 0;
-            rc = object_get_take(s->get, AHEAD_SEGMENTS * SSE_SEALED, &s->ahead,
-                                 err);
+            rc = take_stored(s, AHEAD_SEGMENTS * SSE_SEALED, &s->ahead, err);
             if (rc != 0) {
                 return rc;
             }
@@ -204,15 +250,13 @@ static int open_run(struct store_get *s, struct err *err)
         s->bytes = inline_bytes + (s->offset - start);
         return 0;
     }
-    if (s->key != NULL) {
-        return open_sealed(s, manifest, manifest_len, err);
-    }
-    return object_get_open(s->store->objects, manifest, manifest_len,
-                           s->offset - start, s->run_left, &s->get, err);
+    return open_manifest(s, &(struct command_bytes){manifest, manifest_len},
+                         err);
 }
 
 static void advance(struct store_get *s, size_t n)
 {
+    s->begun = s->begun || n > 0;
     s->offset += n;
     s->left -= n;
     s->run_left -= n;
@@ -235,7 +279,7 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
         }
     }
     max = max < s->run_left ? max : (size_t)s->run_left;
-    if (s->key != NULL && s->get != NULL) {
+    if (s->stream != NULL) {
         max = max < SEALED_TAKE_MAX ? max : SEALED_TAKE_MAX;
         if (!object_bytes_new(s->store->objects, max, false, out)) {
             return err_set(err, ERR_NOMEM, "no memory for a read");
@@ -245,7 +289,7 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
             object_bytes_free(s->store->objects, out);
         }
     } else if (s->bytes == NULL) {
-        rc = object_get_take(s->get, max, out, err);
+        rc = take_stored(s, max, out, err);
     } else if (object_bytes_new(s->store->objects, max, false, out)) {
         memcpy(out->p, s->bytes, max);
         s->bytes += max;
@@ -286,10 +330,20 @@ size_t store_get_now(struct store_get *s, void *out, size_t max)
         memcpy(out, s->bytes, n);
         s->bytes += n;
     } else {
-        n = object_get_now(s->get, out, n);
+        n = s->get != NULL ? object_get_now(s->get, out, n) : 0;
     }
     advance(s, n);
     return n;
+}
+
+struct workers *store_get_workers(struct store_get *s)
+{
+    if (s->left > 0 && s->run_left == 0 && open_run(s, NULL) != 0) {
+        s->run_left = 0; /* store_get_take tries again, and reports the error */
+    }
+    return s->away != NULL
+               ? away_workers(s->store, away_get_place(s->away)->remote)
+               : s->store->workers;
 }
 
 void store_get_close(struct store_get *s)

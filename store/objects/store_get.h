@@ -1,14 +1,16 @@
 /* store_get.h: reads an object's bytes in order, wherever they are stored.
  *
  * They may be in its catalogue row, in a run of chunks, or in parts that each
- * have a row or run. Set store, object, offset and left, zero the other fields,
- * and read. store_get_close frees the reader's state.
+ * have a row or run. A run may be at a remote (away.h). Set store, object,
+ * offset and left, zero the other fields, and read. store_get_close frees the
+ * reader's state.
  *
  * Threads: one at a time; reads may block, so use a worker.
  */
 #ifndef GODWIT_STORE_STORE_GET_H
 #define GODWIT_STORE_STORE_GET_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -17,7 +19,9 @@
 
 struct err;
 struct aead_stream;
+struct away_get;
 struct store;
+struct workers;
 struct object_get;
 
 struct store_get {
@@ -26,9 +30,12 @@ struct store_get {
     uint64_t offset;                  /* of the next byte in the object */
     uint64_t left;                    /* bytes still to read */
     const uint8_t *key; /* data key (sse.h); NULL: not encrypted */
+    bool for_store; /* a job moves the bytes; no client has asked for them */
     /* Private: */
+    bool begun;             /* some bytes were returned */
     struct meta_part part;  /* the current part */
     struct object_get *get; /* reads the current run */
+    struct away_get *away;  /* ... if that is at a remote */
     const uint8_t *bytes;   /* the bytes, if they are in the row */
     uint64_t run_left;
     struct aead_stream *stream; /* decrypts an encrypted run */
@@ -42,13 +49,16 @@ struct store_get {
 /* Returns up to @max bytes; none means the end. Release them with
  * object_bytes_free. Returns ERR_NOT_FOUND if the object was replaced and
  * collected after its row was read, ERR_CORRUPT, or an error of
- * object_get_take. */
+ * object_get_take or away_get_take. */
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err);
 /* Copies up to @max bytes that are cached and unencrypted to @out, and returns
  * their number. Returns 0 if it would have to wait; continue with
  * store_get_take then. Any thread may call it. */
 size_t store_get_now(struct store_get *s, void *out, size_t max);
+/* Returns the threads on which a request should make its next store_get_take:
+ * those of a remote, or else the store's. It may wait for the catalogue. */
+struct workers *store_get_workers(struct store_get *s);
 void store_get_close(struct store_get *s);
 
 #endif

@@ -1,0 +1,269 @@
+/* Bytes that are stored at a remote (meta/command/command_away.h).
+ *
+ * INVARIANT (away): a sealed manifest in a body or part has a row in the table
+ * away that is USED, and the row's refs counts these manifests. Only a BEGUN
+ * row can become USED, and only a DOOMED row's bytes are deleted, so no version
+ * ever refers to deleted bytes. No row has a data key: it is destroyed with the
+ * last manifest.
+ */
+#include "meta/apply/apply_away.h"
+
+#include <string.h>
+
+#include "base/err.h"
+
+struct away_row {
+    bool there;
+    enum meta_away_state state;
+    uint64_t refs;
+    bool missing;
+};
+
+/* The key of a row. */
+struct away_name {
+    struct command_bytes place;
+    const uint8_t *id;
+};
+
+static struct away_name name_of(const struct meta_away *a)
+{
+    return (struct away_name){{(const uint8_t *)a->place, strlen(a->place)},
+                              a->id};
+}
+
+static sqlite3_stmt *statement(struct step *s, enum meta_statement name,
+                               const struct away_name *n)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_text(q, 1, n->place.p, n->place.len);
+    bind_bytes(q, 2, n->id, META_AWAY_ID);
+    return q;
+}
+
+static int read_row(struct step *s, const struct away_name *n,
+                    struct away_row *r)
+{
+    sqlite3_stmt *q = statement(s, STMT_AWAY_GET, n);
+    int rc;
+
+    *r = (struct away_row){.there = false};
+    rc = step_find(s, q, &r->there);
+    if (rc == 0 && r->there) {
+        r->state = (enum meta_away_state)column_u64(q, 0);
+        r->refs = column_u64(q, 1);
+        r->missing = column_u64(q, 2) != 0;
+    }
+    meta_db_done(s->db, STMT_AWAY_GET);
+    return rc;
+}
+
+static int add_counts(struct step *s, const struct command_bytes *place,
+                      int64_t runs, int64_t bytes, int64_t unused,
+                      int64_t missing)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AWAY_COUNT_ADD);
+
+    bind_text(q, 1, place->p, place->len);
+    sqlite3_bind_int64(q, 2, runs);
+    sqlite3_bind_int64(q, 3, bytes);
+    sqlite3_bind_int64(q, 4, unused);
+    sqlite3_bind_int64(q, 5, missing);
+    return step_run(s, STMT_AWAY_COUNT_ADD, q);
+}
+
+/* Changes the row from @old to @r, and keeps the counts of its place right. */
+static int write_row(struct step *s, const struct away_name *n,
+                     const struct away_row *old, const struct away_row *r)
+{
+    sqlite3_stmt *q = statement(s, STMT_AWAY_SET, n);
+    int rc;
+
+    bind_u64(q, 3, r->state);
+    bind_u64(q, 4, r->refs);
+    bind_u64(q, 5, r->missing);
+    if (old->refs > 0 && r->refs == 0) {
+        bind_u64(q, 6, apply_released_ms(s));
+    }
+    rc = step_run(s, STMT_AWAY_SET, q);
+    return rc == 0 ? add_counts(s, &n->place, 0, 0,
+                                (r->refs == 0) - (old->refs == 0),
+                                r->missing - old->missing)
+                   : rc;
+}
+
+/* ---- manifests in bodies and parts ---- */
+
+static int decode(struct step *s, const uint8_t *manifest, size_t len,
+                  struct meta_away *a)
+{
+    return command_away_decode(manifest, len, a)
+               ? 0
+               : err_set(s->err, ERR_CORRUPT,
+                         "a manifest of remote bytes is damaged");
+}
+
+static bool may_be_used(const struct away_row *r)
+{
+    return r->there &&
+           (r->state == META_AWAY_BEGUN || r->state == META_AWAY_USED);
+}
+
+int apply_away_check(struct step *s, const uint8_t *manifest, size_t len)
+{
+    struct away_name n;
+    struct away_row r;
+    struct meta_away a;
+    int rc = decode(s, manifest, len, &a);
+
+    if (rc != 0 || !a.sealed) {
+        return rc;
+    }
+    n = name_of(&a);
+    rc = read_row(s, &n, &r);
+    if (rc == 0 && !may_be_used(&r)) {
+        s->status = ERR_BUSY;
+    } else if (rc == 0 && a.copy.len > 0) {
+        rc = apply_manifest_check(s, a.copy.p, a.copy.len);
+    }
+    return rc;
+}
+
+/* Adds @more, which is 1 or -1, to the references of sealed bytes. */
+static int refer(struct step *s, const struct away_name *n, int more)
+{
+    struct away_row old, r;
+    int rc = read_row(s, n, &old);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (!may_be_used(&old) || (more < 0 && old.refs == 0)) {
+        return err_set(s->err, ERR_CORRUPT,
+                       "remote bytes are referenced, but recorded as unused");
+    }
+    r = old;
+    r.refs = more > 0 ? old.refs + 1 : old.refs - 1;
+    r.state = r.refs > 0  ? META_AWAY_USED
+              : s->erases ? META_AWAY_DOOMED
+                          : META_AWAY_RELEASED;
+    r.missing = old.missing && r.refs > 0;
+    return write_row(s, n, &old, &r);
+}
+
+static int count_manifest(struct step *s, const struct meta_away *a, int more)
+{
+    struct away_name n = name_of(a);
+    int rc = add_counts(s, &n.place, more, more * (int64_t)a->bytes, 0, 0);
+
+    return rc == 0 && a->sealed ? refer(s, &n, more) : rc;
+}
+
+int apply_away_keep(struct step *s, const uint8_t *manifest, size_t len)
+{
+    struct meta_away a;
+    int rc = decode(s, manifest, len, &a);
+
+    /* An older program could neither read these bytes nor release them. */
+    if (rc == 0) {
+        rc = meta_db_require_format(s->db, META_FORMAT_AWAY_TABLES, s->err);
+    }
+    if (rc == 0) {
+        rc = count_manifest(s, &a, 1);
+    }
+    return rc == 0 && a.copy.len > 0
+               ? apply_manifest_keep(s, a.copy.p, a.copy.len)
+               : rc;
+}
+
+int apply_away_release(struct step *s, const uint8_t *manifest, size_t len)
+{
+    struct meta_away a;
+    int rc = decode(s, manifest, len, &a);
+
+    if (rc == 0) {
+        rc = count_manifest(s, &a, -1);
+    }
+    return rc == 0 && a.copy.len > 0
+               ? apply_manifest_release(s, a.copy.p, a.copy.len)
+               : rc;
+}
+
+int apply_away_judge_copy(struct step *s, uint64_t body)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_AWAY);
+    bool away;
+    int rc;
+
+    bind_u64(q, 1, body);
+    rc = step_find(s, q, &away);
+    meta_db_done(s->db, STMT_BODY_AWAY);
+    if (rc == 0 && away) {
+        s->status = ERR_PRECONDITION;
+    }
+    return rc;
+}
+
+/* ---- the commands ---- */
+
+int apply_away_begin(struct step *s)
+{
+    const struct command_bytes *manifest = &s->c->content;
+    struct away_name n;
+    struct away_row r;
+    struct meta_away a;
+    sqlite3_stmt *q;
+    int rc = decode(s, manifest->p, manifest->len, &a);
+
+    if (rc != 0) {
+        return rc;
+    }
+    n = name_of(&a);
+    rc = read_row(s, &n, &r);
+    if (rc != 0 || r.there) {
+        s->status = rc == 0 ? ERR_EXISTS : 0;
+        return rc;
+    }
+    q = statement(s, STMT_AWAY_INSERT, &n);
+    bind_u64(q, 3, META_AWAY_BEGUN);
+    bind_u64(q, 4, apply_released_ms(s));
+    bind_bytes(q, 5, manifest->p, manifest->len);
+    rc = step_run(s, STMT_AWAY_INSERT, q);
+    return rc == 0 ? add_counts(s, &n.place, 0, 0, 1, 0) : rc;
+}
+
+static int change_row(struct step *s, const struct away_name *n)
+{
+    enum meta_away_change change = (enum meta_away_change)s->c->state;
+    struct away_row old, r;
+    int rc = read_row(s, n, &old);
+
+    if (rc != 0 || !old.there) {
+        return rc;
+    }
+    if (change == META_AWAY_FORGET && old.state == META_AWAY_DOOMED) {
+        rc = step_run(s, STMT_AWAY_REMOVE, statement(s, STMT_AWAY_REMOVE, n));
+        return rc == 0 ? add_counts(s, &n->place, 0, 0, -1, 0) : rc;
+    }
+    r = old;
+    if (change == META_AWAY_DOOM && old.state != META_AWAY_USED) {
+        r.state = META_AWAY_DOOMED;
+    } else if (change >= META_AWAY_MISS && old.state == META_AWAY_USED) {
+        r.missing = change == META_AWAY_MISS;
+    } else {
+        return 0;
+    }
+    return write_row(s, n, &old, &r);
+}
+
+int apply_away_change(struct step *s)
+{
+    const struct command_bytes *ids = &s->c->value;
+    int rc = 0;
+
+    for (size_t at = 0; at < ids->len && rc == 0; at += META_AWAY_ID) {
+        const struct away_name n = {s->c->name, ids->p + at};
+        rc = change_row(s, &n);
+    }
+    return rc;
+}

@@ -1,0 +1,56 @@
+/* away_remote.h: what a server keeps for the remotes that hold its bytes.
+ *
+ * Each remote has a client, whose connections are reused, and threads of its
+ * own for reads, so that a slow remote delays only the reads that need it. Both
+ * are made at their first use.
+ *
+ * Threads: any. Only away_client_get blocks.
+ */
+#ifndef GODWIT_STORE_AWAY_REMOTE_H
+#define GODWIT_STORE_AWAY_REMOTE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct away;
+struct err;
+struct meta_away;
+struct object_bytes;
+struct s3_client;
+struct store;
+struct workers;
+
+struct away *away_new(void);
+/* Ends all requests to remotes, and the threads. Call it after the last request
+ * from a client, and before the jobs are stopped. */
+void away_leave(struct away *away);
+void away_free(struct away *away);
+
+/* Gets a client with the remote's present address and key; give it back with
+ * away_client_put, which accepts NULL. Errors are those of meta_remote_get and
+ * remote_client, and ERR_CLOSED after away_leave. */
+int away_client_get(struct store *store, const char *remote,
+                    struct s3_client **out, struct err *err);
+void away_client_put(struct store *store, struct s3_client *client);
+
+/* Returns the threads for reads from @remote. */
+struct workers *away_workers(struct store *store, const char *remote);
+/* Reserves a place for a request that waits for a remote on one of the store's
+ * common workers. Returns false if a quarter of them already do. */
+bool away_wait_begin(struct store *store);
+void away_wait_end(struct store *store);
+
+/* Allocates a buffer for a read from a remote: @wanted bytes if the pool can
+ * spare them, or else @least. Returns false if there is no memory. */
+bool away_buffer_new(struct store *store, size_t least, size_t wanted,
+                     struct object_bytes *out);
+void away_buffer_free(struct store *store, struct object_bytes *b);
+
+/* Adds @bytes to what this server has read from @place today (UTC), and returns
+ * the sum. */
+uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
+/* Calls the function that away_on_read has set, if there is one. */
+void away_note_read(struct store *store, const struct meta_away *a);
+
+#endif

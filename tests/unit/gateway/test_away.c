@@ -1,0 +1,259 @@
+/* test_away.c: plain bytes that are still in another store.
+ *
+ * Goal: any range of them reads back exactly, other bytes than the recorded
+ * ones are never returned, and they can be brought to the drives, encrypted if
+ * the version says so.
+ * Method: one whole server in this process, which is also its own remote.
+ */
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/config.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "client/s3_client.h"
+#include "gateway/gateway.h"
+#include "gateway/gateway_internal.h"
+#include "meta/meta.h"
+#include "meta/read/meta_away.h"
+#include "store/documents/s3_attrs.h"
+#include "store/keys/master_keys.h"
+#include "store/keys/remote.h"
+#include "store/objects/away.h"
+#include "store/objects/sse.h"
+#include "store/store.h"
+#include "tests/lib/temp_dir.h"
+
+#define ACCESS "root-key"
+#define SECRET "root-secret-key"
+#define SIZE ((size_t)(1 << 20) + 70001) /* more than the first request gets \
+                                          */
+
+static struct server_options options;
+static struct gateway *gateway;
+static struct s3_client *client;
+static uint8_t data[SIZE];
+static char *dir;
+
+static void propose(struct buf *command)
+{
+    assert_int_equal(
+        meta_propose_wait(gateway->store->meta, command, NULL, NULL), 0);
+    buf_free(command);
+}
+
+static void add_remote(void)
+{
+    struct buf secret = {0}, command = {0};
+    struct command_remote r = {.name = "old",
+                               .url = gateway_endpoint(gateway),
+                               .region = "us-east-1",
+                               .access_key = ACCESS,
+                               .users = ""};
+
+    assert_int_equal(remote_seal(gateway->store, "old", SECRET, &secret, NULL),
+                     0);
+    r.secret = secret.data;
+    r.secret_len = secret.len;
+    command_remote_put(&command, &r, 1);
+    propose(&command);
+    buf_free(&secret);
+}
+
+static int start(void **state)
+{
+    struct s3_client_options o = {
+        .access_key = ACCESS, .secret_key = SECRET, .attempts_max = 1};
+    const struct s3_put put = {
+        .bucket = "old", .key = "k", .body = {.data = data, .size = SIZE}};
+    struct err err = {{0}};
+
+    (void)state;
+    signal(SIGPIPE, SIG_IGN);
+    log_set_level(LOG_ERROR);
+    setenv("GODWIT_ACCESS_KEY_ID", ACCESS, 1);
+    setenv("GODWIT_SECRET_ACCESS_KEY", SECRET, 1);
+    rng_bytes(data, SIZE);
+    dir = temp_dir_new();
+    config_init(server_table, &options);
+    config_set(server_table, &options, "data", dir, NULL);
+    config_set(server_table, &options, "listen", "127.0.0.1:0", NULL);
+    config_set(server_table, &options, "segment-bytes", "4MiB", NULL);
+    if (gateway_start(&options, &gateway, &err) != 0) {
+        fail_msg("%s", err.text);
+    }
+    o.endpoint = gateway_endpoint(gateway);
+    assert_int_equal(s3_client_new(&o, &client, NULL), 0);
+    assert_int_equal(s3_client_create_bucket(client, "old", NULL), 0);
+    assert_int_equal(s3_client_create_bucket(client, "new", NULL), 0);
+    assert_int_equal(s3_client_put_object(client, &put, NULL, NULL), 0);
+    add_remote();
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    s3_client_free(client);
+    gateway_stop(gateway);
+    config_free(server_table, &options);
+    temp_dir_free(dir);
+    return 0;
+}
+
+/* Describes all of old/k. */
+static struct meta_away whole(const char *place)
+{
+    struct meta_away a = {.bytes = SIZE,
+                          .remote = "old",
+                          .bucket = "old",
+                          .key = "k",
+                          .object_bytes = SIZE,
+                          .has_md5 = true};
+    uint8_t sum[DIGEST_MAX];
+
+    strcpy(a.place, place);
+    digest_of(DIGEST_MD5, data, SIZE, sum);
+    memcpy(a.md5, sum, sizeof a.md5);
+    return a;
+}
+
+static void name(const char *key, struct meta_away *a, const struct sse *sse)
+{
+    struct buf manifest = {0}, attrs = {0}, command = {0};
+    struct meta_content content = {.size_bytes = a->bytes};
+
+    away_plain_manifest(a, &manifest);
+    content.manifest = manifest.data;
+    content.manifest_len = manifest.len;
+    s3_attrs_begin(&attrs);
+    if (sse != NULL) {
+        sse_attrs(sse, &attrs);
+    }
+    command_object_put(&command, "new", key, NULL, &content, "e", attrs.data,
+                       attrs.len, 1);
+    propose(&command);
+    buf_free(&manifest);
+    buf_free(&attrs);
+}
+
+static int gather(void *arg, const void *p, size_t len, struct err *err)
+{
+    (void)err;
+    buf_append(arg, p, len);
+    return 0;
+}
+
+/* Returns whether the range could be read. What comes must be @expected. */
+static bool reads(const char *key, uint64_t offset, uint64_t length,
+                  const uint8_t *expected)
+{
+    struct buf got = {0};
+    const struct s3_get get = {.bucket = "new",
+                               .key = key,
+                               .offset = offset,
+                               .length = length,
+                               .sink = gather,
+                               .arg = &got};
+    bool all = s3_client_get_object(client, &get, NULL) == 0;
+
+    assert_true(all ? got.len == length : got.len < length);
+    assert_true(got.len == 0 || memcmp(got.data, expected, got.len) == 0);
+    buf_free(&got);
+    return all;
+}
+
+static int bring_back(const char *key)
+{
+    struct meta_object o = {0};
+    int rc;
+
+    assert_int_equal(
+        meta_object_get(gateway->store->meta, "new", key, true, &o, NULL), 0);
+    rc = away_bring_back(gateway->store, "new", &o, NULL, NULL);
+    meta_object_free(&o);
+    return rc;
+}
+
+static uint64_t bytes_away(const char *place)
+{
+    struct meta_away_count count;
+
+    assert_int_equal(
+        meta_away_count(gateway->store->meta, place, false, &count, NULL), 0);
+    return count.bytes;
+}
+
+static void any_range_reads_back(void **state)
+{
+    struct meta_away a = whole("move/range");
+
+    (void)state;
+    name("whole", &a, NULL);
+    assert_true(reads("whole", 0, SIZE, data));
+    assert_true(reads("whole", SIZE - 1, 1, data + SIZE - 1));
+    a.offset = 1000;
+    a.bytes = 5000;
+    a.has_md5 = false;
+    name("slice", &a, NULL);
+    assert_true(reads("slice", 10, 4990, data + 1010));
+    assert_int_equal(s3_client_copy_object(client, "new", "slice", "new",
+                                           "copy", false, NULL),
+                     0);
+    assert_true(reads("copy", 0, 5000, data + 1000));
+    assert_int_equal(bytes_away("move/range"), SIZE + 5000);
+}
+
+static void other_bytes_are_refused(void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        struct meta_away a = whole("move/other");
+        a.md5[0] ^= i == 0;
+        a.object_bytes += i == 1;
+        a.etag[0] = i == 2 ? 'x' : '\0';
+        a.key[0] = i == 3 ? 'x' : 'k';
+        name("other", &a, NULL);
+        assert_false(reads("other", 0, SIZE, data));
+        assert_int_equal(bring_back("other"), ERR_CORRUPT);
+        assert_int_equal(bytes_away("move/other"), SIZE);
+    }
+    (void)state;
+}
+
+static void bytes_come_back_as_the_version_says(void **state)
+{
+    const struct sse_how how = {.kind = SSE_S3, .name = MASTER_S3};
+    struct meta_away a = whole("move/back");
+    struct sse *sse;
+
+    (void)state;
+    assert_int_equal(sse_make(gateway->store, &how, true, NULL, &sse, NULL), 0);
+    for (int encrypted = 0; encrypted < 2; encrypted++) {
+        name("back", &a, encrypted ? sse : NULL);
+        assert_true(reads("back", 70000, 9, data + 70000));
+        assert_int_equal(bring_back("back"), 0);
+        assert_int_equal(bytes_away("move/back"), 0);
+        assert_true(reads("back", 0, SIZE, data));
+        assert_int_equal(bring_back("back"), 0);
+    }
+    sse_free(sse);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_range_reads_back),
+        cmocka_unit_test(other_bytes_are_refused),
+        cmocka_unit_test(bytes_come_back_as_the_version_says),
+    };
+
+    return cmocka_run_group_tests(tests, start, stop);
+}

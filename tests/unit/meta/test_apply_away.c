@@ -1,0 +1,352 @@
+/* test_apply_away.c: bytes that are stored at a remote.
+ *
+ * Goal: remote bytes are released with their last version and never before;
+ * bytes that may be deleted can never be used; their key goes with the version;
+ * and nothing that is retained leaves the drives.
+ * Method: commands applied to a database in memory; meta_verify after each
+ * test.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/wire.h"
+#include "meta/command/command_away.h"
+#include "meta/format.h"
+#include "tests/lib/apply_base.h"
+
+#define KEY "the wrapped data key"
+#define STATE "SELECT state FROM away"
+#define GARBAGE "SELECT count(*) FROM garbage"
+#define BYTES "SELECT sum(bytes) FROM away_count"
+#define LOCAL 40 /* bytes of a manifest of one chunk */
+
+static const struct command_bytes attrs = {(const uint8_t *)"at", 2};
+
+static struct command_bytes local(uint8_t run, uint8_t out[LOCAL])
+{
+    memset(out, 0, LOCAL);
+    out[0] = 1;
+    out[8] = run;
+    return (struct command_bytes){out, LOCAL};
+}
+
+static struct meta_away sealed(uint8_t id)
+{
+    return (struct meta_away){.id = {id},
+                              .bytes = 100,
+                              .place = "VAULT",
+                              .remote = "far",
+                              .bucket = "vault",
+                              .key = "p/",
+                              .sealed = true,
+                              .piece_shift = 20};
+}
+
+/* The manifest is valid until @out is cleared. */
+static struct command_bytes with_key(struct meta_away a, struct buf *out)
+{
+    a.wrapped = (struct command_bytes){(const uint8_t *)KEY, sizeof KEY};
+    buf_clear(out);
+    command_away_encode(&a, out);
+    return (struct command_bytes){out->data, out->len};
+}
+
+static int put(struct base *b, const char *key, struct command_bytes manifest)
+{
+    struct meta_content c = {.size_bytes = 100,
+                             .manifest = manifest.p,
+                             .manifest_len = manifest.len};
+
+    command_object_put(&b->command, "b", key, NULL, &c, "e", attrs.p, attrs.len,
+                       2);
+    return go(b);
+}
+
+static int drop(struct base *b, const char *key)
+{
+    command_object_delete(&b->command, "b", key, NULL, 3);
+    return go(b);
+}
+
+static int place(struct base *b, uint64_t body, struct command_bytes from,
+                 struct command_bytes to)
+{
+    const struct command_place p = {.bucket = "b",
+                                    .key = "k",
+                                    .body = body,
+                                    .read_attrs = attrs,
+                                    .attrs = attrs,
+                                    .read_manifest = from,
+                                    .manifest = to};
+
+    command_version_place(&b->command, &p, 4);
+    return go(b);
+}
+
+static void change(struct base *b, enum meta_away_change what, uint8_t id)
+{
+    command_away_change(&b->command, "VAULT", what, sealed(id).id, 1);
+    assert_int_equal(go(b), 0);
+}
+
+/* "k" is on the drives, and the upload of the bytes 1 has begun. */
+struct scene {
+    struct base b;
+    uint8_t bytes[LOCAL];
+    struct buf buf;
+    struct command_bytes here, there;
+    uint64_t body;
+};
+
+static void begin(struct scene *s, bool locked)
+{
+    struct meta_away a = sealed(1);
+
+    base_init(&s->b);
+    s->buf = (struct buf){0};
+    s->here = local(1, s->bytes);
+    s->there = with_key(a, &s->buf);
+    command_bucket_create(&s->b.command, "b", "me", 1);
+    command_add_more(&s->b.command, 0,
+                     &(struct command_more){.locked = locked});
+    assert_int_equal(go(&s->b), 0);
+    assert_int_equal(put(&s->b, "k", s->here), 0);
+    s->body = s->b.body;
+    command_away_begin(&s->b.command, &a, 2);
+    assert_int_equal(go(&s->b), 0);
+}
+
+static void end(struct scene *s)
+{
+    buf_free(&s->buf);
+    base_close(&s->b);
+}
+
+static void bytes_are_deleted_after_their_version_and_not_before(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 1);
+    assert_int_equal(number(&s.b, BYTES), 100);
+    change(&s.b, META_AWAY_DOOM, 1);
+    change(&s.b, META_AWAY_FORGET, 1);
+    change(&s.b, META_AWAY_MISS, 1);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
+    assert_int_equal(number(&s.b, "SELECT missing FROM away_count"), 1);
+    assert_int_equal(meta_verify_on(&s.b.db, report, NULL), 0);
+
+    assert_int_equal(drop(&s.b, "k"), 0);
+    change(&s.b, META_AWAY_FORGET, 1);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_RELEASED);
+    assert_int_equal(
+        number(&s.b, "SELECT instr(manifest, 'wrapped') FROM away"), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 1);
+    assert_int_equal(number(&s.b, BYTES), 0);
+    assert_int_equal(put(&s.b, "again", s.there), ERR_BUSY);
+    change(&s.b, META_AWAY_DOOM, 1);
+    change(&s.b, META_AWAY_FORGET, 1);
+    assert_int_equal(number(&s.b, "SELECT count(*) FROM away"), 0);
+    end(&s);
+}
+
+static void an_abandoned_upload_cannot_be_used(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    change(&s.b, META_AWAY_DOOM, 1);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), ERR_BUSY);
+    change(&s.b, META_AWAY_FORGET, 1);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), ERR_BUSY);
+    assert_int_equal(number(&s.b, GARBAGE), 0);
+    end(&s);
+}
+
+static void a_version_that_has_changed_does_not_move(void **state)
+{
+    uint8_t other[LOCAL];
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    assert_int_equal(place(&s.b, s.body, local(2, other), s.there),
+                     ERR_PRECONDITION);
+    assert_int_equal(place(&s.b, s.body + 1, s.here, s.there),
+                     ERR_PRECONDITION);
+    command_object_attrs(&s.b.command, "b", "k", 0, attrs.p, attrs.len, "acl",
+                         3, 3);
+    assert_int_equal(go(&s.b), 0);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), ERR_PRECONDITION);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_BEGUN);
+    end(&s);
+}
+
+static int copy(struct base *b, uint64_t body, const char *to)
+{
+    command_object_copy(&b->command, "b", "k", body, "b", to, NULL, "e", "at",
+                        2, 4);
+    return go(b);
+}
+
+static void a_copy_stays_on_the_drives(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    assert_int_equal(copy(&s.b, s.body, "before"), 0);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), 0);
+    assert_int_not_equal(s.b.body, s.body);
+    assert_int_equal(copy(&s.b, s.b.body, "after"), ERR_PRECONDITION);
+    assert_int_equal(number(&s.b, GARBAGE), 0);
+    assert_int_equal(drop(&s.b, "before"), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 1);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
+    end(&s);
+}
+
+static void a_restored_copy_is_a_second_place(void **state)
+{
+    struct meta_away a = sealed(1);
+    struct command_bytes both;
+    struct buf buf = {0};
+    uint8_t bytes[LOCAL];
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    a.copy = local(2, bytes);
+    both = with_key(a, &buf);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), 0);
+    assert_int_equal(place(&s.b, s.body, s.there, both), 0);
+    assert_int_equal(number(&s.b, "SELECT sum(refs) FROM run"), 1);
+    assert_int_equal(meta_verify_on(&s.b.db, report, NULL), 0);
+    assert_int_equal(place(&s.b, s.body, both, s.there), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 2);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
+    assert_int_equal(number(&s.b, BYTES), 100);
+    assert_int_equal(place(&s.b, s.body, s.there, both), ERR_BUSY);
+    buf_free(&buf);
+    end(&s);
+}
+
+static void a_held_version_does_not_leave(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, true);
+    command_object_set(&s.b.command, COMMAND_OBJECT_HOLD, "b", "k",
+                       &(struct command_more){.hold = true}, 3);
+    assert_int_equal(go(&s.b), 0);
+    assert_int_equal(place(&s.b, s.body, s.here, s.there), ERR_RETAINED);
+    end(&s);
+}
+
+static void plain_bytes_are_counted_and_never_deleted(void **state)
+{
+    const struct meta_away a = {.bytes = 100,
+                                .place = "move/b",
+                                .remote = "old",
+                                .bucket = "b",
+                                .key = "k",
+                                .offset = 20,
+                                .object_bytes = 120,
+                                .has_md5 = true};
+    struct buf manifest = {0};
+    struct meta_away back;
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    command_away_encode(&a, &manifest);
+    for (size_t len = COMMAND_RUN_SIZE; len < manifest.len; len++) {
+        assert_false(command_away_decode(manifest.data, len, &back));
+        assert_int_equal(
+            put(&s.b, "p", (struct command_bytes){manifest.data, len}),
+            ERR_BAD_INPUT);
+    }
+    assert_int_equal(
+        put(&s.b, "p", (struct command_bytes){manifest.data, manifest.len}), 0);
+    assert_int_equal(number(&s.b, BYTES), 100);
+    assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16,
+                     META_FORMAT_AWAY_TABLES);
+    assert_int_equal(drop(&s.b, "p"), 0);
+    assert_int_equal(number(&s.b, BYTES), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 0);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_BEGUN);
+    buf_free(&manifest);
+    end(&s);
+}
+
+static void older_servers_get_no_such_manifest(void **state)
+{
+    struct buf manifest = {0}, command = {0};
+    struct command_bytes m = with_key(sealed(1), &manifest);
+    struct meta_content content = {100, NULL, m.p, m.len};
+    struct command c;
+
+    (void)state;
+    command_body_recode(&command, 1, 0, 0, 0, &content, 1);
+    assert_int_equal(command_decode(command.data, command.len, &c, NULL), 0);
+    assert_int_equal(format_of_options(&c), META_FORMAT_AWAY);
+    buf_free(&manifest);
+    buf_free(&command);
+}
+
+static int set_class(struct base *b, const char *read, const char *document)
+{
+    command_class_put(&b->command, "VAULT", "far", read, document, 1);
+    return go(b);
+}
+
+static void a_class_keeps_its_remote(void **state)
+{
+    const struct command_remote far = {.name = "far",
+                                       .url = "u",
+                                       .region = "r",
+                                       .access_key = "k",
+                                       .secret = "s",
+                                       .secret_len = 1,
+                                       .users = ""};
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(set_class(&b, "", "one"), ERR_NOT_FOUND);
+    command_remote_put(&b.command, &far, 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(set_class(&b, "", "one"), 0);
+    assert_int_equal(set_class(&b, "", "two"), ERR_PRECONDITION);
+    command_remote_remove(&b.command, "far");
+    assert_int_equal(go(&b), ERR_PRECONDITION);
+    assert_int_equal(set_class(&b, "one", ""), 0);
+    command_remote_remove(&b.command, "far");
+    assert_int_equal(go(&b), 0);
+    base_close(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(bytes_are_deleted_after_their_version_and_not_before),
+        cmocka_unit_test(an_abandoned_upload_cannot_be_used),
+        cmocka_unit_test(a_version_that_has_changed_does_not_move),
+        cmocka_unit_test(a_copy_stays_on_the_drives),
+        cmocka_unit_test(a_restored_copy_is_a_second_place),
+        cmocka_unit_test(a_held_version_does_not_leave),
+        cmocka_unit_test(plain_bytes_are_counted_and_never_deleted),
+        cmocka_unit_test(older_servers_get_no_such_manifest),
+        cmocka_unit_test(a_class_keeps_its_remote),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
