@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_device.h"
 #include "meta/command/values.h"
 
 /* Is there a row with these bytes in its first parameter? It stays readable
@@ -259,6 +260,42 @@ int apply_device_put(struct step *s)
     return found ? change(s) : insert(s, c->code);
 }
 
+/* Sets the status unless the row of the command's name has the texts whose
+ * digest the command carries. They are in the columns @first and @second; a
+ * negative @second stands for an empty text. */
+static int judge_seen(struct step *s, enum meta_statement name, int first,
+                      int second)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+    uint8_t digest[META_FINGERPRINT];
+    bool found;
+    int rc;
+
+    bind_text(q, 1, s->c->name.p, s->c->name.len);
+    rc = step_find(s, q, &found);
+    if (rc == 0 && !found) {
+        s->status = ERR_NOT_FOUND;
+    } else if (rc == 0) {
+        command_device_digest(
+            sqlite3_column_blob(q, first),
+            (size_t)sqlite3_column_bytes(q, first),
+            second >= 0 ? sqlite3_column_blob(q, second) : "",
+            second >= 0 ? (size_t)sqlite3_column_bytes(q, second) : 0, digest);
+        if (memcmp(digest, s->c->fingerprint, sizeof digest) != 0) {
+            s->status = ERR_PRECONDITION;
+        }
+    }
+    meta_db_done(s->db, name);
+    return rc;
+}
+
+int apply_device_put_if(struct step *s)
+{
+    int rc = judge_seen(s, STMT_DEVICE_GET, 5, 6); /* policy, settings */
+
+    return rc == 0 && s->status == 0 ? apply_device_put(s) : rc;
+}
+
 /* Status ERR_EXISTS: another device has the command's key. */
 static int judge_key(struct step *s)
 {
@@ -460,6 +497,13 @@ int apply_device_group_put(struct step *s)
     bind_u64(q, 3, c->expires_ms);
     bind_u64(q, 4, c->uses);
     return step_run(s, STMT_DEVICE_GROUP_CODE, q);
+}
+
+int apply_device_group_if(struct step *s)
+{
+    int rc = judge_seen(s, STMT_DEVICE_GROUP_GET, 1, -1); /* defaults */
+
+    return rc == 0 && s->status == 0 ? apply_device_group_put(s) : rc;
 }
 
 int apply_device_group_drop(struct step *s)

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "crypto/digest.h"
 #include "meta/command/command_internal.h"
 
 void command_device_put(struct buf *out, const char *name, const void *policy,
@@ -82,11 +83,44 @@ static void put_document(struct buf *out, const char *text, size_t max)
     put_blob(out, text, len);
 }
 
-void command_device_group_put(struct buf *out,
-                              const struct command_device_group *g,
-                              uint64_t time_ms)
+void command_device_digest(const void *first, size_t first_len,
+                           const void *second, size_t second_len,
+                           uint8_t out[META_FINGERPRINT])
 {
-    command_put_head(out, COMMAND_DEVICE_GROUP_PUT);
+    struct digest d;
+
+    digest_init(&d, DIGEST_SHA256);
+    digest_update(&d, first, first_len);
+    digest_update(&d, "", 1);
+    digest_update(&d, second, second_len);
+    digest_final(&d, out);
+}
+
+static void put_digest(struct buf *out, const char *first, const char *second)
+{
+    uint8_t digest[META_FINGERPRINT];
+
+    command_device_digest(first, strlen(first), second, strlen(second), digest);
+    put_blob(out, digest, sizeof digest);
+}
+
+void command_device_put_if(struct buf *out, const struct command_device *d,
+                           const char *old_policy, const char *old_settings,
+                           uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_PUT_IF);
+    put_digest(out, old_policy, old_settings);
+    put_text(out, d->name);
+    put_document(out, d->policy, META_USER_POLICY_MAX);
+    put_document(out, d->settings, META_DEVICE_SETTINGS_MAX);
+    put_blob(out, d->code_hash, d->code_hash != NULL ? META_CODE_HASH : 0);
+    put_u64(out, d->expires_ms);
+    put_u64(out, time_ms);
+}
+
+static void put_group(struct buf *out, const struct command_device_group *g,
+                      uint64_t time_ms)
+{
     put_text(out, g->name);
     put_document(out, g->defaults, META_DEVICE_SETTINGS_MAX);
     put_document(out, g->policy, META_DEVICE_SETTINGS_MAX);
@@ -94,6 +128,23 @@ void command_device_group_put(struct buf *out,
     put_u64(out, g->expires_ms);
     put_u32(out, g->uses);
     put_u64(out, time_ms);
+}
+
+void command_device_group_put(struct buf *out,
+                              const struct command_device_group *g,
+                              uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_GROUP_PUT);
+    put_group(out, g, time_ms);
+}
+
+void command_device_group_if(struct buf *out,
+                             const struct command_device_group *g,
+                             const char *old_defaults, uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_DEVICE_GROUP_IF);
+    put_digest(out, old_defaults, "");
+    put_group(out, g, time_ms);
 }
 
 void command_device_group_remove(struct buf *out, const char *name,
@@ -171,8 +222,13 @@ void decode_mark(struct decoder *d, struct command *c,
 
 void decode_device(struct decoder *d, struct command *c)
 {
+    if (c->type == COMMAND_DEVICE_PUT_IF ||
+        c->type == COMMAND_DEVICE_GROUP_IF) {
+        c->fingerprint = take_sized(d, "digest", META_FINGERPRINT, false);
+    }
     switch (c->type) {
         case COMMAND_DEVICE_PUT:
+        case COMMAND_DEVICE_PUT_IF:
             take_device_name(d, c);
             c->content = decode_blob(d, "policy", META_USER_POLICY_MAX);
             c->settings = decode_blob(d, "settings", META_DEVICE_SETTINGS_MAX);
@@ -181,6 +237,7 @@ void decode_device(struct decoder *d, struct command *c)
             c->expires_ms = get_u64(&d->r);
             break;
         case COMMAND_DEVICE_GROUP_PUT:
+        case COMMAND_DEVICE_GROUP_IF:
             take_group(d, c);
             break;
         case COMMAND_DEVICE_JOIN:

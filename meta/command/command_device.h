@@ -1,4 +1,5 @@
-/* command_device.h: the commands for groups of devices.
+/* command_device.h: the commands for groups of devices, and conditional
+ * changes.
  *
  * A group holds the defaults for its new devices, their policy, and at most one
  * enrolment code, which serves a limited number of devices. The catalogue does
@@ -16,6 +17,25 @@
 
 struct buf;
 
+/* Computes the digest of two texts, which a conditional command carries so
+ * that it cannot undo a change that its sender has not seen. */
+void command_device_digest(const void *first, size_t first_len,
+                           const void *second, size_t second_len,
+                           uint8_t out[META_FINGERPRINT]);
+
+/* The arguments of command_device_put. */
+struct command_device {
+    const char *name, *policy, *settings;
+    const uint8_t *code_hash; /* NULL keeps the present code */
+    uint64_t expires_ms;
+};
+
+/* Like command_device_put, but only if the device still has @old_policy and
+ * @old_settings. ERR_PRECONDITION if it has others; ERR_NOT_FOUND. */
+void command_device_put_if(struct buf *out, const struct command_device *d,
+                           const char *old_policy, const char *old_settings,
+                           uint64_t time_ms);
+
 /* A NULL field keeps the group's present value. */
 struct command_device_group {
     const char *name;
@@ -32,6 +52,11 @@ struct command_device_group {
 void command_device_group_put(struct buf *out,
                               const struct command_device_group *g,
                               uint64_t time_ms);
+/* The same, but only if the group still has @old_defaults. ERR_PRECONDITION if
+ * it has others; ERR_NOT_FOUND. */
+void command_device_group_if(struct buf *out,
+                             const struct command_device_group *g,
+                             const char *old_defaults, uint64_t time_ms);
 /* Removes a group and its code, but no device. ERR_NOT_FOUND. */
 void command_device_group_remove(struct buf *out, const char *name,
                                  uint64_t time_ms);

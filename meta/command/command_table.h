@@ -60,6 +60,8 @@
     X(DEVICE_GROUP_PUT, 47, 7, device, device_group_put)      \
     X(DEVICE_GROUP_REMOVE, 48, 7, device, device_group_drop)  \
     X(DEVICE_JOIN, 49, 7, device, device_join)                \
+    X(DEVICE_PUT_IF, 140, 8, device, device_put_if)           \
+    X(DEVICE_GROUP_IF, 141, 8, device, device_group_if)       \
     X(EXPIRE, 50, 1, object, expire)                          \
     X(DUE_RULES, 51, 2, object, due_rules)                    \
     X(DUE_TIMES, 52, 2, object, due_times)                    \

@@ -222,6 +222,11 @@ bool meta_knows_fleets(const struct meta *m)
     return meta_format(m) >= format_of_command(COMMAND_DEVICE_JOIN);
 }
 
+bool meta_knows_updates(const struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_DEVICE_GROUP_IF);
+}
+
 static void group_row(sqlite3_stmt *s, void *row)
 {
     struct meta_device_group *g = row;

@@ -80,6 +80,10 @@ void meta_device_group_free(struct meta_device_group *g);
  * of delivered objects. */
 bool meta_knows_fleets(const struct meta *m);
 
+/* Returns true if it supports conditional changes of devices and groups, and so
+ * the updates that groups offer. */
+bool meta_knows_updates(const struct meta *m);
+
 /* Totals over all enrolled devices, from the local copy. */
 struct meta_fleet {
     uint64_t devices;

@@ -415,6 +415,46 @@ static void a_group_s_code_is_used_only_by_a_new_device(void **state)
     base_close(&b);
 }
 
+static int put_if(struct base *b, const char *policy, const char *settings)
+{
+    const struct command_device d = {"dev", "policy", "new", NULL, 0};
+
+    command_device_put_if(&b->command, &d, policy, settings, 1);
+    return go(b);
+}
+
+static int group_if(struct base *b, const char *defaults)
+{
+    const struct command_device_group g = {.name = "g", .defaults = "new"};
+
+    command_device_group_if(&b->command, &g, defaults, 1);
+    return go(b);
+}
+
+static void a_conditional_change_undoes_no_other(void **state)
+{
+    const struct command_device_group g = {.name = "g", .defaults = "d"};
+    struct base b;
+
+    (void)state;
+    with_device(&b);
+    assert_int_equal(put_if(&b, "policy", "other"), ERR_PRECONDITION);
+    assert_int_equal(put_if(&b, "other", "settings"), ERR_PRECONDITION);
+    assert_int_equal(put_if(&b, "policys", "ettings"), ERR_PRECONDITION);
+    assert_int_equal(put_if(&b, "policy", "settings"), 0);
+    assert_int_equal(put_if(&b, "policy", "settings"), ERR_PRECONDITION);
+    assert_int_equal(removed(&b, "dev"), 0);
+    assert_int_equal(put_if(&b, "policy", "new"), ERR_NOT_FOUND);
+    assert_int_equal(number(&b, "SELECT count(*) FROM device"), 0);
+
+    assert_int_equal(group_if(&b, "d"), ERR_NOT_FOUND);
+    assert_int_equal(group_put(&b, g), 0);
+    assert_int_equal(group_if(&b, "d"), 0);
+    assert_int_equal(group_if(&b, "d"), ERR_PRECONDITION);
+    assert_int_equal(group_if(&b, "new"), 0);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +473,7 @@ int main(void)
         cmocka_unit_test(whatever_is_repeated_each_arrives_once),
         cmocka_unit_test(another_object_with_a_used_sequence_is_no_repeat),
         cmocka_unit_test(a_group_s_code_is_used_only_by_a_new_device),
+        cmocka_unit_test(a_conditional_change_undoes_no_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
