@@ -205,8 +205,9 @@ void admin_device_move(struct request *r)
     if (admin_is_ready(r) &&
         admin_device_find(r, request_param(r, "name"), &d) &&
         (*change.group == '\0' || admin_device_group_find(r, to, &group)) &&
-        admin_device_ok(r, device_policy_change(r, &d, &change, &version, &err),
-                        &err) &&
+        admin_device_ok(
+            r, device_policy_change(r, d.name, &change, &version, &err),
+            &err) &&
         admin_device_ok(r, device_policy_renew(r, d.name, &err), &err)) {
         reply_json(r);
         buf_str(&r->reply_body, "{}\n");

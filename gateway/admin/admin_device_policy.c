@@ -26,8 +26,8 @@ static void set_for_device(struct request *r, const char *name,
     uint64_t version;
 
     if (admin_device_find(r, name, &d) &&
-        admin_device_ok(r, device_policy_change(r, &d, &change, &version, &err),
-                        &err)) {
+        admin_device_ok(
+            r, device_policy_change(r, name, &change, &version, &err), &err)) {
         reply_json(r);
         buf_char(&r->reply_body, '{');
         put_json_u64(&r->reply_body, "version", version, true);

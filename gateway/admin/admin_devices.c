@@ -21,6 +21,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 #include "policy/json_tree.h"
 #include "store/store.h"
@@ -195,26 +196,49 @@ static int read_asked(struct store *store, const struct json_node *body,
 /* A device that is enrolled again keeps its policy and, by default, its group.
  */
 static int make_row(struct store *store, const struct asked *a,
-                    const struct meta_device_group *group,
+                    const struct meta_device_group *group, const char *settings,
                     struct device_row *row, struct err *err)
 {
-    struct meta_device old = {.settings = NULL};
-    int rc = meta_device_get(store->meta, a->name, &old, err);
-    const char *settings = rc == 0 ? old.settings : "{}";
     size_t len = 0;
     const char *found = json_find(settings, "policy", &len);
     char *policy = found != NULL ? mem_strndup(found, len) : NULL;
     char *old_group = json_text(settings, "group");
-
-    if (rc == 0 || rc == ERR_NOT_FOUND) {
-        rc = a->has_terms
+    int rc = a->has_terms
                  ? device_row_make(store, &a->terms,
                                    a->group != NULL ? a->group : old_group,
                                    policy, row, err)
                  : device_row_of_group(store, group, a->name, policy, row, err);
-    }
+
     free(old_group);
     free(policy);
+    return rc;
+}
+
+/* Returns ERR_BUSY if another request changed the device meanwhile. */
+static int store_device(struct request *r, const struct asked *a,
+                        const struct meta_device_group *group,
+                        const uint8_t *code_hash, struct err *err)
+{
+    struct meta_device old = {.settings = NULL};
+    struct device_row row = {{0}, {0}};
+    int rc = meta_device_get(r->store->meta, a->name, &old, err);
+    bool exists = rc == 0;
+
+    if (exists || rc == ERR_NOT_FOUND) {
+        rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
+                      err);
+    }
+    if (rc == 0) {
+        const struct command_device d = {a->name, (const char *)row.iam.data,
+                                         (const char *)row.settings.data,
+                                         code_hash, r->time_ms + a->expires_ms};
+        device_row_command(r->store, exists ? &old : NULL, &d, r->time_ms,
+                           &r->command);
+        rc = request_propose_wait(r, NULL, err);
+        rc = rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? ERR_BUSY : rc;
+        buf_clear(&r->command);
+    }
+    device_row_free(&row);
     meta_device_free(&old);
     return rc;
 }
@@ -222,25 +246,23 @@ static int make_row(struct store *store, const struct asked *a,
 static void add_device(struct request *r, const struct asked *a,
                        const struct meta_device_group *group)
 {
-    uint64_t until = r->time_ms + a->expires_ms;
-    struct device_row row = {{0}, {0}};
     uint8_t hash[DIGEST_MAX];
     struct err err = {{0}};
     struct pki_token code;
+    int rc = ERR_BUSY;
 
-    if (admin_device_code(r, &code, hash) &&
-        admin_device_ok(r, make_row(r->store, a, group, &row, &err), &err)) {
-        command_device_put(&r->command, a->name, row.iam.data, row.iam.len,
-                           row.settings.data, row.settings.len, hash, until,
-                           r->time_ms);
-        /* The policy is in place before anybody has the code. */
-        if (admin_propose(r, a->name) &&
-            admin_device_ok(r, device_policy_renew(r, a->name, &err), &err)) {
-            admin_device_reply_code(r, a->name, &code, until);
-        }
+    if (!admin_device_code(r, &code, hash)) {
+        return;
+    }
+    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_BUSY; i++) {
+        rc = store_device(r, a, group, hash, &err);
+    }
+    /* The policy is in place before anybody has the code. */
+    if (admin_device_ok(r, rc, &err) &&
+        admin_device_ok(r, device_policy_renew(r, a->name, &err), &err)) {
+        admin_device_reply_code(r, a->name, &code, r->time_ms + a->expires_ms);
     }
     mem_wipe(&code, sizeof code);
-    device_row_free(&row);
 }
 
 void admin_device_put(struct request *r)

@@ -12,18 +12,18 @@
 #include "base/text.h"
 #include "crypto/pki.h"
 #include "fleet/edge_policy.h"
+#include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
+#include "meta/command/command_device.h"
 #include "meta/meta.h"
 #include "meta/read/meta_device.h"
 #include "policy/json_tree.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 
-/* Devices that are read, and then changed together. A change that somebody else
- * makes to one of them in between is overwritten, so pages are small. */
-#define PAGE 200
+#define PAGE 200 /* devices that are read, and then changed together */
 #define RENEW_ROUNDS_MAX 4
 
 _Static_assert(STORE_POLICY_REDACT_BYTES <= EDGE_POLICY_REDACT_BYTES &&
@@ -41,6 +41,7 @@ struct round {
     struct request *r;
     struct device_change change;
     struct known redaction, group_policy;
+    bool proposed; /* any command of a page */
 };
 
 static void known_set(struct known *k, const char *name, const char *value)
@@ -249,8 +250,12 @@ static int make_command(struct round *w, const struct meta_device *d,
                      "policy: too long beside the device's other settings");
     }
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
-        command_device_put(&w->r->command, d->name, d->policy, d->policy_len,
-                           settings.data, settings.len, NULL, 0, w->r->time_ms);
+        const struct command_device next = {
+            .name = d->name,
+            .policy = d->policy,
+            .settings = (const char *)settings.data};
+        device_row_command(w->r->store, d, &next, w->r->time_ms,
+                           &w->r->command);
     }
     buf_free(&settings);
     free(present);
@@ -260,9 +265,10 @@ static int make_command(struct round *w, const struct meta_device *d,
 
 /* ---- one device ---- */
 
-int device_policy_change(struct request *r, const struct meta_device *d,
-                         const struct device_change *change, uint64_t *version,
-                         struct err *err)
+/* Returns ERR_PRECONDITION if the device has changed since @d was read. */
+static int try_change(struct request *r, const struct meta_device *d,
+                      const struct device_change *change, uint64_t *version,
+                      struct err *err)
 {
     struct round w = {.r = r, .change = *change};
     int rc = make_command(&w, d, version, err);
@@ -275,6 +281,29 @@ int device_policy_change(struct request *r, const struct meta_device *d,
     return rc;
 }
 
+static int too_busy(struct err *err)
+{
+    return err_set(err, ERR_BUSY,
+                   "other requests keep changing the same devices");
+}
+
+int device_policy_change(struct request *r, const char *device,
+                         const struct device_change *change, uint64_t *version,
+                         struct err *err)
+{
+    int rc = ERR_PRECONDITION;
+
+    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+        struct meta_device d = {.policy = NULL};
+        rc = meta_device_get(r->store->meta, device, &d, err);
+        if (rc == 0) {
+            rc = try_change(r, &d, change, version, err);
+            meta_device_free(&d);
+        }
+    }
+    return rc == ERR_PRECONDITION ? too_busy(err) : rc;
+}
+
 /* The group's policy may change between reading it and storing the device's
  * copy, so this looks again after each change. */
 int device_policy_renew(struct request *r, const char *device, struct err *err)
@@ -284,12 +313,7 @@ int device_policy_renew(struct request *r, const char *device, struct err *err)
     int rc = 0;
 
     for (int i = 0; i < RENEW_ROUNDS_MAX && rc == 0 && version != 0; i++) {
-        struct meta_device d = {.policy = NULL};
-        rc = meta_device_get(r->store->meta, device, &d, err);
-        if (rc == 0) {
-            rc = device_policy_change(r, &d, &none, &version, err);
-            meta_device_free(&d);
-        }
+        rc = device_policy_change(r, device, &none, &version, err);
     }
     return rc;
 }
@@ -346,6 +370,29 @@ static bool is_selected(const struct filter *f, const struct meta_device *d)
     return selected;
 }
 
+/* Takes the catalogue's answer for @device. A device that was changed meanwhile
+ * is tried again, and one that was removed is skipped. */
+static int settle(struct round *w, const char *device, struct item *item,
+                  struct buf *changed, struct err *err)
+{
+    int rc = item->proposal.status;
+
+    if (rc == ERR_PRECONDITION) {
+        rc = device_policy_change(w->r, device, &w->change, &item->version,
+                                  &item->proposal.err);
+    }
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        return err_set(err, rc, "device %s: %s", device,
+                       item->proposal.err.text);
+    }
+    if (rc == 0 && changed != NULL && item->version != 0) {
+        buf_printf(changed, "%s{\"name\":\"%s\",\"version\":%llu}",
+                   changed->len > 0 ? "," : "", device,
+                   (unsigned long long)item->version);
+    }
+    return 0;
+}
+
 static int change_page(struct round *w, const struct filter *f,
                        const struct meta_device *list, size_t count,
                        struct buf *changed, struct err *err)
@@ -361,6 +408,7 @@ static int change_page(struct round *w, const struct filter *f,
         if (rc != 0) {
             err_wrap(err, rc, "device %s", list[i].name);
         } else if (w->r->command.len > 0) {
+            w->proposed = true;
             request_say_who(w->r);
             buf_append(&items[i].command, w->r->command.data,
                        w->r->command.len);
@@ -369,13 +417,8 @@ static int change_page(struct round *w, const struct filter *f,
     buf_clear(&w->r->command);
     propose_all(w->r->store->meta, items, count);
     for (size_t i = 0; i < count; i++) {
-        if (rc == 0 && items[i].proposal.status != 0) {
-            rc = err_set(err, items[i].proposal.status, "device %s: %s",
-                         list[i].name, items[i].proposal.err.text);
-        } else if (changed != NULL && items[i].command.len > 0) {
-            buf_printf(changed, "%s{\"name\":\"%s\",\"version\":%llu}",
-                       changed->len > 0 ? "," : "", list[i].name,
-                       (unsigned long long)items[i].version);
+        if (rc == 0 && items[i].command.len > 0) {
+            rc = settle(w, list[i].name, &items[i], changed, err);
         }
         buf_free(&items[i].command);
     }
@@ -387,21 +430,30 @@ static int change_many(struct request *r, const struct filter *f,
                        const char *own, struct buf *changed, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
-    size_t count = PAGE;
-    int rc = 0;
+    bool more = true;
+    int rc = 0, tries = 0;
 
-    while (rc == 0 && count == PAGE) {
-        /* Each page reads groups and buckets again, so that a later change of
-         * theirs, which may overtake this one, is not undone. */
+    while (rc == 0 && more) {
         struct round w = {.r = r, .change.own = own};
         struct meta_device *list = NULL;
+        size_t count;
         rc = meta_devices(r->store->meta, after, PAGE, &list, &count, err);
         if (rc != 0) {
             break;
         }
         rc = change_page(&w, f, list, count, changed, err);
+        /* A group or a bucket may have changed after it was read for this page,
+         * so the page is repeated until it needs no change. */
+        if (own != NULL || !w.proposed) {
+            more = count == PAGE;
+            tries = 0;
+            if (more) {
+                memcpy(after, list[count - 1].name, sizeof after);
+            }
+        } else if (rc == 0 && ++tries == DEVICE_TRIES_MAX) {
+            rc = too_busy(err);
+        }
         for (size_t i = 0; i < count; i++) {
-            memcpy(after, list[i].name, sizeof after);
             meta_device_free(&list[i]);
         }
         free(list);

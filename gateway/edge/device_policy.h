@@ -8,7 +8,7 @@
  *     "policy":{"version":N,"document":"...","signature":"<base64>"}
  *
  * with "inherited":true if it is the group's. Every change makes the next
- * version.
+ * version, and none overwrites another that was made at the same time.
  *
  * The functions return ERR_LIMIT if the settings would become too long, and
  * ERR_UNAVAILABLE if this server cannot reach the CA. Threads: workers.
@@ -21,7 +21,6 @@
 
 struct buf;
 struct err;
-struct meta_device;
 struct request;
 
 /* A NULL field keeps the present value. */
@@ -31,7 +30,7 @@ struct device_change {
 };
 
 /* Changes one device. *@version is 0 if its policy stays the same. */
-int device_policy_change(struct request *r, const struct meta_device *d,
+int device_policy_change(struct request *r, const char *device,
                          const struct device_change *change, uint64_t *version,
                          struct err *err);
 /* Brings the policy of @device up to date with its group and its bucket. */

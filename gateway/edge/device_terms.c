@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "crypto/seal_key.h"
 #include "gateway/s3/edge_open.h"
+#include "meta/command/command_device.h"
 #include "meta/meta.h"
 #include "meta/read/meta_device.h"
 #include "policy/json_tree.h"
@@ -241,4 +242,17 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
     }
     json_tree_free(tree);
     return rc;
+}
+
+void device_row_command(struct store *store, const struct meta_device *old,
+                        const struct command_device *d, uint64_t time_ms,
+                        struct buf *out)
+{
+    if (old != NULL && meta_knows_updates(store->meta)) {
+        command_device_put_if(out, d, old->policy, old->settings, time_ms);
+    } else {
+        command_device_put(out, d->name, d->policy, strlen(d->policy),
+                           d->settings, strlen(d->settings), d->code_hash,
+                           d->expires_ms, time_ms);
+    }
 }

@@ -14,8 +14,10 @@
 
 #include "base/buf.h"
 
+struct command_device;
 struct err;
 struct json_node;
+struct meta_device;
 struct meta_device_group;
 struct store;
 
@@ -58,5 +60,16 @@ int device_row_make(struct store *store, const struct device_terms *t,
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
                         const char *name, const char *signed_policy,
                         struct device_row *out, struct err *err);
+
+/* How often a change is tried again because another change came first. */
+#define DEVICE_TRIES_MAX 64
+
+/* Makes the command that replaces @old, which is NULL for a new device, by @d.
+ * The catalogue answers ERR_PRECONDITION if the device has changed since @old
+ * was read, and ERR_NOT_FOUND if it was removed. Until all servers are upgraded
+ * it cannot check this. */
+void device_row_command(struct store *store, const struct meta_device *old,
+                        const struct command_device *d, uint64_t time_ms,
+                        struct buf *out);
 
 #endif

@@ -137,6 +137,41 @@ def test_devices_follow_their_group_unless_they_have_a_policy(store, tmp_path):
     assert "(3 left)" in complaint(store, "remove", "--group", "ships")
 
 
+def post(store, path, body, **query):
+    reply = store.raw().request("POST", path="/-/devices" + path,
+                                query=list(query.items()),
+                                body=json.dumps(body).encode())
+    assert reply.status == 200, reply.body
+    return json.loads(reply.body)
+
+
+def test_changes_at_the_same_time_undo_none_of_each_other(store):
+    group_code(store, "busy", 1)
+    names = [f"busy{i:02}" for i in range(24)]
+    for name in names:
+        post(store, "", {"name": name, "group": "busy"})
+    own, readers, removed = names[:8], names[8:16], names[16:20]
+
+    def change(name):
+        if name in own:
+            post(store, "/policy", {"zstd": True}, name=name)
+        elif name in readers:
+            post(store, "", {"name": name, "bucket": "sensors", "read": True,
+                             "recipients": [AGE]})
+        elif name in removed:
+            assert store.raw().request("DELETE", path="/-/devices",
+                                       query=[("name", name)]).status == 200
+        post(store, "/policy", {"rate": 1 + names.index(name)}, group="busy")
+
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        list(pool.map(change, names))
+    last = json.loads(edge(store, "policy", "--group", "busy", "show"))
+    assert {name: (policy_of(d)[1], "GetObject" in d["policy"])
+            for name, d in devices(store, "busy").items()} == {
+        name: ({"zstd": True} if name in own else last, name in readers)
+        for name in names if name not in removed}
+
+
 def test_a_group_of_several_pages_gets_its_policy(store, tmp_path):
     group_code(store, "many", 1)
     raw = store.raw()
