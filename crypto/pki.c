@@ -707,12 +707,12 @@ int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
     return rc;
 }
 
-/* ---- policies ---- */
+/* ---- policies and releases ---- */
 
-int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
-                    struct buf *signature, struct err *err)
+/* Signs @domain and the bytes, and frees @key, which is NULL after an error. */
+static int sign_with(EVP_PKEY *key, const char *domain, const void *p,
+                     size_t len, struct buf *signature, struct err *err)
 {
-    EVP_PKEY *key = read_ca_key(ca_key, err);
     uint8_t out[PKI_SIGNATURE_MAX];
     size_t out_len = sizeof out;
     EVP_MD_CTX *ctx;
@@ -724,17 +724,42 @@ int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
     ctx = EVP_MD_CTX_new();
     CHECK(ctx != NULL);
     ok = EVP_DigestSignInit(ctx, NULL, EVP_sha256(), NULL, key) == 1 &&
-         EVP_DigestSignUpdate(ctx, PKI_POLICY_DOMAIN,
-                              strlen(PKI_POLICY_DOMAIN)) == 1 &&
+         EVP_DigestSignUpdate(ctx, domain, strlen(domain)) == 1 &&
          EVP_DigestSignUpdate(ctx, p, len) == 1 &&
          EVP_DigestSignFinal(ctx, out, &out_len) == 1;
     EVP_MD_CTX_free(ctx);
     EVP_PKEY_free(key);
     if (!ok) {
-        return failed(err, "signing a policy");
+        return failed(err, "signing");
     }
     buf_append(signature, out, out_len);
     return 0;
+}
+
+void pki_key_new(struct buf *key, uint8_t point[PKI_POINT])
+{
+    EVP_PKEY *k = new_key();
+    uint8_t *encoded = NULL;
+
+    /* The first byte says that the point is not compressed. */
+    CHECK(EVP_PKEY_get1_encoded_public_key(k, &encoded) == 1 + PKI_POINT);
+    memcpy(point, encoded + 1, PKI_POINT);
+    OPENSSL_free(encoded);
+    write_key(k, key);
+    EVP_PKEY_free(k);
+}
+
+int pki_sign(const struct buf *key, const void *p, size_t len,
+             struct buf *signature, struct err *err)
+{
+    return sign_with(read_own_key(key, err), "", p, len, signature, err);
+}
+
+int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
+                    struct buf *signature, struct err *err)
+{
+    return sign_with(read_ca_key(ca_key, err), PKI_POLICY_DOMAIN, p, len,
+                     signature, err);
 }
 
 int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,

@@ -98,6 +98,13 @@ int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
 int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
                       const void *signature, size_t signature_len,
                       struct err *err);
+/* Creates a P-256 key for pki_sign. @point gets its public X and Y. */
+#define PKI_POINT 64
+void pki_key_new(struct buf *key, uint8_t point[PKI_POINT]);
+/* Appends the DER-encoded ECDSA SHA-256 signature of the bytes. Returns
+ * ERR_BAD_INPUT unless @key is a P-256 key. */
+int pki_sign(const struct buf *key, const void *p, size_t len,
+             struct buf *signature, struct err *err);
 /* Returns true if @name is an IP address or host name that an HTTPS certificate
  * can contain. */
 bool pki_name_ok(const char *name);

@@ -1,0 +1,74 @@
+/* release.h: a signed program of the agent, with which devices update.
+ *
+ * A release file is one line of text, a line feed and the program. The line is
+ *
+ *     godwit-edge-release-1 VERSION ARCH SIZE SHA256 SIGNATURE
+ *
+ * SIZE and SHA256 (hex) are the program's. SIGNATURE (hex) is the DER-encoded
+ * ECDSA P-256 SHA-256 signature of the text before its last space. The key
+ * belongs to the owner of the devices and is never on a server, so a server
+ * can choose among the owner's releases but cannot make one.
+ *
+ * A public key is written as "gwu1." and its coordinates X and Y in hex.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_FLEET_RELEASE_H
+#define GODWIT_FLEET_RELEASE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "crypto/pki.h"
+#include "crypto/prim.h"
+
+struct buf;
+struct err;
+
+#define RELEASE_LINE_MAX 320
+#define RELEASE_VERSION_MAX 31
+#define RELEASE_SIZE_MAX (16U << 20)   /* an agent with debugging symbols */
+#define RELEASE_PIECE_MAX (128U << 10) /* a device holds a piece in memory */
+
+/* The names of the processors, followed by NULL. */
+extern const char *const release_archs[];
+
+struct release {
+    char version[RELEASE_VERSION_MAX + 1]; /* "" if there is no release */
+    const char *arch;                      /* one of release_archs */
+    uint64_t size;
+    uint8_t sha256[PRIM_SHA256];
+    uint8_t signature[PKI_SIGNATURE_MAX];
+    size_t signature_len;
+};
+
+/* Appends the text that is signed. */
+void release_statement(const struct release *r, struct buf *out);
+/* Appends the whole line, without a line feed. */
+void release_format(const struct release *r, struct buf *out);
+/* Parses a line, without checking its signature. Returns ERR_BAD_INPUT unless
+ * it is exactly what release_format writes. */
+int release_parse(const char *line, struct release *out, struct err *err);
+
+/* Returns true if @version is one to four numbers with dots between them. */
+bool release_version_ok(const char *version);
+/* Returns true if version @a is higher than @b. Missing numbers count as 0, and
+ * an invalid version is lower than all others. */
+bool release_is_newer(const char *a, const char *b);
+
+/* Returns the entry of release_archs that equals @name, or NULL. */
+const char *release_arch(const char *name);
+/* Returns the processor of an ELF program, or NULL if it is none of these. */
+const char *release_arch_of(const void *program, size_t len);
+/* Returns the processor that this program was built for, or NULL. */
+const char *release_own_arch(void);
+
+/* Returns true if @device is among the first @percent of all devices. The order
+ * depends only on the names, so a larger share includes every smaller one. */
+bool release_is_in_share(const char *device, uint64_t percent);
+
+void release_key_format(const uint8_t point[PKI_POINT], struct buf *out);
+bool release_key_parse(const char *text, uint8_t point[PKI_POINT]);
+
+#endif
