@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "cli/cli.h"
 #include "cli/edge_groups.h"
+#include "cli/edge_update.h"
 #include "cli/unseal.h"
 #include "crypto/pki.h"
 #include "crypto/seal_name.h"
@@ -45,7 +46,8 @@ static const struct config_row table[] = {
         (uint64_t)365 * 86400 * 1000, "TIME",
         "enroll: how long the code is valid."),
     ROW("group", STRING, group, NULL, 0, 0, "NAME",
-        "enroll, move: the device's group. ls, policy, remove: act on this "
+        "enroll, move: the device's group. ls, policy, remove, update: act on "
+        "this "
         "group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
         "enroll --group, without a device: make one code for up to N devices. "
@@ -53,6 +55,18 @@ static const struct config_row table[] = {
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
         "policy: set the policy in this file; - is the standard input."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
+    ROW("key", STRING, key, NULL, 0, 0, "FILE",
+        "sign: the signing key, as keygen made it."),
+    ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
+        "sign: the release's version. Devices install only a higher one than "
+        "they run."),
+    ROW("output", STRING, output, NULL, 0, 0, "FILE",
+        "sign: the release file to create."),
+    ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
+        "update: the object that holds the release file."),
+    ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
+        "update: offer the release to this share of the group. 0 withdraws it, "
+        "or without --release all offers."),
     CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON as it is."),
     CLI_ROW_DATA(struct edge_options),
@@ -214,13 +228,38 @@ static const char *ago(uint64_t now_ms, uint64_t then_ms, char out[24])
     return out;
 }
 
+/* Prints a text from a device's report, which may hold any bytes. */
+static void print_reported(const char *before, const char *d, const char *path)
+{
+    char *text = json_text(d, path);
+
+    if (*text != '\0') {
+        fputs(before, stdout);
+        cli_print_name(text);
+    }
+    free(text);
+}
+
+/* Prints "failed 0.2.0" or the like. Returns false if no update is pending. */
+static bool print_update(const char *before, const char *d)
+{
+    size_t len;
+
+    if (json_find(d, "report.update_version", &len) == NULL) {
+        return false;
+    }
+    print_reported(before, d, "report.update");
+    print_reported(" ", d, "report.update_version");
+    return true;
+}
+
 static void print_row(const char *d, uint64_t now_ms)
 {
     char *name = json_text(d, "name"), *state = json_text(d, "state");
     char *version = json_text(d, "report.version");
     char seen[24], oldest[24], bytes[24];
 
-    printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %-8s %8llu %8llu\n", name,
+    printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %-8s %8llu %8llu", name,
            json_true(d, "overdue") ? "overdue" : state,
            ago(now_ms, json_u64(d, "seen_ms"), seen),
            (unsigned long long)json_u64(d, "report.backlog_objects"),
@@ -230,6 +269,8 @@ static void print_row(const char *d, uint64_t now_ms)
            version[0] != '\0' ? version : "-",
            (unsigned long long)json_u64(d, "report.rejected"),
            (unsigned long long)json_u64(d, "report.damaged"));
+    (void)print_update("  ", d);
+    printf("\n");
     free(name);
     free(state);
     free(version);
@@ -318,6 +359,10 @@ static void print_device(const char *d, uint64_t now_ms)
     if (version[0] != '\0') {
         printf("version       %s\n", version);
     }
+    if (print_update("update        ", d)) {
+        print_reported(": ", d, "report.update_error");
+        printf("\n");
+    }
     print_report(d);
     if (*budget != '\0') {
         printf("data budget   %s\n", budget);
@@ -383,9 +428,9 @@ static int list(const struct edge_options *o, struct err *err)
     size_t total;
 
     if (!o->json) {
-        printf("%-24s %-8s %6s %10s %10s %6s %8s  %-8s %8s %8s\n", "DEVICE",
+        printf("%-24s %-8s %6s %10s %10s %6s %8s  %-8s %8s %8s  %s\n", "DEVICE",
                "STATE", "SEEN", "OBJECTS", "BYTES", "OLDEST", "SHED", "VERSION",
-               "REJECTED", "DAMAGED");
+               "REJECTED", "DAMAGED", "UPDATE");
     }
     return each_device(o, NULL, o->json, print_row, &total, err);
 }
@@ -602,7 +647,8 @@ static int act_policy(const struct edge_options *o, int rest, char **argv,
 static int usage(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, groups or group NAME; or enroll, show, "
+                   "expected ls, groups, group NAME, keygen FILE, sign PROGRAM "
+                   "or update; or enroll, show, "
                    "policy, move, revoke or remove, and a device");
 }
 
@@ -615,6 +661,9 @@ static int act_alone(const struct edge_options *o, const char *verb,
     }
     if (strcmp(verb, "groups") == 0) {
         return edge_groups_list(o, err);
+    }
+    if (strcmp(verb, "update") == 0) {
+        return edge_update_offer(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
         return has_terms(o)
@@ -646,6 +695,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(verb, "group") == 0) {
         return edge_group_put(o, argv[2], err);
     }
+    if (strcmp(verb, "keygen") == 0) {
+        return edge_update_keygen(argv[2], err);
+    }
+    if (strcmp(verb, "sign") == 0) {
+        return edge_update_sign(o, argv[2], err);
+    }
     if (strcmp(verb, "move") == 0) {
         return move(o, argv[2], err);
     }
@@ -667,7 +722,8 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_edge = {
     "edge",
-    "ls|enroll|show|policy|revoke|remove|group|groups|move [options] [NAME] "
+    "ls|enroll|show|policy|revoke|remove|group|groups|move|keygen|sign|update "
+    "[options] [NAME] "
     "[show|clear]",
     "enrol and manage devices",
     "Devices run godwit-edge, which accepts objects, encrypts them and "
@@ -687,7 +743,12 @@ const struct cli_command cli_edge = {
     "delivery and redaction (docs/EDGE.md). A device gets the policy with its "
     "next report, signed by the cluster's CA. show says which version the "
     "device follows, or why it refused one. After clear, a device follows its "
-    "group's policy, or its own options.",
+    "group's policy, or its own options.\n\n"
+    "keygen FILE creates a key that signs updates of the agent, and prints the "
+    "public key for the devices' --update-key. sign PROGRAM makes a release "
+    "file. Neither needs a server. update --group NAME offers an uploaded "
+    "release to a --share of the group, and shows the progress "
+    "(docs/UPDATES.md).",
     table,
     run,
 };

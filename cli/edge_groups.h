@@ -23,6 +23,7 @@ struct edge_options {
     uint64_t expires_ms;
     bool read, json, all;
     char *set, *group, *limit;
+    char *key, *version, *output, *release, *share;
 };
 
 /* Appends the JSON members for the bucket, @prefix and the sealing options, and

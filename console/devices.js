@@ -18,11 +18,13 @@ function state(d, now) {
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "silent for longer than usual"];
+  if (r.update === "failed") return ["warn", `update to ${r.update_version} failed`];
   if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
     : "data budget used up"];
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
   if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
+  if (r.update_version) return ["good", `updating to ${r.update_version}`];
   return ["good", "ok"];
 }
 
@@ -95,7 +97,8 @@ async function one(name, signal) {
         r.data_month >= 0 && ["Traffic this month", size(r.data_month)],
         ["Clock", skew(r.skew_ms)],
         ["Flash written", size(r.flash_bytes ?? 0)],
-        ["Agent version", r.version ?? "–"]])),
+        ["Agent version", r.version ?? "–"],
+        ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
         ["Encrypts for", d.settings.recipients.length > 0

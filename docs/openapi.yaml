@@ -1053,6 +1053,7 @@ paths:
                     items:
                       type: object
                       required: [name, defaults, policy, code_expires_ms, code_uses, devices, overdue,
+                                 updating, update_failed,
                                  backlog_objects, backlog_bytes, delivered_objects, shed_objects,
                                  rejected_objects, damaged_objects, data_month_bytes]
     post:
@@ -1099,6 +1100,45 @@ paths:
           description: The code is shown only once
           content: {application/json: {schema: {type: object, required: [name, code, expires_ms]}}}
         "404": {$ref: "#/components/responses/Error"}
+  /-/devices/groups/updates:
+    get:
+      operationId: AdminDeviceUpdates
+      tags: [devices]
+      summary: The releases of the agent that a group offers, and their progress
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {description: "One for each processor", content: {application/json: {schema: {$ref: "#/components/schemas/Updates"}}}}
+        "404": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminDeviceUpdatePut
+      tags: [devices]
+      summary: Offer the release in an object to a share of a group's devices
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: share, in: query, required: true, description: "Percent. 0 withdraws the offer for the release's processor, or without bucket and key all offers", schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: bucket, in: query, schema: {type: string}}
+        - {name: key, in: query, schema: {type: string}}
+      responses:
+        "200": {description: "The group's offers", content: {application/json: {schema: {$ref: "#/components/schemas/Updates"}}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/edge/v1/update:
+    get:
+      operationId: EdgeUpdate
+      tags: [device itself]
+      summary: A piece of the program that is offered to the device
+      security: [{certificate: []}]
+      parameters:
+        - {name: arch, in: query, required: true, schema: {enum: [x86_64, arm64, armhf]}}
+        - {name: sha256, in: query, required: true, schema: {type: string}}
+        - {name: offset, in: query, required: true, schema: {type: integer, minimum: 0}}
+        - {name: bytes, in: query, required: true, schema: {type: integer, minimum: 1, maximum: 131072}}
+      responses:
+        "200": {description: "The bytes", content: {application/octet-stream: {}}}
+        "403": {$ref: "#/components/responses/EdgeError"}
+        "404": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/enroll:
     post:
       operationId: EdgeEnroll
@@ -1600,6 +1640,16 @@ components:
         recipients: {type: array, items: {type: string}}
         group: {type: string}
         policy: {type: object, required: [version, document, signature]}
+    Updates:
+      type: object
+      required: [updates]
+      properties:
+        updates:
+          type: array
+          items:
+            type: object
+            description: The counts are of devices that take updates for this processor
+            required: [arch, version, bucket, key, share, devices, selected, updated, failed]
     Report:
       type: object
       description: What a device says of itself; each minute while it is busy
@@ -1614,6 +1664,11 @@ components:
         unredacted: {$ref: "#/components/schemas/Count"}
         data_day: {$ref: "#/components/schemas/Count"}
         data_month: {$ref: "#/components/schemas/Count"}
+        arch: {enum: [x86_64, arm64, armhf], description: "Absent unless the device takes updates"}
+        update: {enum: [none, downloading, trial, failed]}
+        update_version: {type: string}
+        update_bytes: {$ref: "#/components/schemas/Count"}
+        update_error: {type: string}
         data_budget: {enum: [reserve, used up], description: "Absent while any object may be sent"}
         skew_ms: {type: integer, description: "The cluster's clock less its own"}
         flash_bytes: {$ref: "#/components/schemas/Count"}

@@ -15,6 +15,7 @@
 #include "gateway/admin/admin_devices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
+#include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_device.h"
@@ -60,7 +61,7 @@ static int read_group(struct store *store, const struct json_node *body,
 
 void admin_device_group_put(struct request *r)
 {
-    struct command_device_group g = {.name = ""};
+    const char *name = "";
     struct json_tree *tree = NULL;
     struct device_terms terms;
     struct buf defaults = {0};
@@ -68,13 +69,16 @@ void admin_device_group_put(struct request *r)
 
     if (admin_is_ready(r) && admin_device_body(r, &tree) &&
         admin_device_ok(
-            r,
-            read_group(r->store, json_tree_root(tree), &g.name, &terms, &err),
+            r, read_group(r->store, json_tree_root(tree), &name, &terms, &err),
             &err)) {
         device_terms_put(&terms, &defaults);
-        g.defaults = (const char *)defaults.data;
-        command_device_group_put(&r->command, &g, r->time_ms);
-        admin_device_propose(r, g.name);
+        if (admin_device_ok(r,
+                            admin_device_group_change(
+                                r, name, (char *)defaults.data, NULL, &err),
+                            &err)) {
+            reply_json(r);
+            buf_str(&r->reply_body, "{}\n");
+        }
     }
     buf_free(&defaults);
     json_tree_free(tree);
@@ -123,8 +127,9 @@ static void put_group(struct buf *b, const struct meta_device_group *g,
         put_json_u64(b, fleet_figure_name((enum fleet_figure)f),
                      sums != NULL ? sums->figures[f] : 0, false);
     }
-    buf_printf(b, "\"defaults\":%s,\"policy\":%s}", g->defaults,
-               *g->policy != '\0' ? g->policy : "{}");
+    buf_str(b, "\"defaults\":");
+    device_offers_put(g->defaults, "{}", NULL, b); /* without the offers */
+    buf_printf(b, ",\"policy\":%s}", *g->policy != '\0' ? g->policy : "{}");
 }
 
 void admin_device_groups(struct request *r)

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct device_offer;
 struct err;
 struct json_tree;
 struct meta_device;
@@ -37,5 +38,13 @@ void admin_device_reply_code(struct request *r, const char *name,
                              const struct pki_token *code, uint64_t expires_ms);
 /* Proposes r->command, which is about @what, and replies with {}. */
 void admin_device_propose(struct request *r, const char *what);
+
+/* Changes the defaults of the group @name without undoing another change. New
+ * @terms (device_terms_put) create the group if necessary; @offer is as for
+ * device_offers_put. Either may be NULL. It sends no reply. */
+int admin_device_group_change(struct request *r, const char *name,
+                              const char *terms,
+                              const struct device_offer *offer,
+                              struct err *err);
 
 #endif

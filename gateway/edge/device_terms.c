@@ -232,7 +232,9 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
 
     device_terms_init(&t);
     for (; m != NULL && rc == 0; m = m->next) {
-        rc = device_terms_take(&t, m, err);
+        if (strcmp(m->name, "updates") != 0) { /* device_update.h */
+            rc = device_terms_take(&t, m, err);
+        }
     }
     if (rc == 0) {
         char *prefix = mem_printf("%s%s/", t.prefix, name);

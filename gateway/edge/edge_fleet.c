@@ -1,10 +1,15 @@
 /* What devices say of themselves and are told: POST /-/edge/v1/report and GET
- * /-/edge/v1/settings.
+ * /-/edge/v1/settings and /-/edge/v1/update.
  */
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/err.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "fleet/habit.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_device.h"
 #include "policy/json_tree.h"
@@ -34,6 +39,30 @@ static bool judge_report(struct request *r)
     return is_object;
 }
 
+/* Only a device that takes updates reports its processor. If the catalogue
+ * cannot be read, the device is told nothing and goes on as before. */
+static void tell_offer(struct request *r, const struct meta_device *d)
+{
+    char *arch = json_text((const char *)r->document.data, "arch");
+    char *version = json_text((const char *)r->document.data, "version");
+    struct device_offer o = {.bucket = NULL};
+    struct buf line = {0};
+    int rc = *arch != '\0' ? device_offer_find(r->store, d, arch, &o, NULL)
+                           : ERR_UNSUPPORTED;
+
+    if (rc == 0 && release_is_newer(o.release.version, version)) {
+        release_format(&o.release, &line);
+        reply_header(r, "x-godwit-update", "%llu %s", (unsigned long long)o.id,
+                     (char *)line.data);
+    } else if (rc == 0 || rc == ERR_NOT_FOUND) {
+        reply_header(r, "x-godwit-update", "none");
+    }
+    buf_free(&line);
+    device_offer_free(&o);
+    free(version);
+    free(arch);
+}
+
 /* The version makes the device fetch a new policy. The floor shows it whether a
  * copy of it has delivered. */
 static void tell_state(struct request *r)
@@ -47,6 +76,7 @@ static void tell_state(struct request *r)
         reply_header(r, "x-godwit-floor", "%llu",
                      (unsigned long long)meta_device_floor(r->store->meta,
                                                            d.number, d.floor));
+        tell_offer(r, &d);
         meta_device_free(&d);
     }
 }
@@ -104,5 +134,65 @@ void edge_settings(struct request *r)
     }
     reply_json(r);
     buf_append(&r->reply_body, d.settings, d.settings_len);
+    meta_device_free(&d);
+}
+
+static const char *param_or_empty(const struct request *r, const char *name)
+{
+    const char *text = request_param(r, name);
+
+    return text != NULL ? text : "";
+}
+
+/* Appends the piece of the offered program that the request names. */
+static int read_piece(struct request *r, const struct device_offer *o,
+                      struct buf *out, struct err *err)
+{
+    char hex[2 * PRIM_SHA256 + 1];
+    uint64_t offset, bytes;
+
+    if (strcmp(param_or_empty(r, "sha256"),
+               text_hex(o->release.sha256, PRIM_SHA256, hex)) != 0) {
+        return err_set(err, ERR_NOT_FOUND, "this release is not offered");
+    }
+    if (!text_u64(param_or_empty(r, "offset"), &offset) ||
+        !text_u64(param_or_empty(r, "bytes"), &bytes) || bytes == 0 ||
+        bytes > RELEASE_PIECE_MAX || offset > o->release.size ||
+        bytes > o->release.size - offset) {
+        return err_set(err, ERR_RANGE,
+                       "offset, bytes: must name 1 to %u bytes of the program",
+                       RELEASE_PIECE_MAX);
+    }
+    return device_offer_fetch(r->store, o, offset, (size_t)bytes, out, err);
+}
+
+void edge_update(struct request *r)
+{
+    struct meta_device d = {.policy = NULL};
+    struct device_offer o = {.bucket = NULL};
+    struct buf piece = {0};
+    struct err err = {{0}};
+    int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
+
+    if (rc == 0) {
+        rc = device_offer_find(r->store, &d, param_or_empty(r, "arch"), &o,
+                               &err);
+    }
+    if (rc == 0) {
+        rc = read_piece(r, &o, &piece, &err);
+    }
+    if (rc == 0) {
+        reply(r, 200);
+        reply_header(r, "Content-Type", "application/octet-stream");
+        buf_append(&r->reply_body, piece.data, piece.len);
+    } else {
+        edge_error(r,
+                   rc == ERR_NOT_FOUND ? 404
+                   : rc == ERR_RANGE   ? 400
+                                       : 503,
+                   "%s", err.text);
+    }
+    buf_free(&piece);
+    device_offer_free(&o);
     meta_device_free(&d);
 }

@@ -14,6 +14,7 @@
 #include "store/store.h"
 
 #define PAGE 1000
+#define LAST_FLAG FLEET_UPDATE_FAILED
 /* Anybody may ask for metrics, and computing them reads every device. */
 #define METRICS_FRESH_MS 5000
 
@@ -22,6 +23,8 @@ static const struct {
 } figures[FLEET_FIGURE_COUNT] = {
     {"devices", NULL, "Devices."},
     {"overdue", NULL, "Devices that are silent for longer than their habit."},
+    {"updating", NULL, "Devices that are downloading or trying an update."},
+    {"update_failed", NULL, "Devices that refused or rolled back an update."},
 #define X(name, field, help) {#name, field, help},
     FLEET_FIGURES(X)
 #undef X
@@ -56,12 +59,25 @@ bool fleet_is_overdue(const struct meta_device *d, uint64_t now_ms)
            silence_ms(d, now_ms) > fleet_overdue_after_ms(d);
 }
 
-static void read_figures(const struct meta_device *d, uint64_t now_ms,
-                         uint64_t out[FLEET_FIGURE_COUNT])
+/* Reads the figures that are 0 or 1 for a device. */
+static void read_flags(const struct meta_device *d, uint64_t now_ms,
+                       uint64_t out[FLEET_FIGURE_COUNT])
 {
+    bool reports = d->state == META_DEVICE_ENROLLED && d->report != NULL;
+    char *update = json_text(reports ? d->report : "{}", "update");
+
     out[FLEET_DEVICES] = 1;
     out[FLEET_OVERDUE] = fleet_is_overdue(d, now_ms);
-    for (int f = FLEET_OVERDUE + 1; f < FLEET_FIGURE_COUNT; f++) {
+    out[FLEET_UPDATING] =
+        strcmp(update, "downloading") == 0 || strcmp(update, "trial") == 0;
+    out[FLEET_UPDATE_FAILED] = strcmp(update, "failed") == 0;
+    free(update);
+}
+
+static void read_figures(const struct meta_device *d,
+                         uint64_t out[FLEET_FIGURE_COUNT])
+{
+    for (int f = LAST_FLAG + 1; f < FLEET_FIGURE_COUNT; f++) {
         out[f] = d->report != NULL ? json_u64(d->report, figures[f].field) : 0;
     }
 }
@@ -70,7 +86,8 @@ static void read_figures(const struct meta_device *d, uint64_t now_ms,
 
 /* The state of one walk over the devices. */
 struct census {
-    uint64_t now_ms, overdue;
+    uint64_t now_ms;
+    uint64_t totals[LAST_FLAG + 1];
     bool by_group;
     struct fleet_group *groups; /* in name order */
     size_t group_count;
@@ -119,11 +136,14 @@ static void count_device(struct census *c, const struct meta_device *d)
     uint64_t own[FLEET_FIGURE_COUNT];
     char *group;
 
-    c->overdue += fleet_is_overdue(d, c->now_ms);
+    read_flags(d, c->now_ms, own);
+    for (int f = 0; f <= LAST_FLAG; f++) {
+        c->totals[f] += own[f];
+    }
     if (!c->by_group) {
         return;
     }
-    read_figures(d, c->now_ms, own);
+    read_figures(d, own);
     group = json_text(d->settings, "group");
     if (*group != '\0') {
         uint64_t *sums = group_of(c, group)->figures;
@@ -202,9 +222,11 @@ static void put_head(struct buf *b, const char *of, const char *name,
 
 static void put_metrics(const struct census *c, struct buf *b)
 {
-    put_head(b, "devices", "overdue", figures[FLEET_OVERDUE].help);
-    buf_printf(b, "godwit_devices_overdue %llu\n",
-               (unsigned long long)c->overdue);
+    for (int f = FLEET_OVERDUE; f <= LAST_FLAG; f++) {
+        put_head(b, "devices", figures[f].name, figures[f].help);
+        buf_printf(b, "godwit_devices_%s %llu\n", figures[f].name,
+                   (unsigned long long)c->totals[f]);
+    }
     for (int f = 0; f < FLEET_FIGURE_COUNT && c->group_count > 0; f++) {
         put_head(b, "device_group", figures[f].name, figures[f].help);
         for (size_t i = 0; i < c->group_count; i++) {

@@ -39,7 +39,7 @@
     X(AdminAudit, NONE, admin_audit) \
     X(AdminAuditSet, NONE, admin_audit_set)
 
-/* Devices: admin_devices.c, admin_device_policy.c, admin_device_groups.c. */
+/* Devices: admin_devices.c, and the admin_device_*.c beside it. */
 #define ADMIN_DEVICE_OPS(X)                                    \
     X(AdminDevices, NONE, admin_devices)                       \
     X(AdminDevicePut, XML, admin_device_put)                   \
@@ -50,6 +50,8 @@
     X(AdminDeviceGroups, NONE, admin_device_groups)            \
     X(AdminDeviceGroupPut, XML, admin_device_group_put)        \
     X(AdminDeviceGroupRemove, NONE, admin_device_group_remove) \
+    X(AdminDeviceUpdates, NONE, admin_device_updates)          \
+    X(AdminDeviceUpdatePut, NONE, admin_device_update_put)     \
     X(AdminDeviceGroupCode, NONE, admin_device_group_code)
 
 /* Erasures: admin_erase.c. */
@@ -107,11 +109,12 @@
 #define IAM_OPS(X) X(Iam, XML, iam_post)
 
 /* Devices themselves: edge_enroll.c, edge_batch.c, edge_fleet.c. */
-#define EDGE_OPS(X)                 \
-    X(EdgeEnroll, XML, edge_enroll) \
-    X(EdgeRenew, XML, edge_renew)   \
-    X(EdgeBatch, XML, edge_batch)   \
-    X(EdgeReport, XML, edge_report) \
+#define EDGE_OPS(X)                  \
+    X(EdgeEnroll, XML, edge_enroll)  \
+    X(EdgeRenew, XML, edge_renew)    \
+    X(EdgeBatch, XML, edge_batch)    \
+    X(EdgeReport, XML, edge_report)  \
+    X(EdgeUpdate, NONE, edge_update) \
     X(EdgeSettings, NONE, edge_settings)
 
 /* Of who may what with a bucket: s3_policy.c. */

@@ -308,6 +308,8 @@ static const struct {
     {"POST", "/-/devices/groups", S3_OP_AdminDeviceGroupPut},
     {"DELETE", "/-/devices/groups", S3_OP_AdminDeviceGroupRemove},
     {"POST", "/-/devices/groups/code", S3_OP_AdminDeviceGroupCode},
+    {"GET", "/-/devices/groups/updates", S3_OP_AdminDeviceUpdates},
+    {"POST", "/-/devices/groups/updates", S3_OP_AdminDeviceUpdatePut},
     {"GET", "/-/events", S3_OP_AdminEvents},
     {"POST", "/-/events", S3_OP_AdminEventTarget},
     {"DELETE", "/-/events", S3_OP_AdminEventTargetRemove},
@@ -327,6 +329,7 @@ static const struct {
     {"POST", EDGE_PATH "v1/batch", S3_OP_EdgeBatch},
     {"POST", EDGE_PATH "v1/report", S3_OP_EdgeReport},
     {"GET", EDGE_PATH "v1/settings", S3_OP_EdgeSettings},
+    {"GET", EDGE_PATH "v1/update", S3_OP_EdgeUpdate},
 };
 
 /* The gateway's own paths live beside buckets under a name that no bucket can

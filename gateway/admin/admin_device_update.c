@@ -1,0 +1,233 @@
+/* GET and POST of /-/devices/groups/updates: the releases of the agent that a
+ * group offers (gateway/edge/device_update.h), and how far each has got.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "gateway/admin/admin.h"
+#include "gateway/admin/admin_devices.h"
+#include "gateway/edge/device_terms.h"
+#include "gateway/edge/device_update.h"
+#include "gateway/http/request.h"
+#include "meta/command/command_device.h"
+#include "meta/read/meta_device.h"
+#include "store/store.h"
+
+#define PAGE 1000
+
+/* ---- showing ---- */
+
+/* Counts of the group's devices that take updates for the offer's processor. */
+struct progress {
+    const char *group;
+    struct device_offer offer;
+    uint64_t devices, selected, updated, failed;
+};
+
+static bool has_text(const char *json, const char *path, const char *wanted)
+{
+    char *text = json_text(json != NULL ? json : "{}", path);
+    bool same = strcmp(text, wanted) == 0;
+
+    free(text);
+    return same;
+}
+
+static void count_device(struct progress *p, const struct meta_device *d)
+{
+    const struct release *release = &p->offer.release;
+    char *version;
+
+    if (d->state != META_DEVICE_ENROLLED ||
+        !has_text(d->settings, "group", p->group) ||
+        !has_text(d->report, "arch", release->arch)) {
+        return;
+    }
+    version = json_text(d->report, "version");
+    p->devices++;
+    p->selected += release_is_in_share(d->name, p->offer.share);
+    p->updated += !release_is_newer(release->version, version) &&
+                  !has_text(d->report, "update", "trial");
+    p->failed += has_text(d->report, "update", "failed") &&
+                 has_text(d->report, "update_version", release->version);
+    free(version);
+}
+
+static int count_devices(struct meta *m, struct progress *p, struct err *err)
+{
+    char after[META_DEVICE_MAX + 1] = "";
+
+    for (size_t count = PAGE; count == PAGE;) {
+        struct meta_device *list = NULL;
+        int rc = meta_devices(m, after, PAGE, &list, &count, err);
+        if (rc != 0) {
+            return rc;
+        }
+        for (size_t i = 0; i < count; i++) {
+            count_device(p, &list[i]);
+            memcpy(after, list[i].name, sizeof after);
+            meta_device_free(&list[i]);
+        }
+        free(list);
+    }
+    return 0;
+}
+
+static void put_progress(const struct progress *p, struct buf *b)
+{
+    buf_str(b, b->len > 0 ? ",{" : "{");
+    put_json_member(b, "arch", p->offer.release.arch, false);
+    put_json_member(b, "version", p->offer.release.version, false);
+    put_json_member(b, "bucket", p->offer.bucket, false);
+    put_json_member(b, "key", p->offer.key, false);
+    put_json_u64(b, "share", p->offer.share, false);
+    put_json_u64(b, "devices", p->devices, false);
+    put_json_u64(b, "selected", p->selected, false);
+    put_json_u64(b, "updated", p->updated, false);
+    put_json_u64(b, "failed", p->failed, true);
+    buf_char(b, '}');
+}
+
+void admin_device_updates(struct request *r)
+{
+    struct meta_device_group group = {.policy = NULL};
+    struct buf rows = {0};
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (!admin_is_ready(r) ||
+        !admin_device_group_find(r, request_param(r, "name"), &group)) {
+        return;
+    }
+    for (size_t i = 0; release_archs[i] != NULL && rc == 0; i++) {
+        struct progress p = {.group = group.name};
+        if (device_offer_read(group.defaults, release_archs[i], &p.offer)) {
+            rc = count_devices(r->store->meta, &p, &err);
+            put_progress(&p, &rows);
+            device_offer_free(&p.offer);
+        }
+    }
+    if (admin_device_ok(r, rc, &err)) {
+        reply_json(r);
+        buf_printf(&r->reply_body, "{\"updates\":[%s]}\n",
+                   rows.len > 0 ? (const char *)rows.data : "");
+    }
+    buf_free(&rows);
+    meta_device_group_free(&group);
+}
+
+/* ---- changing ---- */
+
+/* Returns ERR_PRECONDITION if the group has changed since @old was read. */
+static int replace_defaults(struct request *r, const char *name,
+                            const char *old, const struct buf *defaults,
+                            struct err *err)
+{
+    const struct command_device_group g = {
+        .name = name, .defaults = (const char *)defaults->data};
+    int rc;
+
+    if (defaults->len > META_DEVICE_SETTINGS_MAX) {
+        return err_set(err, ERR_LIMIT,
+                       "the group's prefix and the keys of its releases are "
+                       "too long together");
+    }
+    if (old != NULL && meta_knows_updates(r->store->meta)) {
+        command_device_group_if(&r->command, &g, old, r->time_ms);
+    } else {
+        command_device_group_put(&r->command, &g, r->time_ms);
+    }
+    rc = request_propose_wait(r, NULL, err);
+    buf_clear(&r->command);
+    return rc;
+}
+
+int admin_device_group_change(struct request *r, const char *name,
+                              const char *terms,
+                              const struct device_offer *offer, struct err *err)
+{
+    int rc = ERR_PRECONDITION;
+
+    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+        struct meta_device_group old = {.defaults = NULL};
+        struct buf defaults = {0};
+        rc = meta_device_group_get(r->store->meta, name, &old, err);
+        if (rc == 0 || (rc == ERR_NOT_FOUND && terms != NULL)) {
+            device_offers_put(terms != NULL ? terms : old.defaults,
+                              rc == 0 ? old.defaults : "{}", offer, &defaults);
+            rc = replace_defaults(r, name, old.defaults, &defaults, err);
+        }
+        buf_free(&defaults);
+        meta_device_group_free(&old);
+    }
+    return rc;
+}
+
+/* Withdraws the offers for all processors. Their objects may be gone. */
+static int withdraw(struct request *r, const struct meta_device_group *g,
+                    struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; release_archs[i] != NULL && rc == 0; i++) {
+        struct device_offer o = {.bucket = NULL};
+        if (device_offer_read(g->defaults, release_archs[i], &o)) {
+            o.share = 0;
+            rc = admin_device_group_change(r, g->name, NULL, &o, err);
+            device_offer_free(&o);
+        }
+    }
+    return rc;
+}
+
+static int offer(struct request *r, const struct meta_device_group *g,
+                 uint64_t share, struct err *err)
+{
+    const char *bucket = request_param(r, "bucket");
+    const char *key = request_param(r, "key");
+    struct device_offer o = {.id = r->time_ms, .share = share};
+    int rc;
+
+    if (bucket == NULL && key == NULL && share == 0) {
+        return withdraw(r, g, err);
+    }
+    if (bucket == NULL || key == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "bucket, key: name the object that holds the release");
+    }
+    o.bucket = mem_strdup(bucket);
+    o.key = mem_strdup(key);
+    rc = device_offer_inspect(r->store, &o, err);
+    if (rc == 0) {
+        rc = admin_device_group_change(r, g->name, NULL, &o, err);
+    } else {
+        err_wrap(err, rc, "s3://%.64s/%.128s", bucket, key);
+    }
+    device_offer_free(&o);
+    return rc;
+}
+
+void admin_device_update_put(struct request *r)
+{
+    struct meta_device_group group = {.policy = NULL};
+    struct err err = {{0}};
+    uint64_t share;
+
+    if (!admin_is_ready(r) ||
+        !request_param_u64(r, "share", 0, 0, 100, &share)) {
+        return;
+    }
+    if (request_param(r, "share") == NULL) {
+        reply_error(r, S3_InvalidArgument, "share: this parameter is required");
+    } else if (!meta_knows_updates(r->store->meta)) {
+        reply_error(r, S3_PreconditionFailed,
+                    "upgrade all servers before offering updates to devices");
+    } else if (admin_device_group_find(r, request_param(r, "name"), &group) &&
+               admin_device_ok(r, offer(r, &group, share, &err), &err)) {
+        admin_device_updates(r);
+    }
+    meta_device_group_free(&group);
+}
