@@ -34,6 +34,7 @@
 #include "edge-agent/sync/orders.h"
 #include "edge-agent/sync/rules.h"
 #include "edge-agent/sync/sync.h"
+#include "edge-agent/update/update_state.h"
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
@@ -584,6 +585,7 @@ static int start_sync(struct agent *a, struct err *err)
         .arg = a,
     };
     struct sync_store store = {&a->keys, c->s3_ca, c->snowball};
+    struct update_options update = {c->data, &c->update_key, c->update_trial};
     int code = 0;
 
     if (c->s3_endpoint != NULL) {
@@ -591,6 +593,7 @@ static int start_sync(struct agent *a, struct err *err)
         o.store = &store;
     } else if (a->below != NULL) {
         a->orders = orders_new(c->data, &a->id);
+        o.update = c->update_key.count > 0 ? &update : NULL;
     }
     if (a->below != NULL) {
         code = sync_new(a->loop, a->intake, &a->id, &o, &a->sync, err);

@@ -6,7 +6,7 @@
  *
  * DATA: lock (while an agent runs), socket, spool/, and when it is enrolled,
  * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/;
- * with --tail, tail/.
+ * with --tail, tail/; with --update-key, update/.
  */
 #ifndef GODWIT_EDGE_AGENT_H
 #define GODWIT_EDGE_AGENT_H
@@ -63,6 +63,8 @@ struct agent_config {
     char *hours;
     uint64_t answer_timeout;
     uint64_t report, idle_report;
+    struct config_list update_key;
+    uint64_t update_trial;
     char *config;
     char *log_level;
 };

@@ -19,6 +19,8 @@
 #include "edge-agent/local/ask.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/sync/enroll.h"
+#include "edge-agent/update/launcher.h"
+#include "edge-agent/update/update_state.h"
 
 #define OK 0
 #define FAILED 1
@@ -30,6 +32,9 @@ struct command {
     int (*run)(const struct agent_config *c, char **args, int count,
                struct err *err);
 };
+
+/* As they were given: parsing reorders argv, and an update needs them too. */
+static char **arguments;
 
 /* ---- asking ---- */
 
@@ -123,9 +128,12 @@ static char *path_of(const struct agent_config *c, const char *key,
 static int cmd_run(const struct agent_config *c, char **args, int count,
                    struct err *err)
 {
+    const struct update_options o = {c->data, &c->update_key, c->update_trial};
+    int code = c->update_key.count > 0 ? launcher_run(&o, arguments, err) : 0;
+
     (void)args;
     (void)count;
-    return agent_run(c, err);
+    return code == 0 ? agent_run(c, err) : code;
 }
 
 static int cmd_enroll(const struct agent_config *c, char **args, int count,
@@ -548,6 +556,7 @@ int main(int argc, char **argv)
     }
     for (size_t i = 0; i < COMMANDS; i++) {
         if (strcmp(commands[i].name, name) == 0) {
+            arguments = mem_dup(argv, (size_t)(argc + 1) * sizeof argv[0]);
             return run_command(&commands[i], argc - 2, argv + 2);
         }
     }

@@ -147,6 +147,11 @@ const struct config_row agent_table[] = {
      EDGE_REPORT_MAX_MS, "TIME",
      "Time between reports otherwise. An idle device learns of a new policy "
      "with its next report."},
+    {"update-key", CONFIG_LIST, AT(update_key), NULL, 0, 0, "gwu1...",
+     "Install the updates of the agent that the cluster offers, if this key "
+     "has signed them. Without a key, updates are off."},
+    {"update-trial", CONFIG_DURATION, AT(update_trial), "15m", 1000, 604800000,
+     "TIME", "Roll an update back unless it delivers within this time."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
      "Read settings from a file of \"key = value\" lines; flags win."},
     {"log-level", CONFIG_STRING, AT(log_level), "info", 0, 0, "LEVEL",

@@ -646,3 +646,26 @@ int edge_tls_policy_check(const struct buf *ca, const void *p, size_t len,
     mbedtls_x509_crt_free(&crt);
     return code;
 }
+
+bool edge_tls_is_signed(const uint8_t *point, const void *p, size_t len,
+                        const void *signature, size_t signature_len)
+{
+    /* RFC 5480: the SubjectPublicKeyInfo of a P-256 key, up to its X. */
+    static const uint8_t head[] = {0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a,
+                                   0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06,
+                                   0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03,
+                                   0x01, 0x07, 0x03, 0x42, 0x00, 0x04};
+    uint8_t der[sizeof head + PKI_POINT], digest[PRIM_SHA256];
+    mbedtls_pk_context key;
+    bool good;
+
+    memcpy(der, head, sizeof head);
+    memcpy(der + sizeof head, point, PKI_POINT);
+    prim_sha256(p, len, digest);
+    mbedtls_pk_init(&key);
+    good = mbedtls_pk_parse_public_key(&key, der, sizeof der) == 0 &&
+           mbedtls_pk_verify(&key, MBEDTLS_MD_SHA256, digest, sizeof digest,
+                             signature, signature_len) == 0;
+    mbedtls_pk_free(&key);
+    return good;
+}

@@ -96,6 +96,10 @@ int edge_tls_cert_read(const struct buf *pem, struct edge_tls_cert *out,
 int edge_tls_policy_check(const struct buf *ca, const void *p, size_t len,
                           const void *signature, size_t signature_len,
                           struct err *err);
+/* Returns true if the P-256 key with the coordinates @point (PKI_POINT bytes)
+ * made this ECDSA SHA-256 signature of the bytes. */
+bool edge_tls_is_signed(const uint8_t *point, const void *p, size_t len,
+                        const void *signature, size_t signature_len);
 /* Issued by @ca, for the device's @key. ERR_BAD_INPUT, ERR_DENIED. */
 int edge_tls_cert_check(const struct buf *cert, const struct buf *key,
                         const struct buf *ca, struct err *err);

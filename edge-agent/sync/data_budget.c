@@ -59,6 +59,12 @@ struct data_allowance data_budget_allows(const struct edge_data_budget *b,
         in_total > 0 ? b->priority : DATA_BUDGET_USED_UP, in_total};
 }
 
+uint64_t data_budget_spare(const struct edge_data_budget *b,
+                           const struct data_used *used)
+{
+    return left_of_both(b, used, b->reserved > 50 ? b->reserved : 50);
+}
+
 uint64_t data_budget_step(const struct edge_data_budget *b)
 {
     const struct data_used nothing = {0};

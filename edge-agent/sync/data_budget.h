@@ -26,6 +26,11 @@ struct data_allowance {
 struct data_allowance data_budget_allows(const struct edge_data_budget *b,
                                          const struct data_used *used);
 
+/* Returns how many bytes an update may use now. It gets only the first half of
+ * each budget, so that it cannot crowd out the objects that come later. */
+uint64_t data_budget_spare(const struct edge_data_budget *b,
+                           const struct data_used *used);
+
 /* Returns how many bytes may be counted before the count must be saved, which
  * is the most that a kill can add to the budget. */
 uint64_t data_budget_step(const struct edge_data_budget *b);

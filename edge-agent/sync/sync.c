@@ -18,6 +18,7 @@
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_update.h"
 
 /* The cursor: what it lags behind is sent once more. The first save comes soon,
  * so that an agent that never lives for long gets on, too. */
@@ -675,6 +676,7 @@ static void make_flights(struct sync *s, const struct sync_options *o)
         s->flights[i].ids = mem_calloc(SYNC_BATCH_OBJECTS, sizeof(uint64_t));
     }
     s->reader = uplink_new(s->loop, &uo);
+    s->update = o->update != NULL ? sync_update_new(s, o->update) : NULL;
 }
 
 int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
@@ -771,6 +773,7 @@ void sync_free(struct sync *s)
         free(s->flights[i].ids);
     }
     uplink_free(s->reader);
+    free(s->update);
     tally_flush(&s->refusals);
     tally_flush(&s->damages);
     sync_large_free(s);
@@ -816,4 +819,5 @@ void sync_status(struct sync *s, struct buf *out)
         (unsigned long long)s->repeated, (unsigned long long)s->batches,
         (unsigned long long)sent, (long long)s->memory.skew_ms);
     sync_traffic_put(s, out);
+    sync_update_put(s, out);
 }

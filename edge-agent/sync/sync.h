@@ -36,6 +36,7 @@ struct loop;
 struct s3_keys;
 struct seal_names;
 struct sync;
+struct update_options;
 
 #define SYNC_FLIGHTS 2
 #define SYNC_BATCH_BYTES \
@@ -62,6 +63,8 @@ struct sync_options {
     uint64_t answer_ms;
     const struct seal_names *names; /* by which keys are sealed; NULL. Copied */
     const struct sync_store *store; /* NULL: the cluster */
+    /* NULL if updates are off (sync_update.h). */
+    const struct update_options *update;
     /* The cluster's settings came, with a NUL at their end; what else to
      * report, as JSON members that each begin with a comma. May be NULL. */
     void (*settings)(void *arg, const struct buf *json);

@@ -1,6 +1,7 @@
 /* sync_care.c: what an agent asks and tells beside its objects: reports, which
  * also tell it the time; the settings, when a report's answer names another
- * policy or once a day; a new certificate at 2/3 of the old one's life. */
+ * policy or once a day; a new certificate at 2/3 of the old one's life; and
+ * the pieces of an update (sync_update.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "base/text.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_update.h"
 
 #define RENEW_AGAIN_MS (10 * 60 * 1000)
 #define SETTINGS_MS (24 * 60 * 60 * 1000)
@@ -40,7 +42,7 @@ static void put_report(struct sync *s, struct buf *b)
 
     spool_status(s->spool, &st);
     buf_printf(b, "{\"version\":\"%s\",\"backlog_objects\":%llu,",
-               GODWIT_VERSION, (unsigned long long)st.objects);
+               sync_update_version(s), (unsigned long long)st.objects);
     buf_printf(b, "\"backlog_bytes\":%llu,\"oldest_ms\":%llu,",
                (unsigned long long)st.bytes,
                (unsigned long long)st.oldest_time_ms);
@@ -59,6 +61,7 @@ static void put_report(struct sync *s, struct buf *b)
                (long long)s->memory.skew_ms,
                (unsigned long long)clock_real_ms());
     sync_traffic_put(s, b);
+    sync_update_put(s, b);
     if (s->on_report != NULL) {
         s->on_report(s->arg, b);
     }
@@ -91,6 +94,7 @@ static void on_report(void *arg, int code, const struct uplink_answer *a,
             sync_succeeded(s);
             sync_remember(s, false);
             look_for_policy(s, a->head);
+            sync_update_reported(s, a->head);
         } else {
             sync_failed_answer(s, a);
         }
@@ -282,9 +286,13 @@ uint64_t sync_care_wait(const struct sync *s, bool busy)
     uint64_t due = s->settings_due ? 0 : report_plan_due(&s->reports, busy);
     uint64_t tick =
         s->reports.every_ms < TICK_MS ? s->reports.every_ms : TICK_MS;
+    uint64_t mono = clock_mono_ms(), update = sync_update_due(s);
 
     if (s->store != NULL) {
         return TICK_MS; /* a store is told nothing */
+    }
+    if (update < mono + tick) {
+        tick = update > mono ? update - mono : 0;
     }
     return due <= now ? 0 : due - now < tick ? due - now : tick;
 }
@@ -297,6 +305,7 @@ bool sync_care_start(struct flight *f, bool busy)
     if (s->store != NULL) {
         return false;
     }
+    sync_update_prove(s);
     for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
         if (s->flights[i].kind == FLIGHT_CARE) {
             return false; /* one after the other */
@@ -316,5 +325,5 @@ bool sync_care_start(struct flight *f, bool busy)
         ask_settings(f);
         return true;
     }
-    return false;
+    return sync_update_start(f, busy);
 }

@@ -88,6 +88,8 @@ struct sync {
     struct flight flights[SYNC_FLIGHTS];
     struct uplink *reader; /* of sync_ask */
     struct large *large;   /* NULL: none under way */
+    /* NULL if updates are off (sync_update.h). */
+    struct sync_update *update;
     struct loop_timer wake;
     struct list_node waiters;
 

@@ -177,6 +177,9 @@ def test_edge(machines, tmp_path):
          "reading.json.sealed s3://sensors/dev43/site/7/a.json")
     assert "a.json" in m.run("EDGE.md", "godwit ls --names")
     assert "reading" in m.run("EDGE.md", "godwit cat --names")
+    m.sh("cp build/godwit-edge-real godwit-edge; godwit mb releases; "
+         f"godwit edge group cams --bucket sensors --recipient {recipient}")
+    assert "10%" in m.sh("set -e\n" + docs.pasted("UPDATES.md"))
     m.run("EDGE.md", "godwit edge revoke dev42")
     m.run("EDGE.md", "godwit edge remove dev42")
     stop(agent)

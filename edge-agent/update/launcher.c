@@ -1,0 +1,291 @@
+#include "edge-agent/update/launcher.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "edge-agent/update/update_state.h"
+
+#define GRACE_MS 10000  /* from SIGTERM to SIGKILL when a trial is over */
+#define CANNOT_EXEC 126 /* the exit status, as in a shell */
+#define NEVER UINT64_MAX
+
+struct launcher {
+    const struct update_options *o;
+    struct update_state state;
+    sigset_t signals, old_mask;
+    int lock;
+    bool on_trial;  /* the running agent was started on trial */
+    bool no_trial;  /* one has just failed, which the disk may not show */
+    bool timed_out; /* the launcher ended the trial */
+    bool stopping;  /* it was told to stop */
+};
+
+/* ---- which program ---- */
+
+static int check(const struct launcher *l, const struct release *r,
+                 struct err *err)
+{
+    int code = update_judge(l->o, r, GODWIT_VERSION, err);
+
+    return code == 0 ? update_program_check(l->o->data, r, err) : code;
+}
+
+static bool begin_trial(struct launcher *l)
+{
+    struct update_state *s = &l->state;
+    struct err err = {{0}};
+    int code = check(l, &s->next, &err);
+
+    if (code == 0 && s->starts >= LAUNCHER_STARTS_MAX) {
+        code = err_set(&err, ERR_LIMIT,
+                       "rolled back: it delivered nothing in %d starts",
+                       LAUNCHER_STARTS_MAX);
+    }
+    if (code == 0) {
+        s->starts++;
+        code = update_state_save(l->o->data, s, &err);
+    }
+    if (code != 0) {
+        update_state_fail(l->o->data, s, err.text);
+    }
+    return code == 0;
+}
+
+/* Returns NULL for the installed program. */
+static const struct release *choose(struct launcher *l)
+{
+    const struct release *current = &l->state.current;
+    struct err err = {{0}};
+
+    update_state_load(l->o->data, &l->state);
+    l->on_trial =
+        l->state.phase == UPDATE_TRIAL && !l->no_trial && begin_trial(l);
+    if (l->on_trial) {
+        return &l->state.next;
+    }
+    if (!release_is_newer(current->version, GODWIT_VERSION)) {
+        return NULL;
+    }
+    if (check(l, current, &err) != 0) {
+        log_line(LOG_ERROR, "running the installed agent instead of its update",
+                 "version", current->version, "err", err.text, NULL);
+        return NULL;
+    }
+    return current;
+}
+
+/* ---- the child ---- */
+
+/* Returns only if @r is NULL. */
+static void become_agent(struct launcher *l, const struct release *r,
+                         char *const *argv, pid_t parent)
+{
+    char *path;
+
+    /* Some service managers kill only the process that they started. */
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent) {
+        _exit(1);
+    }
+    if (l->lock >= 0) {
+        close(l->lock);
+    }
+    sigprocmask(SIG_SETMASK, &l->old_mask, NULL);
+    if (r == NULL) {
+        return;
+    }
+    log_line(LOG_INFO,
+             l->on_trial ? "starting an update on trial" : "starting an update",
+             "version", r->version, NULL);
+    path = update_program_path(l->o->data, r);
+    setenv(UPDATE_VARIABLE, r->version, 1);
+    execv(path, argv);
+    log_line(LOG_ERROR, "could not execute the update", "path", path, "err",
+             strerror(errno), NULL);
+    free(path);
+    unsetenv(UPDATE_VARIABLE);
+    if (l->on_trial) {
+        _exit(CANNOT_EXEC);
+    }
+}
+
+/* ---- waiting ---- */
+
+/* An agent that has passed its trial may already have fetched the next update,
+ * which has no starts yet. */
+static bool is_unproven(struct launcher *l)
+{
+    update_state_load(l->o->data, &l->state);
+    return l->on_trial && l->state.phase == UPDATE_TRIAL && l->state.starts > 0;
+}
+
+/* Waits until a signal comes, or until @due_ms. */
+static void take_signal(struct launcher *l, pid_t child, uint64_t due_ms)
+{
+    uint64_t now = clock_mono_ms(), ms = due_ms > now ? due_ms - now : 0;
+    struct timespec wait = {0};
+    int got;
+
+    if (due_ms != NEVER) {
+        wait.tv_sec = (time_t)(ms / 1000);
+        wait.tv_nsec = (long)(ms % 1000) * 1000000;
+    }
+    got = sigtimedwait(&l->signals, NULL, due_ms != NEVER ? &wait : NULL);
+    if (got == SIGTERM || got == SIGINT) {
+        l->stopping = true;
+        if (child > 0) {
+            kill(child, SIGTERM);
+        }
+    }
+}
+
+/* Returns the child's wait status. */
+static int supervise(struct launcher *l, pid_t child)
+{
+    uint64_t due = l->on_trial ? clock_mono_ms() + l->o->trial_ms : NEVER;
+    int status = 0;
+
+    l->timed_out = false;
+    /* As a container's first process, it also inherits orphans. */
+    for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) != child;) {
+        if (ended > 0) {
+            continue;
+        }
+        if (clock_mono_ms() < due) {
+            take_signal(l, child, due);
+        } else if (l->timed_out) {
+            kill(child, SIGKILL);
+            due = NEVER;
+        } else if (is_unproven(l)) {
+            kill(child, SIGTERM);
+            l->timed_out = true;
+            due = clock_mono_ms() + GRACE_MS;
+        } else {
+            due = NEVER;
+        }
+    }
+    take_signal(l, 0, 0); /* both may have been told to stop at once */
+    return status;
+}
+
+static void roll_back(struct launcher *l, int status)
+{
+    struct err why;
+
+    if (l->timed_out) {
+        err_set(&why, 0, "rolled back: it delivered nothing in %llu seconds",
+                (unsigned long long)(l->o->trial_ms / 1000));
+    } else if (WIFSIGNALED(status)) {
+        err_set(&why, 0, "rolled back: it was ended by signal %d",
+                WTERMSIG(status));
+    } else if (WEXITSTATUS(status) == CANNOT_EXEC) {
+        err_set(&why, 0, "rolled back: the device could not execute it");
+    } else {
+        err_set(&why, 0, "rolled back: it exited with status %d",
+                WEXITSTATUS(status));
+    }
+    update_state_fail(l->o->data, &l->state, why.text);
+}
+
+/* Exits unless an agent is to be started again. */
+static void after_agent(struct launcher *l, int status)
+{
+    bool killed = WIFSIGNALED(status);
+
+    l->no_trial = is_unproven(l);
+    if (l->no_trial && (l->timed_out || !l->stopping)) {
+        roll_back(l, status);
+    }
+    if (l->stopping) {
+        /* An agent that is still starting does not handle the signal. */
+        status = killed ? 0 : status;
+        killed = false;
+    } else if (l->no_trial || l->timed_out ||
+               (status == 0 && l->state.phase == UPDATE_TRIAL &&
+                l->state.starts == 0)) {
+        return;
+    }
+    exit(killed ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
+}
+
+/* ---- the whole ---- */
+
+static int check_options(const struct update_options *o, struct err *err)
+{
+    uint8_t point[PKI_POINT];
+
+    if (release_own_arch() == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--update-key: updates exist only for x86_64, arm64 "
+                       "and armhf");
+    }
+    for (size_t i = 0; i < o->keys->count; i++) {
+        if (!release_key_parse(o->keys->items[i], point)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "--update-key: must be a public key as godwit edge "
+                           "keygen prints it (gwu1...)");
+        }
+    }
+    return 0;
+}
+
+/* A disk that takes no writes must not keep the agent from delivering. */
+static int take_lock(struct launcher *l, struct err *err)
+{
+    char *folder = mem_printf("%s/update", l->o->data);
+    char *path = mem_printf("%s/lock", folder);
+    int code = fs_mkdirs(folder, err);
+
+    if (code == 0) {
+        code = fs_lock(path, &l->lock, err);
+    }
+    free(folder);
+    free(path);
+    return err_is_no_room(code) ? 0 : code;
+}
+
+int launcher_run(const struct update_options *o, char *const *argv,
+                 struct err *err)
+{
+    struct launcher l = {.o = o, .lock = -1};
+    pid_t self = getpid();
+    int code = check_options(o, err);
+
+    if (code != 0 || getenv(UPDATE_VARIABLE) != NULL) {
+        return code; /* a launcher has started this program */
+    }
+    code = take_lock(&l, err);
+    if (code != 0) {
+        return code;
+    }
+    signal(SIGHUP, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGCHLD, SIG_DFL);
+    sigemptyset(&l.signals);
+    sigaddset(&l.signals, SIGTERM);
+    sigaddset(&l.signals, SIGINT);
+    sigaddset(&l.signals, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &l.signals, &l.old_mask);
+    for (;;) {
+        const struct release *r = choose(&l);
+        pid_t child = fork();
+        if (child < 0) {
+            return err_errno(err, "fork");
+        }
+        if (child == 0) {
+            become_agent(&l, r, argv, self);
+            return 0;
+        }
+        after_agent(&l, supervise(&l, child));
+    }
+}

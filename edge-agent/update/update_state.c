@@ -1,0 +1,251 @@
+#include "edge-agent/update/update_state.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/fs.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/link/edge_tls.h"
+
+#define STATE_MAX 4096 /* two lines and an error */
+#define NAME_HASH 8    /* bytes of the digest in a program's name */
+#define NAME_SIZE (sizeof "godwit-edge-" + 2 * NAME_HASH)
+
+static const char *const phases[] = {"none", "downloading", "trial", "failed"};
+
+const char *update_phase_name(enum update_phase phase)
+{
+    return phases[phase];
+}
+
+/* ---- programs ---- */
+
+static const char *program_name(const struct release *r, char out[NAME_SIZE])
+{
+    char hex[2 * NAME_HASH + 1];
+
+    snprintf(out, NAME_SIZE, "godwit-edge-%s",
+             text_hex(r->sha256, NAME_HASH, hex));
+    return out;
+}
+
+char *update_program_path(const char *data, const struct release *r)
+{
+    char name[NAME_SIZE];
+
+    return mem_printf("%s/update/%s", data, program_name(r, name));
+}
+
+int update_program_write(const char *data, const struct release *r,
+                         uint64_t offset, const void *p, size_t len,
+                         struct err *err)
+{
+    char *path = update_program_path(data, r);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0700);
+    size_t done = 0;
+    ssize_t n = 1;
+    int code = 0;
+
+    while (fd >= 0 && done < len && n > 0) {
+        n = pwrite(fd, (const char *)p + done, len - done,
+                   (off_t)(offset + done));
+        done += n > 0 ? (size_t)n : 0;
+    }
+    if (fd < 0 || done < len || fdatasync(fd) != 0) {
+        code = err_errno(err, "%s", path);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    free(path);
+    return code;
+}
+
+int update_program_check(const char *data, const struct release *r,
+                         struct err *err)
+{
+    char *path = update_program_path(data, r);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint8_t block[4096], sum[PRIM_HASH_MAX];
+    struct prim_hash hash;
+    ssize_t n;
+
+    prim_hash_init(&hash, PRIM_HASH_SHA256);
+    while (fd >= 0 && (n = read(fd, block, sizeof block)) > 0) {
+        prim_hash_update(&hash, block, (size_t)n);
+    }
+    prim_hash_final(&hash, sum);
+    if (fd >= 0) {
+        (void)fdatasync(fd); /* its writer may have been killed before that */
+        close(fd);
+    }
+    free(path);
+    return memcmp(sum, r->sha256, sizeof r->sha256) == 0
+               ? 0
+               : err_set(err, ERR_MISMATCH,
+                         "the program does not match its signed digest");
+}
+
+/* Also removes the temporary files that a power cut has left. */
+static void remove_others(const char *data, const struct update_state *s)
+{
+    char *path = mem_printf("%s/update", data);
+    DIR *dir = opendir(path);
+    char current[NAME_SIZE], next[NAME_SIZE];
+
+    program_name(&s->current, current);
+    program_name(&s->next, next);
+    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+        if ((text_starts(e->d_name, "godwit-edge-") ||
+             text_starts(e->d_name, "state.json.")) &&
+            strcmp(e->d_name, current) != 0 && strcmp(e->d_name, next) != 0) {
+            (void)unlinkat(dirfd(dir), e->d_name, 0);
+        }
+    }
+    if (dir != NULL) {
+        closedir(dir);
+    }
+    free(path);
+}
+
+/* ---- the state ---- */
+
+static void take_release(const char *json, const char *name,
+                         struct release *out)
+{
+    char *line = json_text(json, name);
+
+    (void)release_parse(line, out, NULL);
+    free(line);
+}
+
+static void take_state(const char *json, struct update_state *out)
+{
+    char *phase = json_text(json, "phase"), *error = json_text(json, "error");
+
+    take_release(json, "current", &out->current);
+    take_release(json, "next", &out->next);
+    for (int i = 0; i <= UPDATE_FAILED && out->next.size > 0; i++) {
+        if (strcmp(phase, phases[i]) == 0) {
+            out->phase = (enum update_phase)i;
+        }
+    }
+    out->offer = json_u64(json, "offer");
+    out->starts = json_u64(json, "starts");
+    snprintf(out->error, sizeof out->error, "%s", error);
+    free(phase);
+    free(error);
+}
+
+void update_state_load(const char *data, struct update_state *out)
+{
+    char *path = mem_printf("%s/update/state.json", data);
+    struct buf json = {0};
+
+    *out = (struct update_state){.phase = UPDATE_NONE};
+    if (fs_read(path, STATE_MAX, &json, NULL) == 0) {
+        take_state((char *)json.data, out);
+    }
+    buf_free(&json);
+    free(path);
+}
+
+static void put_release(struct buf *b, const char *name,
+                        const struct release *r)
+{
+    if (r->size > 0) {
+        buf_printf(b, "\"%s\":\"", name);
+        release_format(r, b);
+        buf_str(b, "\",");
+    }
+}
+
+int update_state_save(const char *data, const struct update_state *s,
+                      struct err *err)
+{
+    char *path = mem_printf("%s/update/state.json", data);
+    struct buf b = {0};
+    int code;
+
+    buf_char(&b, '{');
+    put_release(&b, "current", &s->current);
+    put_release(&b, "next", &s->next);
+    put_json_member(&b, "phase", phases[s->phase], false);
+    put_json_u64(&b, "offer", s->offer, false);
+    put_json_u64(&b, "starts", s->starts, false);
+    put_json_member(&b, "error", s->phase == UPDATE_FAILED ? s->error : "",
+                    true);
+    buf_str(&b, "}\n");
+    code = fs_write(path, b.data, b.len, 0600, err);
+    if (code == 0) {
+        remove_others(data, s);
+    }
+    buf_free(&b);
+    free(path);
+    return code;
+}
+
+void update_state_fail(const char *data, struct update_state *s,
+                       const char *why)
+{
+    struct err err = {{0}};
+
+    s->phase = UPDATE_FAILED;
+    snprintf(s->error, sizeof s->error, "%s", why);
+    log_line(LOG_ERROR, "an update failed", "version", s->next.version, "err",
+             why, NULL);
+    if (update_state_save(data, s, &err) != 0) {
+        log_line(LOG_ERROR, "could not save the state of updates", "err",
+                 err.text, NULL);
+    }
+}
+
+/* ---- decisions ---- */
+
+static bool is_signed(const struct config_list *keys, const struct release *r)
+{
+    struct buf statement = {0};
+    uint8_t point[PKI_POINT];
+    bool good = false;
+
+    release_statement(r, &statement);
+    for (size_t i = 0; i < keys->count && !good; i++) {
+        good = release_key_parse(keys->items[i], point) &&
+               edge_tls_is_signed(point, statement.data, statement.len,
+                                  r->signature, r->signature_len);
+    }
+    buf_free(&statement);
+    return good;
+}
+
+int update_judge(const struct update_options *o, const struct release *r,
+                 const char *running, struct err *err)
+{
+    if (!is_signed(o->keys, r)) {
+        return err_set(err, ERR_DENIED,
+                       "the release is not signed by an --update-key");
+    }
+    if (r->arch != release_own_arch()) {
+        return err_set(err, ERR_DENIED, "the release is for %s processors",
+                       r->arch);
+    }
+    if (!release_is_newer(r->version, running)) {
+        return err_set(err, ERR_DENIED, "the release is not newer than %s",
+                       running);
+    }
+    return 0;
+}
+
+bool update_is_proven(const struct update_evidence *e, uint64_t trial_ms)
+{
+    return e->reported &&
+           (e->delivered || (!e->waiting && e->elapsed_ms >= trial_ms / 2));
+}

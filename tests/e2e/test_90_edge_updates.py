@@ -1,0 +1,440 @@
+"""Goal: a device runs only the updates that its owner has signed, keeps one that
+delivers, and goes back from any other without losing an object.
+
+Method: real agents, with a real store or with a fake gateway that misbehaves. Bad
+releases are tiny C programs.
+"""
+import glob
+import hashlib
+import http.client
+import json
+import os
+import pathlib
+import platform
+import signal
+import socket
+import urllib.parse
+
+import pytest
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+import edge_device
+import test_25_edge_sync
+import util
+from edge_device import AGE
+from server import GODWIT
+from test_18_edge import EDGE, Agent
+from test_25_edge_sync import cut, enroll
+
+gateway = test_25_edge_sync.gateway
+make_device = test_25_edge_sync.make_device
+ARCH = {"aarch64": "arm64"}.get(platform.machine(), platform.machine())
+FOREIGN = "arm64" if ARCH == "x86_64" else "x86_64"
+HANGS = "for (;;) pause();"
+
+
+def wait(check):
+    return util.eventually(check, timeout=120, every=0.05)
+
+
+def compiled(path, statements):
+    path.with_suffix(".c").write_text(
+        "#include <signal.h>\n#include <unistd.h>\n"
+        f"int main(int argc, char **argv) {{ {statements} }}\n")
+    util.run("gcc", "-o", str(path), str(path.with_suffix(".c")))
+    return path.read_bytes()
+
+
+def the_agent(*flags):
+    """The statements of a small program that becomes the agent."""
+    added = "".join(f'all[argc++] = "{flag}";' for flag in flags)
+    return ("char *all[99] = {0}; for (int i = 0; i < argc; i++) all[i] = argv[i];"
+            f'{added} return execv("{EDGE}", all);')
+
+
+class Owner:
+    """Holds a signing key."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.path = str(folder / "update.key")
+        self.public = util.run(GODWIT, "edge", "keygen", self.path).stdout.strip()
+
+    def sign(self, program, version):
+        name = self.folder / hashlib.md5(program + version.encode()).hexdigest()
+        name.write_bytes(program)
+        util.run(GODWIT, "edge", "sign", str(name), "--key", self.path,
+                 "--version", version, "--output", f"{name}.release")
+        return name.with_suffix(".release").read_bytes()
+
+    def line(self, program, version, arch=ARCH):
+        """The first line of a release, made without Godwit's code."""
+        text = (f"godwit-edge-release-1 {version} {arch} {len(program)} "
+                f"{hashlib.sha256(program).hexdigest()}")
+        with open(self.path, "rb") as file:
+            key = serialization.load_pem_private_key(file.read(), None)
+        return f"{text} {key.sign(text.encode(), ec.ECDSA(hashes.SHA256())).hex()}"
+
+
+@pytest.fixture
+def owner(tmp_path):
+    return Owner(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def store():
+    with edge_device.tls_server(("--device-metrics", "100")) as s:
+        s.s3 = s.client()
+        for bucket in "sensors", "releases":
+            s.s3.create_bucket(Bucket=bucket)
+        yield s
+
+
+def edge(store, *arguments):
+    return edge_device.edge(store, *arguments)
+
+
+def make_group(store, name):
+    edge(store, "group", name, "--bucket", "sensors", "--recipient", AGE)
+
+
+def offer(store, group, release, share=100, **more):
+    key = hashlib.md5(release).hexdigest()
+    store.s3.put_object(Bucket="releases", Key=key, Body=release, **more)
+    return json.loads(edge(store, "update", "--group", group, "--json", "--share",
+                           str(share), "--release", f"s3://releases/{key}"))["updates"]
+
+
+def status_of(agent):
+    """Returns {} while the agent is being replaced."""
+    try:
+        return agent.status()
+    except (OSError, http.client.HTTPException):
+        return {}
+
+
+def child_of(agent):
+    pid = agent.process.pid
+    for stat in glob.glob("/proc/[0-9]*/stat"):
+        try:
+            with open(stat) as file:
+                if int(file.read().rpartition(")")[2].split()[1]) == pid:
+                    return int(stat.split("/")[2])
+        except (OSError, IndexError):
+            continue
+    return None
+
+
+def kill(agent):
+    """Kills only the launcher, and waits until its child has followed."""
+    agent.kill()
+    for lock in "lock", "update/lock":
+        util.run("flock", os.path.join(agent.data, lock), "true")
+
+
+def state_of(agent):
+    with open(os.path.join(agent.data, "update/state.json")) as file:
+        return json.load(file)
+
+
+def programs_of(agent):
+    return glob.glob(os.path.join(agent.data, "update/godwit-edge-*"))
+
+
+class Member(Agent):
+    """The only device of a group with the same name."""
+
+    def __init__(self, store, folder, name, *flags):
+        self.store, self.name = store, name
+        make_group(store, name)
+        code = edge(store, "enroll", name, "--group", name).split()[-1]
+        assert enroll(folder / "data", store.endpoint, code).returncode == 0
+        (folder / "identity").touch()
+        super().__init__(folder, "--idle-report", "1s", "--report", "1s", *flags)
+
+    def arguments(self):
+        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0",
+                *self.flags]
+
+    def reports(self, **wanted):
+        def matches():
+            reply = self.store.raw().request("GET", path="/-/devices",
+                                             query=[("name", self.name)])
+            report = json.loads(reply.body)["devices"][0]["report"] or {}
+            return wanted.items() <= report.items() and report
+        return wait(matches)
+
+    def delivers(self, name):
+        key = f"{self.name}/{self.name}/{name}"
+        self.put(f"sensors/{key}", b"reading")
+        wait(lambda: self.store.s3.list_objects_v2(Bucket="sensors",
+                                                   Prefix=key)["KeyCount"])
+
+
+@pytest.fixture
+def member(store, tmp_path, owner):
+    made = []
+
+    def make(name, trial="1h"):
+        made.append(Member(store, tmp_path, name, "--update-key", owner.public,
+                           "--update-trial", trial))
+        return made[0]
+
+    yield make
+    for device in made:
+        device.kill()
+
+
+def test_an_update_that_delivers_is_kept(store, member, owner):
+    device = member("kept")
+    installed = device.reports(update="none", arch=ARCH)["version"]
+    agent = pathlib.Path(EDGE).read_bytes()
+    offer(store, "kept", owner.sign(agent, "9.0"), ServerSideEncryption="AES256")
+    device.reports(update="trial", version="9.0")
+    assert "trial 9.0" in edge(store, "ls", "--group", "kept")
+    device.delivers("first")
+    device.reports(update="none", version="9.0")
+    assert edge(store, "update", "--group", "kept").splitlines()[1].split()[:7] \
+        == [ARCH, "9.0", "100%", "1", "1", "1", "0"]
+    kill(device)
+    device.start()
+    program, = programs_of(device)
+    assert os.readlink(f"/proc/{child_of(device)}/exe") == program
+
+    # A damaged program is not executed, and opens no way to an older release.
+    device.stop()
+    edge(store, "update", "--group", "kept", "--share", "0")
+    with open(program, "r+b") as file:
+        file.write(b"torn")
+    device.start()
+    device.reports(version=installed)
+    offer(store, "kept", owner.sign(agent, "8.0"))
+    assert "older than 9.0" in device.reports(update="failed")["update_error"]
+
+
+def test_a_failed_update_goes_back_to_the_last_good_one(store, member, owner,
+                                                        tmp_path):
+    device = member("back")
+    offer(store, "back", owner.sign(compiled(tmp_path / "good", the_agent()), "2"))
+    device.reports(update="trial")
+    device.delivers("first")
+    device.reports(update="none", version="2")
+    bad = owner.sign(compiled(tmp_path / "bad", "return 3;"), "3")
+    offer(store, "back", bad)
+    device.reports(update="failed", version="2", update_version="3",
+                   update_error="rolled back: it exited with status 3")
+    device.delivers("second")
+    assert "failed 3" in edge(store, "ls", "--group", "back")
+    assert "failed 3: rolled back" in edge(store, "show", "back")
+    wait(lambda: store.metrics().get(
+        'godwit_device_group_update_failed{group="back"}') == 1)
+    assert store.metrics()["godwit_devices_update_failed"] >= 1
+
+    def trials():
+        return device.text().count('on trial" version=3')
+
+    assert trials() == 1
+    offer(store, "back", bad)
+    wait(lambda: trials() == 2)
+    edge(store, "update", "--group", "back", "--share", "0")
+    device.reports(update="none", version="2")
+
+
+def test_an_update_that_cannot_deliver_is_rolled_back(store, member, owner,
+                                                      tmp_path):
+    with socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        program = compiled(tmp_path / "lost", the_agent(
+            "--gateway", f"https://127.0.0.1:{deaf.getsockname()[1]}"))
+        device = member("lost", trial="2s")
+        offer(store, "lost", owner.sign(program, "2"))
+        device.reports(update_error="rolled back: it delivered nothing in 2 seconds")
+    device.delivers("afterwards")
+
+
+def test_only_the_share_gets_the_release_and_nothing_else(store, owner, tmp_path):
+    def position(name):
+        return int.from_bytes(hashlib.sha256(name.encode()).digest()[:2],
+                              "big") * 100 // 65536
+
+    program = compiled(tmp_path / "any", "return 0;")
+    release = owner.sign(program, "2")
+    make_group(store, "staged")
+    names = sorted((f"staged{i}" for i in range(2)), key=position)
+    devices = [edge_device.Device(store, name, "sensors", "--group", "staged")
+               for name in names]
+
+    def fetch(device, **changed):
+        return device.ask("GET", "update?" + urllib.parse.urlencode({
+            "arch": ARCH, "sha256": hashlib.sha256(program).hexdigest(),
+            "offset": 100, "bytes": 900, **changed}))
+
+    for d in devices:
+        d.ask("POST", "report", json.dumps({"version": "1", "arch": ARCH}))
+    shown, = offer(store, "staged", release, position(names[1]))
+    assert (shown["devices"], shown["selected"], shown["updated"]) == (2, 1, 0)
+    assert [fetch(d)[0] for d in devices] == [200, 404]
+    offer(store, "staged", release)
+    make_group(store, "staged")  # new defaults keep the offer
+    edge(store, "enroll", "staged9", "--group", "staged")
+    assert "updates" not in edge(store, "groups", "--json")
+    assert fetch(devices[1]) == (200, program[100:1000])
+    for changed, status in ({"arch": FOREIGN}, 404), ({"sha256": "00"}, 404), \
+            ({"offset": len(program) - 899}, 400), ({"offset": 2**64 - 1}, 400):
+        assert fetch(devices[0], **changed)[0] == status
+    store.s3.put_object(Bucket="releases", Key=shown["key"],
+                        Body=b"secret" * len(release))
+    assert b"deleted or replaced" in fetch(devices[0])[1]
+    for d in devices:
+        d.close()
+
+
+def test_wrong_commands_are_refused(store, owner, tmp_path):
+    release = owner.sign(compiled(tmp_path / "any", "return 0;"), "2")
+    make_group(store, "wrong")
+    for key, body in ("short", release[:-1]), ("text", b"a\nb"), ("whole", release):
+        store.s3.put_object(Bucket="releases", Key=key, Body=body)
+    sign = "sign", "--key", owner.path, "--output", str(tmp_path / "out"), "--version"
+    update = "update", "--group", "wrong", "--share", "5", "--release"
+    for arguments, reason in [
+            (("keygen", owner.path), "File exists"),
+            ((*sign, "2", owner.path), "not a program"),
+            ((*sign, "2-beta", EDGE), "--version"),
+            ((*sign, "2", "--key", str(tmp_path / "any.c"), EDGE), "--key"),
+            (update[:-1], "usage"),
+            ((*update, "s3://releases/short"), "incomplete"),
+            ((*update, "s3://releases/text"), "not a release"),
+            ((*update, "s3://releases/none"), "NoSuchKey"),
+            ((*update, "s3://releases/whole", "--share", "101"), "share"),
+            ((*update, "s3://releases/whole", "--group", "no"), "no such group")]:
+        out = store.cli("edge", *arguments, "--ca", store.tls_ca, check=False)
+        assert out.returncode != 0 and reason in out.stderr.decode(), arguments
+    assert not (tmp_path / "out").exists()
+    assert edge(store, "update", "--group", "wrong") == "wrong offers no update\n"
+    assert "--update-key: must be" in util.run(
+        EDGE, "run", "--data", str(tmp_path / "d"), "--update-key", AGE,
+        check=False).stdout
+
+
+class Offering:
+    """Makes the fake gateway offer @line, and serve @program for it."""
+
+    def __init__(self, gateway, line, program):
+        self.gateway, self.line, self.program = gateway, line, program
+        self.offsets, self.limit = [], len(program)
+        gateway.fault = lambda _, path: {"report": self.report, "update": self.piece
+                                         }.get(path.removeprefix("/-/edge/v1/"))
+
+    def report(self, handler, body):
+        self.gateway.reports.append(json.loads(body))
+        handler.answer(204, x_godwit_update=f"1 {self.line}")
+
+    def piece(self, handler, body):
+        asked = dict(urllib.parse.parse_qsl(handler.path))
+        offset = int(asked["offset"])
+        self.offsets.append(offset)
+        if offset >= self.limit:
+            return cut(handler, body)
+        return handler.answer(200, self.program[offset:][:int(asked["bytes"])])
+
+
+def error_of(device):
+    return wait(lambda: status_of(device).get("update_error"))
+
+
+@pytest.mark.parametrize("forgery, reason", [
+    ("key", "not signed"), ("version", "not signed"), ("old", "not newer"),
+    ("arch", f"for {FOREIGN}"), ("bytes", "signed digest")])
+def test_a_stolen_gateway_runs_no_code(gateway, make_device, owner, tmp_path,
+                                       forgery, reason):
+    program = b"#!/bin/sh\nexit 0\n"
+    (tmp_path / "thief").mkdir()
+    Offering(gateway, {
+        "key": Owner(tmp_path / "thief").line(program, "2"),
+        "version": owner.line(program, "0.0.1").replace(" 0.0.1 ", " 2 "),
+        "old": owner.line(program, "0.0.1"),
+        "arch": owner.line(program, "2", FOREIGN),
+        "bytes": owner.line(program.replace(b"0", b"1"), "2")}[forgery], program)
+    device = make_device("--update-key", owner.public)
+    assert reason in error_of(device)
+    assert programs_of(device) == [] and "on trial" not in device.text()
+
+
+def test_updates_are_off_without_a_key(gateway, make_device, owner):
+    offering = Offering(gateway, owner.line(b"x", "2"), b"x")
+    device = make_device("--report", "1s", "--idle-report", "1s")
+    wait(lambda: len(gateway.reports) >= 2)
+    assert "arch" not in gateway.reports[-1] and offering.offsets == []
+    assert not os.path.exists(os.path.join(device.data, "update"))
+
+
+def start_offered(make_device, gateway, owner, program, *flags):
+    """Starts a device that learns of an offer only after it is ready."""
+    device = make_device("--update-key", owner.public, "--report", "1s",
+                         "--idle-report", "1s", *flags)
+    return device, Offering(gateway, owner.line(program, "2"), program)
+
+
+@pytest.mark.parametrize("statements, trial, reason", [
+    ("return 0;", "1h", "exited with status 0"),
+    ("raise(SIGKILL);", "1h", "ended by signal 9"),
+    (HANGS, "1s", "delivered nothing in 1 seconds"),
+    (None, "1h", "could not execute")])
+def test_an_update_that_does_not_start_is_rolled_back(
+        gateway, make_device, owner, tmp_path, statements, trial, reason):
+    program = compiled(tmp_path / "bad", statements) if statements else b"\x7fELF"
+    device, _ = start_offered(make_device, gateway, owner, program,
+                              "--update-trial", trial)
+    assert reason in error_of(device)
+    device.put("inbox/a", b"reading")
+    device.flush()
+    device.proper({"inbox/a": b"reading"})
+    device.stop()
+
+
+def test_a_trial_ends_even_if_each_start_brings_the_device_down(
+        gateway, make_device, owner, tmp_path):
+    device, _ = start_offered(make_device, gateway, owner,
+                              compiled(tmp_path / "bad", HANGS))
+    for starts in range(1, 6):
+        wait(lambda: device.text().count("on trial") == starts)
+        assert state_of(device)["starts"] == starts
+        if starts == 1:  # being stopped is no failure
+            device.process.send_signal(signal.SIGTERM)
+            assert device.process.wait(60) == 0
+        kill(device)
+        device.start(wait=False)
+    assert "in 5 starts" in error_of(device)
+
+
+@pytest.mark.parametrize("torn", [b"", b"torn by a power cut"])
+def test_a_download_goes_on_after_a_kill(gateway, make_device, owner, torn):
+    program = b"#!/bin/sh\nexit 7\n" + util.blob(300000)
+    device = make_device("--update-key", owner.public)
+    kill(device)
+    offering = Offering(gateway, owner.line(program, "2"), program)
+    offering.limit = 100000
+    device.start()
+    have = wait(lambda: max([0, *offering.offsets]) >= 100000 and offering.offsets[-1])
+    kill(device)
+    with open(programs_of(device)[0], "ab") as file:
+        file.write(torn)
+    offering.offsets, offering.limit = [], len(program)
+    device.start(wait=False)
+    assert "status 7" in error_of(device)
+    assert have + len(torn) in offering.offsets
+    assert (0 in offering.offsets) == bool(torn)
+
+
+def test_a_download_leaves_half_of_the_data_budget_to_objects(gateway, make_device,
+                                                              owner):
+    program = util.blob(1000000)
+    Offering(gateway, owner.line(program, "2"), program)
+    device = make_device("--update-key", owner.public, "--data-month", "400KiB")
+    wait(lambda: device.status()["data_month"] >= 200 << 10)
+    device.put("inbox/a", b"reading")
+    wait(lambda: "inbox/a" in gateway.objects)
+    status = device.status()
+    assert status["update"] == "downloading"
+    assert 100 << 10 < status["update_bytes"] <= 200 << 10
