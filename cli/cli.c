@@ -328,15 +328,14 @@ int cli_target(const char *s, bool scheme, struct cli_target *out,
     len = strcspn(p, "/");
     if (len > BUCKET_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: a bucket's name is at most %d "
-                       "characters",
-                       s, BUCKET_MAX);
+                       "%s: a bucket name may have at most %d characters", s,
+                       BUCKET_MAX);
     }
     if (len == 0 && *p != '\0') {
         return err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing", s);
     }
     if (p[len] == '/' && strlen(p + len + 1) > S3_CLIENT_KEY_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "a key is at most %d bytes",
+        return err_set(err, ERR_BAD_INPUT, "a key may have at most %d bytes",
                        S3_CLIENT_KEY_MAX);
     }
     out->bucket = mem_strndup(p, len);

@@ -37,8 +37,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls, level: print the server's JSON response."),
     CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
-            "verify: trust only checkpoints signed by this key, which `level` "
-            "shows."),
+            "verify: trust only checkpoints signed by this key, which `godwit "
+            "audit level` shows."),
     CLI_ROW(struct options, "keys", STRING, keys, NULL, 0, 0, "plain|hashed",
             "level: whether to log object keys in plain text or as hashes."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
@@ -365,7 +365,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    printf("entries %llu to %llu are whole: %llu checkpoints signed by",
+    printf("entries %llu to %llu are intact: %llu checkpoints signed by",
            (unsigned long long)c.first, (unsigned long long)c.last,
            (unsigned long long)c.checkpoints);
     for (size_t i = 0; i < c.key_count; i++) {
@@ -374,8 +374,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     printf("\n");
     if (o->key.count == 0) {
         printf(
-            "no --key was given: compare this key with the one that you "
-            "noted\n");
+            "no --key was given: check that this is the key that `godwit audit "
+            "level` showed you\n");
     }
     if (c.lost > 0) {
         printf("%llu requests were counted but not logged\n",

@@ -53,19 +53,20 @@ static const struct config_row table[] = {
             86400000, "TIME", "How long to measure."),
     CLI_ROW(
         struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-        "Number of objects to read, replace or delete; 0 chooses it by their "
-        "size. Without this option, small PUTs always write new keys."),
+        "Number of objects to read, replace or delete; with 0, it depends on "
+        "--size. Without this option, small PUTs always write new keys."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
             "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,
             "N", "Number of threads that send requests."),
     CLI_ROW(struct options, "unsigned", BOOL, unsigned_requests, NULL, 0, 0,
             NULL, "Do not sign requests, for servers such as nginx."),
-    CLI_ROW(struct options, "payload", STRING, payload, "unsigned", 0, 0,
-            "KIND", "How a PUT signs its body: unsigned or sha256."),
+    CLI_ROW(
+        struct options, "payload", STRING, payload, "unsigned", 0, 0, "KIND",
+        "Whether the signature of a PUT covers its body: unsigned or sha256."),
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
-            "Report the resource use of this process, for servers other than "
-            "Godwit."),
+            "Report the resource use of the server process with this id, for "
+            "servers other than Godwit."),
     CLI_ROW(struct options, "servers", STRING, servers, NULL, 0, 0, "URL,...",
             "Report the total resource use of these servers. Default: the one "
             "at --endpoint."),
@@ -358,8 +359,9 @@ static void print_server(const struct figures *f)
     char rss[TEXT_SIZE_MAX];
 
     if (f->server_known) {
-        printf("  the server: %.2f s of processor, %.1f us for each request",
-               f->server_s, f->server_us);
+        printf(
+            "  the server: %.2f s of processor time, %.1f us for each request",
+            f->server_s, f->server_us);
         if (f->gb > 0) {
             printf(", %.2f s for each GB", f->server_s_per_gb);
         }
@@ -390,7 +392,7 @@ static void print_text(const struct bench *b, const struct figures *f)
            f->p99_ms, f->max_ms);
     printf("  %llu requests, %llu errors\n", (unsigned long long)r->requests,
            (unsigned long long)r->errors);
-    printf("  this program: %.1f us of processor for each request\n",
+    printf("  this program: %.1f us of processor time for each request\n",
            f->client_us);
     print_server(f);
 }

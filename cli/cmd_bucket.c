@@ -49,7 +49,9 @@ static void print_bucket(const char *json)
         return;
     }
     if (!json_true(json, "recoding.here")) {
-        printf("recoding     pending; ask the leader for its progress\n");
+        printf(
+            "recoding     pending; run this command on the catalogue's leader "
+            "to see the progress\n");
         return;
     }
     printf("recoding     %llu of %llu objects, %llu of %llu bytes",

@@ -29,8 +29,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Object keys are sealed with the first identity in FILE; give them "
-            "in plain text."),
+            "Seal the given object keys with the first identity in FILE, to "
+            "find objects stored under sealed names."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };

@@ -37,18 +37,18 @@ static const struct config_row table[] = {
             "restore: the backup."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
-            "The root key file, for restore and for the backup of a stopped "
+            "The root key file, needed to restore, or to back up a stopped "
             "server. Default: DIR/master.key. A backup can be restored only "
             "with the root key that it was made with."),
     CLI_ROW(struct options, "master-key-passphrase", STRING,
             master_key_passphrase, NULL, 0, 0, "FILE",
-            "Like --master-key, for a passphrase in FILE."),
+            "Derive the root key from the passphrase in FILE."),
     CLI_ROW(struct options, "master-key-command", STRING, master_key_command,
-            NULL, 0, 0, "CMD", "Like --master-key, for the output of CMD."),
+            NULL, 0, 0, "CMD", "Read the root key from the output of CMD."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "restore: move an existing catalogue in DIR aside."),
     CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
-            "recover, rejoin: confirm the action described above."),
+            "recover, rejoin: confirm that you want to proceed."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -162,8 +162,8 @@ static int backup(const struct options *o, struct err *err)
         rc = ask_backup(o, &info, err);
     }
     if (rc == 0) {
-        printf("%s: catalogue up to log entry %llu, %llu bytes\n", o->output,
-               (unsigned long long)info.applied,
+        printf("%s: backed up the catalogue up to log entry %llu, %llu bytes\n",
+               o->output, (unsigned long long)info.applied,
                (unsigned long long)info.size_bytes);
     }
     return rc;
@@ -246,8 +246,8 @@ static int recover(const struct options *o, struct err *err)
     }
     if (rc == 0) {
         printf(
-            "recovered up to log entry %llu, %llu of them from the log; this "
-            "server is the only voter\n"
+            "recovered up to log entry %llu, including %llu entries that were "
+            "not applied yet; this server is the only voter\n"
             "the previous catalogue is now %s\n"
             "on each other remaining server: stop it, run godwit catalogue "
             "rejoin --data DIR --yes, and start it\n",

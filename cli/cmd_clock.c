@@ -62,9 +62,9 @@ const struct cli_command cli_clock = {
     "compare the store's time with this clock, or set it back",
     "Retention and lifecycle rules follow the store's time, which a majority "
     "of the servers' clocks have reached. New objects and new retention "
-    "periods use the latest time that the store has ever seen. So after clocks "
-    "were ahead, they get dates in the future. set-back confirms that the "
-    "clocks are right now, and ends this. It shortens no retention, and the "
+    "periods use the latest time that the store has ever seen. If the clocks "
+    "were once ahead, that time is in the future. set-back confirms that the "
+    "clocks are now correct, and resets it. It shortens no retention, and the "
     "audit log records who ran it.",
     cli_admin_table,
     run,

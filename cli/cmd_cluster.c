@@ -51,7 +51,7 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
 {
     uint64_t done = most > p->left ? most - p->left : 0;
 
-    printf("%s%llu of %llu slots moved%s", terminal ? "\r" : "",
+    printf("%s%llu of %llu placement group slots moved%s", terminal ? "\r" : "",
            (unsigned long long)done, (unsigned long long)most,
            terminal ? "   " : "\n");
     fflush(stdout);
@@ -84,9 +84,13 @@ static int follow(const struct options *o, struct err *err)
         putchar('\n');
     }
     if (rc == 0) {
-        printf("nothing is left to move; %llu groups miss shards%s\n",
-               (unsigned long long)p.degraded,
-               p.homeless > 0 ? "; no drive is available for some slots" : "");
+        printf(
+            "nothing is left to move; %llu placement groups are missing "
+            "shards%s\n",
+            (unsigned long long)p.degraded,
+            p.homeless > 0 ? "; no drive is available for some shards: add a "
+                             "drive or a server"
+                           : "");
     }
     return rc;
 }
@@ -98,7 +102,7 @@ static int rebalance(const struct options *o, struct err *err)
     if (rc == 0 && o->wait) {
         rc = follow(o, err);
     } else if (rc == 0) {
-        printf("a new plan is being made; godwit status shows its progress\n");
+        printf("rebalancing has started; godwit status shows its progress\n");
     }
     return rc;
 }

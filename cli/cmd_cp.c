@@ -52,8 +52,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Seal the object's key with the first identity in FILE; not with "
-            "--recursive."),
+            "Seal (encrypt) the object's name with the first identity in FILE. "
+            "Cannot be combined with --recursive."),
     CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
             "NAME",
             "SOURCE is in the store at the endpoint_url of this profile in the "
@@ -61,9 +61,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
             "URL", "SOURCE is in the store at URL."),
     CLI_ROW(struct options, "to-profile", STRING, to_profile, NULL, 0, 0,
-            "NAME", "As --from-profile, of TARGET."),
+            "NAME", "Like --from-profile, but for TARGET."),
     CLI_ROW(struct options, "to-endpoint", STRING, to_endpoint, NULL, 0, 0,
-            "URL", "As --from-endpoint, of TARGET."),
+            "URL", "Like --from-endpoint, but for TARGET."),
     CLI_ROW(struct options, "quiet", BOOL, copy.quiet, NULL, 0, 0, NULL,
             "Show no progress."),
     CLI_ROWS(struct options),
@@ -162,7 +162,10 @@ static int copy_single(const struct options *o, struct copy *c,
     if (i.to[0] == '\0' || strcmp(base_name(i.to), "") == 0 ||
         (strcmp(from, "-") == 0 && strcmp(base_name(i.to), "-") == 0 &&
          c->direction == COPY_UP && strcmp(to, i.to) != 0)) {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: the target needs a name", from);
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "%s: cannot derive a name from this source; give the "
+                     "target's full name",
+                     from);
     }
     if (rc == 0 && c->direction == COPY_DOWN && strcmp(i.to, "-") != 0) {
         rc = download_make_folders(i.to, err);

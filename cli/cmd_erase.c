@@ -39,8 +39,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "Erase all objects of the bucket that have this value in "
-            "x-amz-meta-FIELD. By default FIELD is the subject of the bucket's "
-            "policy."),
+            "x-amz-meta-FIELD. By default, FIELD is the one that \"subject\" "
+            "names in the bucket's policy."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "Erase all objects of the bucket that this device delivered."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
@@ -136,8 +136,8 @@ static void print_dry_run(const char *json)
     char bytes[24];
 
     printf(
-        "would erase %llu versions, %s; %llu keys would be destroyed, unless "
-        "copies share them; %llu unfinished uploads\n",
+        "would erase %llu versions, %s; %llu encryption keys would be "
+        "destroyed, unless copies share them; %llu unfinished uploads\n",
         (unsigned long long)json_u64(json, "versions"),
         cli_size(json_u64(json, "bytes"), true, bytes),
         (unsigned long long)json_u64(json, "keys_destroyed"),
@@ -178,7 +178,7 @@ static void print_unclean(const char *e)
 {
     char *aside = json_text(e, "aside");
 
-    printf(", not clean yet on server");
+    printf(", traces remain on server");
     for (size_t i = 0; i < json_count(e, "unclean"); i++) {
         printf(" %llu", strtoull(json_item(e, "unclean", i), NULL, 10));
     }
@@ -193,12 +193,13 @@ static void print_clean(const char *e)
 {
     uint64_t shared = json_u64(e, "shared");
 
-    printf(", clean on every server");
+    printf(", no traces remain on any server");
     if (shared > 0) {
         printf(", %llu shared with a copy", (unsigned long long)shared);
     }
     printf(json_true(e, "in_backups")
-               ? "; earlier backups contain it until `godwit kms root rotate`"
+               ? "; earlier backups contain it until you run `godwit kms root "
+                 "rotate`"
                : "; earlier backups can no longer be decrypted");
 }
 
@@ -342,7 +343,8 @@ static int erase(const struct options *o, const char *target, struct err *err)
     int rc = cli_target(target, true, &t, err);
 
     if (rc == 0 && t.bucket[0] == '\0') {
-        rc = err_set(err, ERR_BAD_INPUT, "which bucket? s3://BUCKET/KEY");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the bucket name is missing; use s3://BUCKET/KEY");
     }
     if (rc == 0) {
         rc = read_asked(o, &t, &a, err);
@@ -409,7 +411,7 @@ static int run(int argc, char **argv)
 const struct cli_command cli_erase = {
     "erase",
     "s3://BUCKET[/KEY] | ls | show ID | cancel ID [options]",
-    "erase objects for ever, and prove it",
+    "erase objects permanently, with a signed receipt",
     "Permanently destroy object versions, delete markers and unfinished "
     "uploads that exist at the time of the request. For an object that the "
     "server encrypted, the key is destroyed, so its bytes are unreadable "
@@ -535,8 +537,10 @@ static void print_receipt(const char *json, const char *key)
            (unsigned long long)json_u64(json, "keys_destroyed"),
            (unsigned long long)json_u64(json, "id"), by, requested, done);
     if (shared > 0) {
-        printf("Shared with a copy that kept their key and bytes: %zu\n",
-               shared);
+        printf(
+            "Versions whose key and bytes remain, because a copy shares them: "
+            "%zu\n",
+            shared);
     }
     if (reason[0] != '\0') {
         printf("Reason: %s\n", reason);
@@ -583,8 +587,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (rc == 0 && o->key == NULL) {
         fprintf(stderr,
-                "godwit receipt: the signature is good; use --key to check who "
-                "made it\n");
+                "godwit receipt: the signature is valid; use --key to check "
+                "who signed it\n");
     }
     buf_free(&token);
     buf_free(&payload);

@@ -30,12 +30,12 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "password-file", STRING, password_file, NULL, 0, 0,
             "FILE",
             "target add: the password for the broker. An existing target keeps "
-            "its own while the URL's scheme, user and hosts stay the same."),
+            "its password unless the URL's scheme, user or hosts change."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "target add: the secret that signs messages (16 to 256 bytes). By "
             "default a new target gets a random one, which is printed, and an "
-            "existing target keeps its own."),
+            "existing target keeps its secret."),
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
             "target add: how many events may wait for the target; further ones "
             "are dropped and counted."),
@@ -121,7 +121,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         }
         mem_wipe(drawn, strlen(drawn));
         free(drawn);
-        printf("buckets name it: arn:aws:sqs:::%s\n", name);
+        printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
     }
     buf_wipe(&json);
     buf_wipe(&secret);

@@ -20,7 +20,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
-            "Sizes as 1.5 GiB."),
+            "Print sizes with units, such as 1.5 GiB."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print one JSON object per line, with type, metadata and tags."),
     CLI_ROW(struct options, "limit", UINT, limit, NULL, 0, UINT32_MAX, "N",

@@ -149,8 +149,8 @@ const struct cli_command cli_group = {
     "manage groups of users that share a policy",
     "A group's policy applies to its members in addition to their own. add "
     "GROUP creates a group, and add GROUP USER adds a member; a user can be in "
-    "10 groups. remove deletes a group or a membership. policy replaces the "
-    "policy with --policy FILE, or removes it with --clear. Changes take "
+    "up to 10 groups. remove deletes a group or a membership. policy replaces "
+    "the policy with --policy FILE, or removes it with --clear. Changes take "
     "effect at once on every server.",
     table,
     run,

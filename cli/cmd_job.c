@@ -87,10 +87,10 @@ const struct cli_command cli_job = {
     "show, pause and resume background jobs",
     "ls shows each background job of one server, with its progress and its "
     "state: running, idle, paused, or elsewhere (on another server).\n\n"
-    "pause stops a job on that server at its next step, to free drives and "
-    "processors for requests. It continues after resume or a restart. While a "
-    "job is paused, its work is not done: for example, expired objects stay, "
-    "or lost shards go unnoticed.",
+    "pause stops a job on that server at its next step, which frees drives and "
+    "processors for requests. The job continues after resume or a restart. "
+    "While a job is paused, its work is not done: for example, expired objects "
+    "stay, or lost shards go unnoticed.",
     cli_admin_table,
     run,
 };

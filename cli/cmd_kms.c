@@ -149,10 +149,10 @@ const struct cli_command cli_kms = {
     "versions. While a key is disabled, its objects cannot be read or "
     "written.\n\n"
     "Master keys are stored in the catalogue, encrypted with the root key, "
-    "which is in the file master.key or where the server's --master-key says. "
-    "root shows the root key's state. root rotate replaces it with a generated "
-    "key, or with the first one in the servers' --master-key. No object is "
-    "rewritten, and the old encrypted keys are overwritten.",
+    "which the server reads from master.key, or from the source given by "
+    "--master-key. root shows the root key's state. root rotate replaces it "
+    "with a generated key, or with the first one in the servers' --master-key. "
+    "No object is rewritten, and the old encrypted keys are overwritten.",
     cli_admin_table,
     run,
 };

@@ -33,8 +33,8 @@ static const struct config_row table[] = {
             "List all versions of all keys, newest first, with their ids; * "
             "marks the latest."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Object keys are sealed with the first identity in FILE; show them "
-            "unsealed. A prefix must end in '/'."),
+            "Decrypt sealed object names with the first identity in FILE. A "
+            "prefix must end in '/'."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };

@@ -18,8 +18,8 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "remove: treat it as lost, and rebuild its data from the other "
-            "shards."),
+            "remove: treat the server or drive as lost, and rebuild its data "
+            "from the other shards."),
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
             "remove --force: proceed even if objects become unreadable. godwit "
             "explain --lost lists them."),

@@ -30,7 +30,7 @@ static void print_kept(const char *v, const char *kept)
     if (by[0] != '\0') {
         printf(", by rule %s\n", by);
     } else {
-        printf(", by this version's own lock\n");
+        printf(", by this version's Object Lock setting\n");
     }
     free(by);
     free(mode);
@@ -148,7 +148,7 @@ static void print_dry_run(const char *json)
     char *weakens = json_text(json, "weakens");
     char bytes[24];
 
-    printf("of %llu versions %llu would be retained, %llu on hold\n",
+    printf("of %llu versions, %llu would be retained and %llu on hold\n",
            (unsigned long long)json_u64(json, "versions"),
            (unsigned long long)json_u64(json, "retained"),
            (unsigned long long)json_u64(json, "held"));
@@ -164,16 +164,16 @@ static void print_dry_run(const char *json)
     }
     if (json_u64(json, "elsewhere") > 0) {
         printf(
-            "%llu are in other zones and would be moved; godwit bucket show "
-            "reports the progress\n",
+            "%llu are outside the allowed zones and would be moved; godwit "
+            "bucket show reports the progress\n",
             (unsigned long long)json_u64(json, "elsewhere"));
     }
     for (size_t i = 0; i < json_count(json, "outside"); i++) {
         const char *s = json_item(json, "outside", i);
         char *name = json_text(s, "name"), *zone = json_text(s, "zone");
         printf(
-            "it would be refused: server %llu (%s) is in zone %s, and every "
-            "server has the whole catalogue\n",
+            "it would be refused: server %llu (%s) is in zone %s, which the "
+            "policy does not allow for the catalogue\n",
             (unsigned long long)json_u64(s, "server"), name, zone);
         free(name);
         free(zone);

@@ -37,30 +37,35 @@ static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     TEXT("oidc", oidc, "URL", "add: the issuer of an OpenID Connect provider."),
     TEXT("client-id", clients, "LIST",
-         "The accepted audiences (aud) of its tokens, separated by commas. The "
-         "console uses the first."),
+         "The accepted audiences (aud) of the provider's tokens, separated by "
+         "commas. The console uses the first."),
     TEXT("client-secret-file", secret_file, "FILE",
-         "The secret of the console's client."),
+         "File with the client secret that the console uses."),
     TEXT("jwks", jwks, "FILE|URL",
-         "The issuer's key set, if it cannot be found through the issuer."),
+         "The issuer's signing keys (JWKS), if OpenID Connect discovery cannot "
+         "find them."),
     TEXT("policy-claim", policy_claim, "CLAIM",
-         "Also give the policies that this claim names."),
+         "Also grant the policies that this claim of the token names."),
     TEXT(
         "scopes", scopes, "TEXT",
         "Scopes that the console requests. Default: \"openid profile email\"."),
     FLAG("console", console,
-         "Show a button in the console. New providers have one unless "
+         "Show a sign-in button in the console. New providers have one unless "
          "--no-console or --jwks is given."),
     TEXT("ldap", ldap, "URL", "The address of an LDAP directory."),
     FLAG("starttls", starttls, "Use StartTLS with an ldap:// address."),
-    TEXT("base", base, "DN", "Where to search for people and groups."),
+    TEXT("base", base, "DN",
+         "The base DN below which to search for people and groups."),
     TEXT("bind-dn", bind_dn, "DN",
-         "The account that searches. Default: anonymous."),
-    TEXT("bind-password-file", bind_password_file, "FILE", "Its password."),
+         "The DN that Godwit binds as to search the directory. Default: "
+         "anonymous."),
+    TEXT("bind-password-file", bind_password_file, "FILE",
+         "File with the password of --bind-dn."),
     TEXT("user-filter", user_filter, "FILTER",
-         "Finds a person; %s is the login name. Default: by uid, "
-         "sAMAccountName or userPrincipalName."),
-    TEXT("group-base", group_base, "DN", "Where to search for groups instead."),
+         "LDAP filter that finds a person; %s is the login name. Default: by "
+         "uid, sAMAccountName or userPrincipalName."),
+    TEXT("group-base", group_base, "DN",
+         "The base DN for groups, if it differs from --base."),
     FLAG("nested", nested, "Also count nested groups."),
     CLI_ROW(
         struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
@@ -68,11 +73,13 @@ static const struct config_row table[] = {
         "How long to wait for an answer. Default: 4s, or 10s for a directory."),
     CLI_ROW(struct options, "recheck", DURATION, recheck_ms, NULL, 1000, 300000,
             "TIME",
-            "How often to ask the directory about people with sessions. "
-            "Default: 5m."),
+            "How often to check that signed-in people are still in the "
+            "directory. Default: 5m."),
     TEXT("claim", claim, "CLAIM=VALUE",
-         "map, unmap: tokens with this value; it may end in *."),
-    TEXT("group", group, "DN", "map, unmap: a group of the directory."),
+         "map, unmap: match tokens whose claim has this value, which may end "
+         "in *."),
+    TEXT("group", group, "DN",
+         "map, unmap: match the members of this LDAP group."),
     TEXT("user", user, "DN|NAME",
          "map, unmap: the DN of a person. test: a login name."),
     TEXT("attach", attach, "LIST",
@@ -360,10 +367,11 @@ static int test(const struct options *o, const char *which, struct err *err)
 {
     struct buf json = {0}, body = {0};
     char *refusal;
-    int rc = which == NULL && o->token_file == NULL
-                 ? err_set(err, ERR_BAD_INPUT,
-                           "a directory's name or --token-file is needed")
-                 : put_file(&body, "token", o->token_file, err);
+    int rc =
+        which == NULL && o->token_file == NULL
+            ? err_set(err, ERR_BAD_INPUT,
+                      "give the name of an LDAP directory, or --token-file")
+            : put_file(&body, "token", o->token_file, err);
 
     put_given(&body, "provider", which);
     put_given(&body, "user", o->user);
@@ -431,14 +439,14 @@ const struct cli_command cli_provider = {
     "manage OpenID Connect providers and LDAP directories",
     "add registers a provider (--oidc and --client-id) or a directory (--ldap "
     "and --base) without contacting it. set changes the settings that it is "
-    "given; an empty value removes one. For these two, --ca names the "
-    "certificates that the servers trust for the provider, and "
-    "$GODWIT_CA_BUNDLE those for Godwit itself.\n\n"
+    "given; an empty value removes one. With add and set, --ca names the "
+    "certificates that the servers trust when they connect to the provider. To "
+    "trust Godwit's own certificate, use $GODWIT_CA_BUNDLE.\n\n"
     "map gives policies to the people who have a claim or are in a group, and "
-    "unmap removes such a rule. Whoever fits no rule cannot sign in, except to "
-    "a role that trusts the provider. test checks a token, a directory or one "
-    "of its users, and shows the claims, groups and policies, or the check "
-    "that fails.\n\n"
+    "unmap removes such a rule. People who match no rule cannot sign in, "
+    "except to a role that trusts the provider. test checks a token, a "
+    "directory or one of its users, and shows the claims, groups and policies, "
+    "or the check that fails.\n\n"
     "An issuer's URL can stand for NAME. To name a provider that the IAM API "
     "made, use set NAME --oidc URL.",
     table,

@@ -153,7 +153,7 @@ static bool may_remove(const struct options *o, const char *name)
         isatty(STDERR_FILENO) != 1) {
         return true;
     }
-    question = mem_printf("Remove %s and all below it%s?", name,
+    question = mem_printf("Remove %s and everything below it%s?", name,
                           o->bucket ? " and the bucket" : "");
     yes = cli_confirm(question);
     free(question);

@@ -38,8 +38,8 @@ static const struct config_row seal_table[] = {
     CLI_ROW(struct seal_options, "age", BOOL, age, NULL, 0, 0, NULL,
             "Write a standard age file, for any age tool."),
     CLI_ROW(struct seal_options, "compress", BOOL, compress, NULL, 0, 0, NULL,
-            "Compress with zstd first; the length then reveals something about "
-            "the content."),
+            "Compress with zstd first; the sealed file's size then reveals "
+            "something about the content."),
     CLI_ROWS_END,
 };
 

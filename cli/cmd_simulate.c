@@ -103,7 +103,8 @@ static void print_durability(const struct durability *d)
         printf("Durability  nothing failed: simulate more years\n");
         return;
     }
-    printf("Durability  %.1f nines a year per placement group", nines(d));
+    printf("Durability  %.1f nines per year for each placement group",
+           nines(d));
     if (d->calculated > 0) {
         printf(
             " (extrapolated: data loss would need %u more simultaneous "
@@ -121,7 +122,7 @@ static void print_text(const struct durability *d, uint32_t groups)
     printf("Failures    drives: %llu, whole servers: %llu\n",
            (unsigned long long)d->drives_lost,
            (unsigned long long)d->nodes_lost);
-    printf("Lost        %llu of %llu groups\n",
+    printf("Lost        %llu of %llu placement groups\n",
            (unsigned long long)d->groups_lost, (unsigned long long)groups);
     printf("Repair      %s written, ",
            cli_size((uint64_t)d->rebuilt_bytes, true, size));

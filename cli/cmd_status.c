@@ -221,15 +221,16 @@ static bool print_layout(const char *json)
     uint64_t moves = json_u64(json, "cluster.layout.moves_left");
     uint64_t eta = json_u64(json, "cluster.layout.eta_s");
 
-    printf("Layout     %llu placement groups; it %s\n",
+    printf("Layout     %llu placement groups; the data %s\n",
            (unsigned long long)json_u64(json, "cluster.layout.groups"),
            survives);
     if (degraded > 0 || lost > 0) {
-        printf("           %llu groups miss shards, %llu CANNOT BE READ\n",
-               (unsigned long long)degraded, (unsigned long long)lost);
+        printf(
+            "           %llu groups are missing shards, %llu CANNOT BE READ\n",
+            (unsigned long long)degraded, (unsigned long long)lost);
     }
     if (moves > 0) {
-        printf("Moving     %llu slots are left to move",
+        printf("Moving     %llu placement group slots are left to move",
                (unsigned long long)moves);
         if (eta > 0) {
             printf(", about %llu s left", (unsigned long long)eta);
@@ -265,7 +266,7 @@ static void print_upgrade(const char *json)
         }
     }
     if (older > 0) {
-        printf("; new features stay off until then\n");
+        printf("; new features stay off until these servers are upgraded\n");
     }
 }
 
@@ -372,7 +373,7 @@ static bool print_status(const char *endpoint, const char *json)
     bad = print_drives(json);
     printf(
         "\nCatalogue  %llu buckets, %llu objects, %llu uploads, %llu chunks "
-        "to collect\n",
+        "awaiting garbage collection\n",
         (unsigned long long)json_u64(json, "catalogue.buckets"),
         (unsigned long long)json_u64(json, "catalogue.objects"),
         (unsigned long long)json_u64(json, "catalogue.uploads"),

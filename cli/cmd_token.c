@@ -24,7 +24,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "uses", UINT, uses, "1", 1, 1000, "N",
             "create: how many servers may join with it."),
     CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
-            "create: a note that list shows."),
+            "create: a note, shown by godwit token list."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,

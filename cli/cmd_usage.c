@@ -230,7 +230,7 @@ static int read_value(const struct kind *kind, const char *given,
                        "none to remove the limit",
                        kind->flag, given,
                        kind->unit == UNIT_PERCENT ? "1 to 100 percent,"
-                                                  : "a whole amount above 0,",
+                                                  : "a whole number above 0,",
                        kind->example);
     }
     cli_size(good ? value : 0, false, out);

@@ -31,21 +31,22 @@ static void on_defect(void *arg, const char *line)
 
 static void usage(FILE *out)
 {
-    fprintf(out,
-            "usage: godwit verify --data DIR [--repair] [options of godwit "
-            "server]\n\n"
-            "Check a stopped store: the catalogue's database and references, "
-            "and for each\n"
-            "object every shard on every drive, block by block. One line for "
-            "each defect.\n\n"
-            "  --repair    Rebuild damaged shards where possible.\n\n"
-            "On a server of a cluster, only its own drives and its copy of the "
-            "catalogue are\n"
-            "checked. It repairs itself when it runs.\n\n"
-            "Pass the server's --ec, --drives or --drive, or its --config. "
-            "Exits with 0 if\n"
-            "there are no defects, 1 if there are, and 2 if the check could "
-            "not run.\n");
+    fprintf(
+        out,
+        "usage: godwit verify --data DIR [--repair] [options of godwit "
+        "server]\n\n"
+        "Check a stopped store: the catalogue's database and references, "
+        "and for each\n"
+        "object every shard on every drive, block by block. One line for "
+        "each defect.\n\n"
+        "  --repair    Rebuild damaged shards where possible.\n\n"
+        "On a server of a cluster, only its own drives and its copy of the "
+        "catalogue are\n"
+        "checked. Such a server repairs its drives itself while it runs.\n\n"
+        "Pass the server's --ec, --drives or --drive, or its --config. "
+        "Exits with 0 if\n"
+        "there are no defects, 1 if there are, and 2 if the check could "
+        "not run.\n");
 }
 
 /* Take "--repair" out of @argv. */

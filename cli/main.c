@@ -31,7 +31,7 @@ static const struct cli_command server_command = {
 static const struct cli_command verify_command = {
     "verify",
     "--data DIR [--repair] [options of godwit server]",
-    "check every shard and row of a stopped store",
+    "check the catalogue and every shard of a stopped store",
     "Check a stopped store: the catalogue's database and references, and "
     "every shard of every object. Prints one line for each defect. With "
     "--repair, damaged shards are rebuilt where possible. Exits with 0 if "

@@ -231,9 +231,9 @@ int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err)
         }
     }
     return u->kind == UNKNOWN
-               ? err_set(
-                     err, ERR_BAD_INPUT,
-                     "not sealed: neither in Godwit's format nor an age file")
+               ? err_set(err, ERR_BAD_INPUT,
+                         "not sealed: the data is neither in Godwit's sealed "
+                         "format nor an age file")
                : open_bytes(u, at, len, err);
 }
 
@@ -243,9 +243,9 @@ int unseal_final(struct unseal *u, struct err *err)
     int rc;
 
     if (u->kind == UNKNOWN) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "not sealed: neither in Godwit's format nor an age file");
+        return err_set(err, ERR_BAD_INPUT,
+                       "not sealed: the data is neither in Godwit's sealed "
+                       "format nor an age file");
     }
     rc = u->kind == ENVELOPE ? seal_opener_final(u->opener, u->out, &made, err)
                              : age_reader_final(u->age, u->out, &made, err);

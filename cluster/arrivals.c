@@ -81,7 +81,8 @@ int cluster_arrivals(struct cluster *c, struct object_arrival *out,
         return 0;
     }
     if (stats.leader_server == 0 || stats.leader_server == c->identity.server) {
-        return err_set(err, ERR_UNAVAILABLE, "the catalogue has no leader now");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the catalogue currently has no leader");
     }
     rc = cluster_ask(c, stats.leader_server, CLUSTER_ARRIVALS, &question,
                      &answer, err);

@@ -50,7 +50,9 @@ int cluster_roles_parse(const char *text, uint32_t *out, struct err *err)
         *out |= roles[i].role;
         text += len + (text[len] == ',');
     }
-    return *out != 0 ? 0 : err_set(err, ERR_BAD_INPUT, "roles: name one");
+    return *out != 0 ? 0
+                     : err_set(err, ERR_BAD_INPUT,
+                               "roles: at least one role is required");
 }
 
 static char *choose_name(const char *given)
@@ -219,10 +221,10 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
                        o->listen);
     }
     if (o->advertise != NULL && !can_be_called(o->advertise)) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "advertise: %s must be the ADDR:PORT of a single machine",
-            o->advertise);
+        return err_set(err, ERR_BAD_INPUT,
+                       "advertise: %s must be a specific ADDR:PORT, not a "
+                       "wildcard address",
+                       o->advertise);
     }
     if (o->advertise == NULL && is_wildcard(o->listen)) {
         return err_set(

@@ -142,10 +142,12 @@ int cluster_follow_now(struct cluster *c, struct err *err)
 
     if (rc == 0) {
         cluster_follow(c, &r);
-        rc = cluster_epoch(c) >= r.epoch
-                 ? 0
-                 : err_set(err, ERR_UNAVAILABLE,
-                           "this server does not use the newest layout yet");
+        rc =
+            cluster_epoch(c) >= r.epoch
+                ? 0
+                : err_set(
+                      err, ERR_UNAVAILABLE,
+                      "this server has not applied the newest data layout yet");
     }
     meta_registry_free(&r);
     return rc;

@@ -108,7 +108,8 @@ int cluster_forecast(struct cluster *c, uint32_t server, uint16_t drive,
         rc = cluster_layout_read(&r, &maps, err);
     }
     if (rc == 0 && maps.count == 0) {
-        rc = err_set(err, ERR_UNAVAILABLE, "the cluster has no layout yet");
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
     }
     if (rc == 0) {
         rc = forecast(c, &r, &maps, (struct subject){server, drive}, out, err);

@@ -109,7 +109,8 @@ int cluster_load_partitions(struct cluster *c, struct err *err)
         text.data[strcspn((char *)text.data, "\n")] = '\0';
         if (!text_u64((char *)text.data, &number) || number < 1 ||
             number > META_PARTITIONS_MAX) {
-            rc = err_set(err, ERR_CORRUPT, "%s: the number is invalid", path);
+            rc = err_set(err, ERR_CORRUPT,
+                         "%s: the number of partitions is invalid", path);
         }
     }
     if (rc == 0 || rc == ERR_NOT_FOUND) {

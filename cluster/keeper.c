@@ -533,10 +533,10 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
     } else {
         command_clock_vote(&command, votes, count);
     }
-    c->vote_at_ms =
-        now + (tell(c, &command, LOG_DEBUG, "could not report the time")
-                   ? CLOCK_EVERY_MS
-                   : CLOCK_AGAIN_MS);
+    c->vote_at_ms = now + (tell(c, &command, LOG_DEBUG,
+                                "could not record the servers' clock readings")
+                               ? CLOCK_EVERY_MS
+                               : CLOCK_AGAIN_MS);
     free(votes);
 }
 

@@ -46,8 +46,8 @@ static void judge_empty(struct cluster_drive *d)
     size_t room = sizeof d->holds;
 
     if (d->slots > 0) {
-        snprintf(d->holds, room, "is still assigned %u slots of the layout",
-                 d->slots);
+        snprintf(d->holds, room,
+                 "still has %u placement group slots assigned to it", d->slots);
     } else if (!d->reached || d->failed) {
         snprintf(
             d->holds, room,

@@ -135,11 +135,12 @@ static int carry(struct mover *v, struct object_store *objects,
                               move->from, move->to, goes_on, v, &copied, err);
     }
     *bytes += copied.bytes;
-    log_errf(rc == 0 ? LOG_DEBUG : LOG_INFO, "move",
-             "group %u slot %u from drive %u to %u: %llu shards%s%s",
-             v->first + move->group, move->slot, move->from, move->to,
-             (unsigned long long)copied.shards, rc == 0 ? "" : ": ",
-             rc == 0 ? "" : err->text);
+    log_errf(
+        rc == 0 ? LOG_DEBUG : LOG_INFO, "move",
+        "placement group %u, slot %u, from drive %u to %u: %llu shards%s%s",
+        v->first + move->group, move->slot, move->from, move->to,
+        (unsigned long long)copied.shards, rc == 0 ? "" : ": ",
+        rc == 0 ? "" : err->text);
     return rc;
 }
 
@@ -229,7 +230,8 @@ static int make_plan(struct mover *v, const struct map_list *maps,
         show_progress(v, 0);
     }
     if (rc == 0 && v->plan.count > 0) {
-        log_errf(LOG_INFO, "layout", "%zu slots must be moved", v->plan.count);
+        log_errf(LOG_INFO, "layout", "%zu placement group slots must be moved",
+                 v->plan.count);
     }
     return rc;
 }
@@ -308,8 +310,8 @@ static bool step(struct mover *v, const struct meta_registry *r,
         v->done += n; /* what was not made comes with the next plan */
         show_progress(v, n);
         if (v->done == v->plan.count) {
-            log_errf(LOG_INFO, "layout", "all %zu slots have moved",
-                     v->plan.count);
+            log_errf(LOG_INFO, "layout",
+                     "all %zu placement group slots have moved", v->plan.count);
         }
     } else {
         drop_plan(v);

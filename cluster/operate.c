@@ -64,7 +64,8 @@ int cluster_rebalance(struct cluster *c, struct err *err)
     }
     meta_stats(c->meta, &stats);
     if (stats.leader_server == 0 || stats.leader_server == c->identity.server) {
-        return err_set(err, ERR_UNAVAILABLE, "the catalogue has no leader now");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the catalogue currently has no leader");
     }
     rc = net_call_wait(c->net, stats.leader_server, &call);
     buf_free(&call.reply_head);
@@ -144,7 +145,8 @@ static int add_policy_once(struct cluster *c, struct ec_policy policy,
         rc = cluster_layout_read(&r, &maps, err);
     }
     if (rc == 0 && maps.count == 0) {
-        rc = err_set(err, ERR_UNAVAILABLE, "there is no layout yet");
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
     }
     if (rc == 0) {
         rc = find_zones(&r, names, &zones, err);

@@ -34,9 +34,10 @@ static int look_here(struct cluster *c, struct buf *out, struct err *err)
         }
     }
     free(owed.slots);
-    return out->len <= NET_HEAD_MAX
-               ? 0
-               : err_set(err, ERR_LIMIT, "too many groups miss shards");
+    return out->len <= NET_HEAD_MAX ? 0
+                                    : err_set(err, ERR_LIMIT,
+                                              "too many placement groups are "
+                                              "missing shards to list them");
 }
 
 static int answer(struct cluster *c, struct net_request *r, struct buf *out,
@@ -152,7 +153,7 @@ void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
         rc = ask(c, s->id, &said, &err);
         rc = rc == 0 ? take_out_said(&said, maps, out, &idle, &err) : rc;
         if (idle) {
-            err_set(&out->why, 0, "the job mender of server %u is paused",
+            err_set(&out->why, 0, "the job \"mender\" of server %u is paused",
                     s->id);
         } else if (rc != 0 && rc != ERR_UNSUPPORTED && /* an older program */
                    take_out_server(r, s->id, maps)) {

@@ -229,8 +229,9 @@ static void draw_anew(struct cluster *c, unsigned i, uint16_t was)
     pthread_mutex_unlock(&c->mutex);
     if (!tried) {
         log_errf(LOG_WARN,
-                 "a new disk is waiting for its drive to be registered", "%s",
-                 err.text);
+                 "a new disk is not used yet, because it could not be "
+                 "registered as a drive",
+                 "%s", err.text);
     }
 }
 

@@ -149,14 +149,15 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     after = map_list_survives(&v->maps, now.list, now.count);
     plan_drives_free(&now);
     if (homeless > 0) {
-        at = (size_t)snprintf(out, CLUSTER_WARNING_MAX,
-                              "no other drive can take %zu slots of %s, so it "
-                              "will not become empty: add a drive or a server",
-                              homeless, name);
+        at = (size_t)snprintf(
+            out, CLUSTER_WARNING_MAX,
+            "no other drive can take over %zu placement group slots from %s, "
+            "so it will not become empty: add a drive or a server",
+            homeless, name);
     } else if ((after.nodes == 0 && before.nodes > 0) ||
                (after.drives == 0 && before.drives > 0)) {
         at = (size_t)snprintf(out, CLUSTER_WARNING_MAX,
-                              "without %s the layout %s%s", name,
+                              "without %s, the data %s%s", name,
                               map_survives_text(&after, text),
                               after.drives > 0 && after.nodes == 0
                                   ? ", but not the loss of a server"
@@ -164,7 +165,7 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     }
     if (l->server != 0 && weakens_catalogue(v, l->server)) {
         snprintf(out + at, CLUSTER_WARNING_MAX - at,
-                 "%swithout %s only two servers keep the catalogue, so losing "
+                 "%swithout %s, only two servers keep the catalogue, so losing "
                  "one more can stop all writes",
                  at > 0 ? "; " : "", name);
     }
@@ -270,16 +271,16 @@ static int check_rebuilt(struct cluster *c, struct view *v,
             err, ERR_PRECONDITION,
             "earlier losses are still being found or rebuilt, and this removal "
             "would make %u of %u placement groups unreadable%s%.80s: wait, "
-            "bring it back, or use --accept-loss",
+            "bring the server or drive back, or use --accept-loss",
             lost, map_list_groups(&v->maps),
             owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
     if (owed.chunks_lost > 0) {
         return err_set(
             err, ERR_PRECONDITION,
-            "%llu chunks cannot be read now, and it may have the shards that "
-            "they need: bring it back, delete the objects that godwit explain "
-            "--lost lists, or use --accept-loss",
+            "%llu chunks cannot be read now, and this server or drive may have "
+            "the shards that they need: bring it back, delete the objects that "
+            "godwit explain --lost lists, or use --accept-loss",
             (unsigned long long)owed.chunks_lost);
     }
     return 0;

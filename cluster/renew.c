@@ -102,7 +102,8 @@ static int give_ended(struct cluster *c, struct net_request *r,
         i++;
     }
     rc = i < count ? give(c, &servers[i], r, cert, err)
-                   : err_set(err, ERR_DENIED, "no server joined with this key");
+                   : err_set(err, ERR_DENIED,
+                             "no server of the cluster has this key");
     free(servers);
     return rc;
 }
@@ -217,7 +218,7 @@ static void describe_left(uint64_t until_s, uint64_t now_s, char *out,
     uint64_t s = until_s > now_s ? until_s - now_s : now_s - until_s;
 
     snprintf(out, size, "%s %llu days and %llu hours%s",
-             until_s > now_s ? "it expires in" : "it ended",
+             until_s > now_s ? "it expires in" : "it expired",
              (unsigned long long)(s / DAY_S),
              (unsigned long long)(s % DAY_S / HOUR_S),
              until_s > now_s ? "" : " ago");

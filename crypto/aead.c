@@ -107,7 +107,7 @@ static int open_sealed(EVP_CIPHER_CTX *context, const uint8_t nonce[AEAD_NONCE],
     int made;
 
     if (len < AEAD_TAG || len - AEAD_TAG > TEXT_MAX) {
-        return err_set(err, ERR_MISMATCH, "sealed bytes: invalid length %zu",
+        return err_set(err, ERR_MISMATCH, "encrypted data: invalid length %zu",
                        len);
     }
     len -= AEAD_TAG;
@@ -122,7 +122,7 @@ static int open_sealed(EVP_CIPHER_CTX *context, const uint8_t nonce[AEAD_NONCE],
             mem_wipe(out, len);
         }
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: the authentication tag does not match");
+                       "encrypted data: the authentication tag does not match");
     }
     return 0;
 }

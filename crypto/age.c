@@ -314,12 +314,13 @@ static int open_stanza(const struct age_reader *r, const char *share_text,
 
     if (!get_b64(share_text, share_len, share) ||
         !get_b64(body, body_len, wrapped)) {
-        return err_set(err, ERR_CORRUPT, "age header: a bad X25519 stanza");
+        return err_set(err, ERR_CORRUPT, "age header: invalid X25519 stanza");
     }
     for (size_t i = 0; i < r->count && rc == ERR_DENIED; i++) {
         const struct seal_identity *own = &r->identities[i];
         if (prim_x25519_shared(own->private_key, share, key, NULL) != 0) {
-            return err_set(err, ERR_CORRUPT, "age header: a bad X25519 share");
+            return err_set(err, ERR_CORRUPT,
+                           "age header: invalid X25519 ephemeral share");
         }
         wrap_key(key, share, own->public_key, key);
         if (prim_open(PRIM_CHACHA20_POLY1305, key, zero_nonce, NULL, 0, wrapped,
@@ -346,7 +347,7 @@ static int open_stanzas(const struct age_reader *r, struct lines *l,
         int one = ERR_DENIED;
         if (!next_line(l, &line, &len) || !arguments_ok(line, len) ||
             !next_body(l, &body, &body_len)) {
-            return err_set(err, ERR_CORRUPT, "age header: a bad stanza");
+            return err_set(err, ERR_CORRUPT, "age header: invalid stanza");
         }
         stanzas++;
         if (len >= 9 && memcmp(line, "-> scrypt", 9) == 0 &&
@@ -380,11 +381,13 @@ static int check_mac(const struct lines *l, const uint8_t *header,
 
     if (l->left != 3 + 1 + B64_32 + 1 || l->p[3] != ' ' ||
         !get_b64(l->p + 4, B64_32, have)) {
-        return err_set(err, ERR_CORRUPT, "age header: a bad last line");
+        return err_set(err, ERR_CORRUPT,
+                       "age header: the last line is invalid");
     }
     header_mac(file_key, header, before, want);
     if (mem_diff(have, want, sizeof want) != 0) {
-        return err_set(err, ERR_MISMATCH, "age header: changed");
+        return err_set(err, ERR_MISMATCH,
+                       "age header: changed, or its MAC is damaged");
     }
     return 0;
 }
@@ -463,7 +466,7 @@ static int look(struct age_reader *r, struct err *err)
         }
     }
     if (r->head_len == 0 && r->head.len >= AGE_HEADER_MAX) {
-        return err_set(err, ERR_CORRUPT, "age header: over %d bytes",
+        return err_set(err, ERR_CORRUPT, "age header: longer than %d bytes",
                        AGE_HEADER_MAX);
     }
     return 0;

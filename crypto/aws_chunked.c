@@ -118,7 +118,7 @@ static int take_line(struct aws_chunked *c, const uint8_t *in, size_t len,
             return err_set(err, ERR_BAD_INPUT, "aws-chunked: NUL in a line");
         } else if (c->line_len == AWS_CHUNKED_LINE_MAX) {
             return err_set(err, ERR_BAD_INPUT,
-                           "aws-chunked: a line is over %d bytes",
+                           "aws-chunked: a line is longer than %d bytes",
                            AWS_CHUNKED_LINE_MAX);
         } else {
             c->line[c->line_len++] = byte;
@@ -159,8 +159,8 @@ static int on_size_line(struct aws_chunked *c, struct err *err)
     if (!parse_hex(c->line, digits, &c->chunk_left) ||
         c->chunk_left > AWS_CHUNKED_CHUNK_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "aws-chunked: a chunk size is not a number in hex of "
-                       "at most 5 GiB");
+                       "aws-chunked: a chunk size must be a hexadecimal "
+                       "number, and at most 5 GiB");
     }
     if (c->is_signed) {
         const char *signature = rest + sizeof extension - 1;
@@ -228,8 +228,8 @@ static int check_trailer_signature(struct aws_chunked *c, const char *value,
     if (!c->is_signed || c->trailer_signed ||
         strlen(value) != SIGV4_SIGNATURE_HEX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "aws-chunked: x-amz-trailer-signature is not expected "
-                       "or not 64 hex digits");
+                       "aws-chunked: x-amz-trailer-signature is unexpected, or "
+                       "is not 64 hex digits");
     }
     if (!text_unhex(value, SIGV4_SIGNATURE_HEX, raw, 32)) {
         return err_set(err, ERR_MISMATCH,

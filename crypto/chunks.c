@@ -34,7 +34,7 @@ int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err)
 
     if (sealed_size < PRIM_TAG || chunks > CHUNKS_MAX ||
         chunks_sealed_size(sealed_size - chunks * PRIM_TAG) != sealed_size) {
-        return err_set(err, ERR_CORRUPT, "sealed text: invalid length %llu",
+        return err_set(err, ERR_CORRUPT, "sealed data: invalid length %llu",
                        (unsigned long long)sealed_size);
     }
     *out = sealed_size - chunks * PRIM_TAG;
@@ -252,7 +252,7 @@ int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
     }
     if (offset >= size || len > size - offset) {
         return err_set(err, ERR_RANGE,
-                       "the range is outside the %llu bytes of the sealed text",
+                       "the range is outside the %llu bytes of the sealed data",
                        (unsigned long long)size);
     }
     r->ranged = true;
@@ -270,7 +270,7 @@ int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
 static int fail(struct chunk_reader *r, struct err *err, const char *why)
 {
     r->failed = true;
-    return err_set(err, ERR_MISMATCH, "sealed text: %s", why);
+    return err_set(err, ERR_MISMATCH, "sealed data: %s", why);
 }
 
 /* Open one chunk to *@to and move it on by what is wanted of the text. */
@@ -293,7 +293,7 @@ static int reader_chunk(struct chunk_reader *r, bool final, const uint8_t *in,
     rc = chunk_open(&r->chunks, last, in, len, *to, err);
     if (rc != 0) {
         r->failed = true;
-        return err_wrap(err, rc, "sealed text");
+        return err_wrap(err, rc, "sealed data");
     }
     if (r->skip > 0) {
         size_t skip = r->skip < text ? r->skip : text;
@@ -316,7 +316,7 @@ int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
 
     if (r->failed || !r->chunks.keyed) {
         return err_set(err, ERR_MISMATCH,
-                       "sealed text: an earlier read failed");
+                       "sealed data: an earlier read failed");
     }
     while (len > 0 && rc == 0) {
         size_t n = CHUNK_SEALED - r->held_len;
@@ -349,7 +349,7 @@ int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
 
     if (r->failed || !r->chunks.keyed) {
         return err_set(err, ERR_MISMATCH,
-                       "sealed text: an earlier read failed");
+                       "sealed data: an earlier read failed");
     }
     rc = reader_chunk(r, true, r->held, r->held_len, &to, err);
     chunks_forget(&r->chunks);

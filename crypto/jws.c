@@ -129,7 +129,8 @@ int jws_open(const char *token, size_t len, struct buf *payload,
         !jws_bytes(one + 1, (size_t)(two - one - 1), &body) ||
         !jws_bytes(two + 1, (size_t)(end - two - 1), &signature) ||
         signature.len != SIGN_SIZE) {
-        rc = err_set(err, ERR_BAD_INPUT, "not a signed document of this kind");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "not a signed document of the expected type");
     } else if (!sign_verify(key, token, (size_t)(two - token),
                             signature.data)) {
         rc = err_set(err, ERR_MISMATCH,

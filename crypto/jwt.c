@@ -126,7 +126,7 @@ int jwt_key_rsa(const char *n, const char *e, struct jwt_key **out,
     BN_free(modulus);
     BN_free(exponent);
     if (key == NULL) {
-        return no_key(err, "not RSA of 2048 to 8192 bits");
+        return no_key(err, "not an RSA key of 2048 to 8192 bits");
     }
     *out = key_new(JWT_RS256, key);
     return 0;
@@ -151,7 +151,7 @@ int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,
     }
     buf_free(&point);
     if (key == NULL) {
-        return no_key(err, "not a point of P-256");
+        return no_key(err, "not a point on the curve P-256");
     }
     *out = key_new(JWT_ES256, key);
     return 0;

@@ -105,7 +105,7 @@ static int parse(struct keyring *k, const char *p, size_t len, struct err *err)
 
     if (len >= strlen(MAGIC) && memcmp(p, MAGIC, strlen(MAGIC)) == 0 &&
         (len < strlen(HEADER) || memcmp(p, HEADER, strlen(HEADER)) != 0)) {
-        return err_set(err, ERR_VERSION, "a keyring of an unknown version");
+        return err_set(err, ERR_VERSION, "the keyring has an unknown version");
     }
     if (len < strlen(HEADER) + FOOTER_LEN ||
         memcmp(p, HEADER, strlen(HEADER)) != 0) {
@@ -217,9 +217,10 @@ static int rotate(struct keyring *k, uint32_t *number, struct err *err)
     int rc;
 
     if (k->count == KEYRING_KEYS_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "keyring: it is full with %d keys; shred some",
-                       KEYRING_KEYS_MAX);
+        return err_set(
+            err, ERR_LIMIT,
+            "keyring: the limit of %d keys is reached; shred unused keys first",
+            KEYRING_KEYS_MAX);
     }
     if (key[-1].number == UINT32_MAX) {
         return err_set(err, ERR_LIMIT, "keyring: all key numbers are used");
@@ -279,7 +280,9 @@ static int shred(struct keyring *k, uint32_t number, struct err *err)
     }
     if (at == k->count - 1) {
         return err_set(err, ERR_BAD_INPUT,
-                       "keyring: key %u is the newest; rotate first", number);
+                       "keyring: key %u is the newest and cannot be shredded; "
+                       "rotate first",
+                       number);
     }
     key = k->keys[at];
     fd = open(k->path, O_WRONLY | O_CLOEXEC);
@@ -343,7 +346,7 @@ int keyring_unwrap(struct keyring *k, const void *context, size_t context_len,
 
     if (len < KEYRING_OVERHEAD) {
         return err_set(err, ERR_MISMATCH,
-                       "keyring: a wrapped key cannot have %zu bytes", len);
+                       "keyring: %zu bytes are too few for a wrapped key", len);
     }
     pthread_mutex_lock(&k->mutex);
     at = find(k, load_u32(p));

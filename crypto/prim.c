@@ -119,7 +119,8 @@ int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
     /* libcrypto fails on a secret of zeros; nothing else can go wrong here. */
     if (EVP_PKEY_derive(context, secret, &len) != 1 || len != sizeof secret ||
         mem_diff(secret, zero, sizeof secret) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "X25519 public key is of low order");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the X25519 public key is invalid (a low-order point)");
     } else {
         memcpy(shared, secret, sizeof secret);
     }
@@ -230,7 +231,7 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
     if (len < PRIM_TAG) {
         return err_set(
             err, ERR_MISMATCH,
-            "sealed bytes: %zu bytes are too few for the authentication tag",
+            "encrypted data: %zu bytes are too few for the authentication tag",
             len);
     }
     len -= PRIM_TAG;
@@ -245,7 +246,7 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
             mem_wipe(out, len);
         }
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: the authentication tag does not match");
+                       "encrypted data: the authentication tag does not match");
     }
     return 0;
 }

@@ -22,7 +22,8 @@ uint64_t seal_body_size(uint64_t size)
 int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err)
 {
     if (body_size < SEAL_SALT) {
-        return err_set(err, ERR_CORRUPT, "sealed text: truncated in its salt");
+        return err_set(err, ERR_CORRUPT,
+                       "sealed data: too short to contain its salt");
     }
     return chunks_text_size(body_size - SEAL_SALT, out, err);
 }
@@ -151,7 +152,8 @@ static int head_check(const uint8_t *p, size_t len, size_t *header_len,
                       struct err *err)
 {
     if (len < SEAL_HEAD || !seal_is_envelope(p, len)) {
-        return err_set(err, ERR_CORRUPT, "envelope: not one");
+        return err_set(err, ERR_CORRUPT,
+                       "envelope: the data is not a sealed object");
     }
     if (p[4] != VERSION) {
         return err_set(err, ERR_VERSION, "envelope: version %u", p[4]);
@@ -227,7 +229,8 @@ int seal_reader_range(struct seal_reader *r, uint64_t body_size,
     int rc;
 
     if (body_size < SEAL_SALT) {
-        return err_set(err, ERR_CORRUPT, "sealed text: truncated in its salt");
+        return err_set(err, ERR_CORRUPT,
+                       "sealed data: too short to contain its salt");
     }
     rc = chunk_reader_range(r->chunks, body_size - SEAL_SALT, offset, len, from,
                             to, err);
@@ -289,7 +292,7 @@ void seal_opener_free(struct seal_opener *o)
 static int open_any(const struct seal_opener *o, const struct seal_head *head,
                     struct seal_root *root, struct err *err)
 {
-    struct err why = {"no identity was given to decrypt with"};
+    struct err why = {"no identity (private key) was given to decrypt with"};
     int rc = ERR_DENIED;
 
     for (size_t i = 0; i < o->count && rc == ERR_DENIED; i++) {
@@ -345,7 +348,7 @@ int seal_opener_update(struct seal_opener *o, const void *in, size_t len,
     int rc = 0;
 
     if (o->failed) {
-        return err_set(err, ERR_MISMATCH, "envelope: failed before");
+        return err_set(err, ERR_MISMATCH, "envelope: an earlier read failed");
     }
     while (!o->started && len > 0 && rc == 0) {
         size_t lacks, n;
@@ -376,7 +379,7 @@ int seal_opener_final(struct seal_opener *o, uint8_t *out, size_t *out_len,
                       struct err *err)
 {
     if (o->failed) {
-        return err_set(err, ERR_MISMATCH, "envelope: failed before");
+        return err_set(err, ERR_MISMATCH, "envelope: an earlier read failed");
     }
     if (!o->started) {
         o->failed = true;

@@ -56,8 +56,9 @@ int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err)
 {
     if (!bech32_decode(text, "age", out->public_key, sizeof out->public_key)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "not a recipient (age1 and 58 characters)");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "not a recipient (expected age1 followed by 58 characters)");
     }
     return 0;
 }
@@ -68,7 +69,8 @@ int seal_identity_parse(const char *text, struct seal_identity *out,
     if (!bech32_decode(text, "age-secret-key-", out->private_key,
                        sizeof out->private_key)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "not an identity (AGE-SECRET-KEY-1 and 58 characters)");
+                       "not an identity (expected AGE-SECRET-KEY-1 followed by "
+                       "58 characters)");
     }
     prim_x25519_public(out->private_key, out->public_key);
     return 0;
@@ -231,9 +233,10 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
     }
     if (p[6] < 1 || p[6] > SEAL_RECIPIENTS_MAX || p[7] != 0 ||
         len != SEAL_HEADER(p[6])) {
-        return err_set(err, ERR_CORRUPT,
-                       "seal header: %u recipients do not fit %zu bytes", p[6],
-                       len);
+        return err_set(
+            err, ERR_CORRUPT,
+            "seal header: %u recipients do not match its length of %zu bytes",
+            p[6], len);
     }
     h.algorithm = p[5];
     h.count = p[6];

@@ -43,7 +43,9 @@ static int derive(const char *secret, const uint8_t salt[SEALED_BODY_SALT],
     int rc;
 
     if (atomic_fetch_add(&callers, 1) >= CALLERS_MAX) {
-        rc = err_set(err, ERR_BUSY, "too many encrypted bodies are waiting");
+        rc = err_set(
+            err, ERR_BUSY,
+            "too many encrypted bodies are waiting to be processed; try again");
     } else {
         int status;
         pthread_mutex_lock(&deriving);
@@ -88,13 +90,13 @@ static int check_head(const uint8_t *p, size_t len, struct err *err)
 {
     if (len < SEALED_BODY_HEAD + PRIM_TAG) {
         return err_set(err, ERR_BAD_INPUT,
-                       "body: is too short to be an encrypted one");
+                       "body: is too short to be encrypted");
     }
     return p[CIPHER_AT] < CIPHERS
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "body: is not encrypted with Argon2id and AES-GCM or "
-                         "ChaCha20-Poly1305, but names cipher %u",
+                         "body: names the unknown cipher %u; expected Argon2id "
+                         "with AES-GCM or ChaCha20-Poly1305",
                          p[CIPHER_AT]);
 }
 

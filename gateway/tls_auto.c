@@ -270,7 +270,8 @@ static uint64_t look(void *arg, bool asked)
         return LOOK_MS;
     }
     if (t->told_ms == 0 || now_ms - t->told_ms > HOUR_MS) {
-        log_errf(LOG_WARN, "https certificate not renewed", "%s", err.text);
+        log_errf(LOG_WARN, "could not renew the https certificate", "%s",
+                 err.text);
         t->told_ms = now_ms;
     }
     return tls_cert_is_shown() ? AGAIN_MS : SOON_MS;

@@ -188,7 +188,7 @@ static int check_agreement(struct meta *m, struct err *err)
     if (m->net == NULL && applied > raft_store_last(m->store)) {
         return err_set(err, ERR_CORRUPT,
                        "%s: the log ends with record %llu, but the database "
-                       "has applied %llu",
+                       "has already applied record %llu",
                        m->dir, (unsigned long long)raft_store_last(m->store),
                        (unsigned long long)applied);
     }
@@ -426,7 +426,8 @@ void meta_propose(struct meta *m, struct meta_proposal *p)
             rc = err_set(&p->err, ERR_CLOSED, "the catalogue is closing");
         } else if (m->queue_count == QUEUE_MAX ||
                    m->queue_bytes + p->command_len > QUEUE_BYTES_MAX) {
-            rc = err_set(&p->err, ERR_BUSY, "%zu proposals are already waiting",
+            rc = err_set(&p->err, ERR_BUSY,
+                         "%zu changes are already waiting to be committed",
                          m->queue_count);
         } else {
             *m->queue_tail = p;

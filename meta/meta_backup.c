@@ -666,9 +666,9 @@ static int find_part(int fd, const char *path, unsigned partition,
     for (unsigned i = 0;; i++) {
         int rc = read_head(fd, path, p, err);
         if (rc == 0 && p->info.partition != i) {
-            rc =
-                err_set(err, ERR_CORRUPT, "%s: has partition %u in place of %u",
-                        path, p->info.partition, i);
+            rc = err_set(err, ERR_CORRUPT,
+                         "%s: has partition %u where partition %u was expected",
+                         path, p->info.partition, i);
         }
         if (rc != 0 || i == partition) {
             return rc;

@@ -49,7 +49,9 @@ static void tell(struct meta *m, struct meta_db *db, int rc)
     m->wal_stays = stays;
     pthread_mutex_unlock(&m->apply_mutex);
     if (stays && !said) {
-        log_errf(LOG_WARN, "catalogue: its WAL grows", "%s", err.text);
+        log_errf(LOG_WARN,
+                 "catalogue: its WAL grows, because a checkpoint failed", "%s",
+                 err.text);
     }
 }
 
@@ -185,9 +187,10 @@ int meta_make_durable(void *arg, uint64_t index, struct err *err)
     }
     if (meta_wal_held(m->db_path) > 0) {
         free(wal);
-        return err_set(err, ERR_FULL,
-                       "%s: the disk is too full to write all of it",
-                       m->db_path);
+        return err_set(
+            err, ERR_FULL,
+            "%s: the disk is too full to write the database completely",
+            m->db_path);
     }
     fd = open(wal, O_RDWR | O_CLOEXEC);
     if (fd < 0 && errno != ENOENT) {

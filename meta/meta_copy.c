@@ -422,8 +422,8 @@ static void fetch_in_keeper(struct work *w)
         if (c->part_id == 0) {
             db_files_remove(c->in_path);
         }
-        log_errf(LOG_WARN, "catalogue: no copy", "from server %u: %s", c->from,
-                 err.text);
+        log_errf(LOG_WARN, "catalogue: could not download a copy",
+                 "from server %u: %s", c->from, err.text);
     }
     has(c);
     loop_post(c->m->loop, &c->fetched_call);

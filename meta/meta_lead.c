@@ -239,8 +239,9 @@ static void refuse_late(struct meta *m)
     }
     pthread_mutex_unlock(&m->queue_mutex);
     refuse_entry(m, late, ERR_UNAVAILABLE, err_text(ERR_UNAVAILABLE));
-    answer_flights(m, now > wait_ms * 1000 ? now - wait_ms * 1000 : 0,
-                   "a majority of the servers did not store it in time");
+    answer_flights(
+        m, now > wait_ms * 1000 ? now - wait_ms * 1000 : 0,
+        "a majority of the servers did not store the change in time");
 }
 
 bool meta_entry_is_due(const struct meta *m)

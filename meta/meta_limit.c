@@ -159,7 +159,8 @@ static int divide(struct meta *m, const char *subject,
     free(t);
     return rc == ERR_PRECONDITION
                ? err_set(err, ERR_BUSY,
-                         "another server is redistributing the same limit")
+                         "another server is dividing the same limit among the "
+                         "partitions; try again")
                : rc;
 }
 

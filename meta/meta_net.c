@@ -385,7 +385,8 @@ static void serve_propose(struct meta_net *n, struct net_request *r)
         }
     }
     if (f->count < count || count == 0) {
-        refuse_request(n, r, ERR_BAD_INPUT, "the entry ends early");
+        refuse_request(n, r, ERR_BAD_INPUT,
+                       "the forwarded log entry is truncated");
         foreign_free(f);
         return;
     }

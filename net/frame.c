@@ -54,7 +54,7 @@ int frame_decode(const uint8_t in[FRAME_BYTES], struct frame *out,
     if (out->head_len > NET_HEAD_MAX || out->body_len > NET_BODY_MAX) {
         return err_set(
             err, ERR_LIMIT,
-            "frame: a head of %u bytes or a body of %u bytes is too large",
+            "frame: a header of %u bytes or a body of %u bytes is too large",
             out->head_len, out->body_len);
     }
     return 0;

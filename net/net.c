@@ -106,8 +106,8 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
     if (l->server != 0 && net_is_forbidden(n, l->server)) {
         atomic_fetch_add(&n->refused, 1);
         net_reply(n, &in->request, ERR_DENIED,
-                  "you were removed from the cluster", NULL, 0, NULL, 0, NULL,
-                  NULL);
+                  "the calling server was removed from the cluster", NULL, 0,
+                  NULL, 0, NULL, NULL);
         return;
     }
     if (n->services[f->service].fn == NULL) {

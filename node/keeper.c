@@ -27,7 +27,8 @@ void store_fail_locked(struct shard_store *s, const struct err *why)
     s->state = DRIVE_FAILED;
     memcpy(s->reason, why->text, sizeof s->reason);
     snprintf(drive, sizeof drive, "%u", (unsigned)s->drive);
-    log_line(LOG_ERROR, "drive failed; it is probed until it answers again",
+    log_line(LOG_ERROR,
+             "drive failed; the server keeps checking whether it works again",
              "drive", drive, "path", s->path, "err", s->reason, NULL);
     pthread_cond_broadcast(&s->writer_cond);
     pthread_cond_broadcast(&s->supplied_cond);

@@ -382,7 +382,8 @@ static int scan_segment(struct recovery *r, struct segment *g, const char *name,
         recovery_scan(ops, file, &g->header, g->file_bytes, &c, &errors, err);
     ops->close(ops->data, file);
     if (status == 0 && errors > 0 && !r->tolerate) {
-        status = err_set(err, ERR_IO, "%u parts cannot be read", errors);
+        status = err_set(err, ERR_IO, "%u parts of the segment cannot be read",
+                         errors);
     }
     if (status == 0) {
         status = make_safe(r, name, c.tail, err);

@@ -59,15 +59,15 @@ static int check_head(const uint8_t *p, size_t len, size_t min,
 
     if (len < min) {
         return err_set(err, ERR_BAD_INPUT,
-                       "shard %s: head: %zu bytes, not %zu or more", name, len,
-                       min);
+                       "shard %s: header: %zu bytes, not %zu or more", name,
+                       len, min);
     }
     if (p[0] != SHARD_WIRE_VERSION) {
         return err_set(err, ERR_VERSION, "shard %s: version %u is not known",
                        name, p[0]);
     }
     if (load_u32(p + len - CRC) != crc32c(0, p, len - CRC)) {
-        return err_set(err, ERR_CORRUPT, "shard %s: head: wrong checksum",
+        return err_set(err, ERR_CORRUPT, "shard %s: header: wrong checksum",
                        name);
     }
     if (p[1] != verb) {
@@ -83,7 +83,7 @@ static int check_bytes(size_t len, size_t want, enum shard_verb verb,
     if (len == want) {
         return 0;
     }
-    return err_set(err, ERR_BAD_INPUT, "shard %s: head: %zu bytes, not %zu",
+    return err_set(err, ERR_BAD_INPUT, "shard %s: header: %zu bytes, not %zu",
                    verbs[verb].name, len, want);
 }
 
@@ -214,8 +214,10 @@ static int take_list(const uint8_t *p, struct shard_ask *a, struct err *err)
         return bad(a->verb, "from start", p[6], err);
     }
     if (a->from_start && (a->key.hi | a->key.lo | a->key.slot) != 0) {
-        return bad(a->verb, "a key was given with from start; its slot",
-                   a->key.slot, err);
+        return bad(
+            a->verb,
+            "a listing from the start must name no key, but the key's slot",
+            a->key.slot, err);
     }
     return check_zero(p + 7, 1, a->verb, err);
 }
@@ -469,12 +471,12 @@ static int take_stats(struct wire_reader *r, struct shard_store_stats *s,
         return bad(SHARD_STATS, "a reserved byte is not zero", zero, err);
     }
     if (bytes >= sizeof s->reason) {
-        return bad(SHARD_STATS, "length of the reason", bytes, err);
+        return bad(SHARD_STATS, "length of the failure reason", bytes, err);
     }
     s->state = (enum drive_state)state;
     reason = get_bytes(r, bytes);
     if (reason != NULL && memchr(reason, 0, bytes) != NULL) {
-        return bad(SHARD_STATS, "the reason contains the byte", 0, err);
+        return bad(SHARD_STATS, "the failure reason contains the byte", 0, err);
     }
     if (reason != NULL) {
         memcpy(s->reason, reason, bytes);
@@ -506,7 +508,7 @@ int shard_stats_decode(const void *p, size_t len,
         rc = take_stats(&r, &s[i], err);
     }
     if (rc == 0 && !wire_done(&r)) {
-        rc = err_set(err, ERR_BAD_INPUT, "shard stats: head: %zu bytes", len);
+        rc = err_set(err, ERR_BAD_INPUT, "shard stats: header: %zu bytes", len);
     }
     if (rc != 0) {
         free(s);

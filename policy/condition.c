@@ -288,7 +288,7 @@ int condition_make(const char *operator, const char * key,
     }
     if (rc == 0 && (n == 0 || n > VALUES_MAX)) {
         rc = err_set(err, n == 0 ? ERR_BAD_INPUT : ERR_LIMIT,
-                     "has %zu values, 1 to %d are allowed", n, VALUES_MAX);
+                     "has %zu values, but 1 to %d are allowed", n, VALUES_MAX);
     }
     if (rc != 0) {
         condition_free(c);

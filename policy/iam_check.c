@@ -101,8 +101,8 @@ static int check_issuers(const struct json_node *s, struct err *err)
         snprintf(key, sizeof key, "%s:sub", issuers[i]);
         if (lets_in(s, issuers[i]) && !holds_to(s, key)) {
             return err_set(err, ERR_BAD_INPUT,
-                           "trusting %s requires a condition on %s", issuers[i],
-                           key);
+                           "a trust policy for %s requires a condition on %s",
+                           issuers[i], key);
         }
     }
     return 0;

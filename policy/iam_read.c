@@ -358,7 +358,8 @@ static int read_element(const struct reading *r, const struct json_node *n,
             return refuse(r, "%s", "is allowed only in bucket policies");
         }
         if (s->has_principal) {
-            return refuse(r, "%s", "Principal and NotPrincipal exclude");
+            return refuse(r, "%s",
+                          "Principal cannot be combined with NotPrincipal");
         }
         s->not_principal = negated;
         return read_principal(r, n, s);
@@ -584,7 +585,8 @@ static int add_document(struct reading *r, const struct iam_text *text)
     int rc;
 
     if (text->len > max) {
-        return err_set(r->err, ERR_LIMIT, "the policy is over %zu bytes", max);
+        return err_set(r->err, ERR_LIMIT, "the policy is longer than %zu bytes",
+                       max);
     }
     rc = json_tree_read(text->p, text->len, &tree, r->err);
     if (rc != 0) {

@@ -60,8 +60,8 @@ int json_take_time(const struct json_node *n, const struct json_place *at,
     }
     if (!good || v == 0) {
         return json_refuse(err, at,
-                           "a time, such as \"12h\", \"30d\" or \"7y\", up "
-                           "to 100 years");
+                           "must be a duration, such as \"12h\", \"30d\" or "
+                           "\"7y\", up to 100 years");
     }
     *out = v;
     return 0;
@@ -87,7 +87,8 @@ int json_take_text(const struct json_node *n, const struct json_place *at,
         good = (unsigned char)n->text[i] >= ' ' && n->text[i] != 0x7f;
     }
     if (!good) {
-        return json_refuse(err, at, "a string of %zu to %zu bytes", min, max);
+        return json_refuse(err, at, "must be a string of %zu to %zu bytes", min,
+                           max);
     }
     *out = mem_strdup(n->text);
     return 0;

@@ -28,7 +28,8 @@ static int take_field(const struct json_node *n, const struct json_place *at,
 {
     if (n->kind != JSON_STRING || !metadata_name_ok(n->text)) {
         return json_refuse(
-            err, at, "a metadata name of a-z 0-9 - _ . with at most %d bytes",
+            err, at,
+            "must be a metadata name of a-z 0-9 - _ . with at most %d bytes",
             METADATA_NAME_MAX);
     }
     *out = mem_strdup(n->text);
@@ -104,7 +105,8 @@ static int read_versions(void *out, const struct json_node *n,
     uint64_t v;
 
     if (n->kind != JSON_NUMBER || !text_u64(n->text, &v) || v > VERSIONS_MAX) {
-        return json_refuse(err, at, "a number from 0 to %d", VERSIONS_MAX);
+        return json_refuse(err, at, "must be a number from 0 to %d",
+                           VERSIONS_MAX);
     }
     r->versions = (uint32_t)v;
     r->versions_said = true;
@@ -189,14 +191,15 @@ static int read_recipients(void *out, const struct json_node *n,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_RECIPIENTS_MAX) {
-        return json_refuse(err, at, "an array of 1 to %d public keys, age1...",
+        return json_refuse(err, at,
+                           "must be an array of 1 to %d public keys, age1...",
                            STORE_POLICY_RECIPIENTS_MAX);
     }
     for (const struct json_node *i = n->first; i != NULL; i = i->next) {
         const struct json_place here = {at, NULL, r->recipient_count};
         if (i->kind != JSON_STRING ||
             seal_recipient_parse(i->text, &recipient, NULL) != 0) {
-            return json_refuse(err, &here, "a public key, age1...");
+            return json_refuse(err, &here, "must be a public key, age1...");
         }
         seal_recipient_id(&recipient, r->recipients[r->recipient_count++]);
     }
@@ -222,7 +225,7 @@ static int take_words(const struct json_node *n, const struct json_place *at,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_WORDS_MAX) {
-        return json_refuse(err, at, "an array of 1 to %d strings",
+        return json_refuse(err, at, "must be an array of 1 to %d strings",
                            STORE_POLICY_WORDS_MAX);
     }
     out->items = mem_calloc(n->count, sizeof *out->items);
@@ -304,7 +307,8 @@ static int read_code(void *out, const struct json_node *n,
     struct err why = {{0}};
 
     if (n->kind != JSON_STRING) {
-        return json_refuse(err, at, "an erasure code, such as \"6+2+2\"");
+        return json_refuse(err, at,
+                           "must be an erasure code, such as \"6+2+2\"");
     }
     return ec_policy_parse(n->text, &r->recode, &why) == 0
                ? 0
@@ -378,7 +382,7 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     }
     for (size_t i = 0; i + 1 < p->count; i++) {
         if (strcmp(p->rules[i].name, r->name) == 0) {
-            return json_refuse(err, at, "rules[%zu] has the name %s, too", i,
+            return json_refuse(err, at, "rules[%zu] already has the name %s", i,
                                r->name);
         }
     }
@@ -393,7 +397,7 @@ static int read_rules(void *out, const struct json_node *n,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_RULES_MAX) {
-        return json_refuse(err, at, "an array of 1 to %d rules",
+        return json_refuse(err, at, "must be an array of 1 to %d rules",
                            STORE_POLICY_RULES_MAX);
     }
     p->rules = mem_calloc(n->count, sizeof *p->rules);
@@ -458,7 +462,7 @@ static int put_names(struct buf *b, const struct json_node *object,
 
     if (list != NULL &&
         (list->kind != JSON_ARRAY || list->count > STORE_POLICY_REDACT_MAX)) {
-        return json_refuse(err, &at, "an array of at most %d names",
+        return json_refuse(err, &at, "must be an array of at most %d names",
                            STORE_POLICY_REDACT_MAX);
     }
     put_json_text(b, name);
@@ -580,7 +584,7 @@ static int take_zones(const struct json_node *n, const struct json_place *at,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_ZONES_MAX) {
-        return json_refuse(err, at, "an array of 1 to %d zones",
+        return json_refuse(err, at, "must be an array of 1 to %d zones",
                            STORE_POLICY_ZONES_MAX);
     }
     for (const struct json_node *i = n->first; i != NULL && rc == 0;
@@ -658,7 +662,8 @@ static int judge_parity(const struct store_policy *p, const struct json_node *n,
     int rc = take_zones(n, &at, &zones, err);
 
     if (rc == 0 && realm_of(&zones) != p->realm) {
-        rc = json_refuse(err, &at, "must name the same zones as data");
+        rc =
+            json_refuse(err, &at, "must name the same zones as residency.data");
     }
     free_zones(&zones);
     return rc;

@@ -27,14 +27,16 @@ const struct config_row server_table[] = {
     ROW("listen", STRING, listen, "127.0.0.1:9000", 0, 0, "ADDR:PORT",
         "Address to serve S3 on; port 0 picks a free port."),
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
-        "Serve the console and admin API only here. --listen keeps S3, "
+        "Serve the console and admin API only here. --listen still serves S3, "
         "/-/live, /-/ready and devices."),
     ROW("minio-admin", BOOL, minio_admin, NULL, 0, 0, NULL,
         "Serve MinIO's admin API, which `mc admin` uses."),
     ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
-        "Name the N largest buckets in /-/metrics, which needs no signature."),
+        "Give the N largest buckets their own series in /-/metrics, which "
+        "anyone can read."),
     ROW("device-metrics", UINT, device_metrics, "0", 0, 100000, "N",
-        "Name all groups and the first N devices in /-/metrics."),
+        "Give all device groups and the first N devices their own series in "
+        "/-/metrics."),
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",
@@ -75,20 +77,21 @@ const struct config_row server_table[] = {
         "MiB per second that this server may rebuild or move; 0 means "
         "unlimited."),
     ROW("repair-within", DURATION, repair_within_ms, "0", 0, 365 * DAY, "TIME",
-        "Lift --repair-rate for a rebuild that has taken this long; 0 means "
+        "Ignore --repair-rate once a rebuild has taken this long; 0 means "
         "never."),
     ROW("recode-rate", UINT, recode_rate_mib, "64", 1, 1000000, "MIB",
         "MiB per second rewritten after a bucket's erasure code or compression "
         "changes."),
     ROW("bundle", SIZE, bundle_bytes, "0", 0, 256 * KIB, "BYTES",
-        "Concurrent uploads up to this size share a chunk; 0 means off."),
+        "Concurrent uploads up to this size share a chunk, which saves space; "
+        "0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",
         "Region that signatures must name; by default any is accepted."),
     ROW("domain", STRING, domain, "", 0, 0, "NAME",
         "Also serve virtual-host style requests at BUCKET.NAME."),
     ROW("website-domain", LIST, website_domain, NULL, 0, 0, "NAME",
-        "Serve buckets as websites at BUCKET.NAME, and the bucket NAME at "
-        "NAME."),
+        "Serve each bucket as a website at BUCKET.NAME, and a bucket called "
+        "NAME at NAME itself."),
     ROW("tls", STRING, tls, "off", 0, 0, "off|auto",
         "With auto, serve only HTTPS, with a certificate from the cluster's "
         "own authority."),
@@ -101,7 +104,7 @@ const struct config_row server_table[] = {
         "Private key of --tls-cert (PEM)."),
     ROW("trusted-proxy", LIST, trusted_proxy, NULL, 0, 0, "CIDR",
         "Address or network of a reverse proxy whose X-Forwarded-For and "
-        "X-Forwarded-Proto are believed."),
+        "X-Forwarded-Proto are trusted."),
     ROW("master-key", STRING, master_key, NULL, 0, 0, "FILE|none",
         "File with the root key (64 hex digits); default DIR/master.key. "
         "Encrypted objects are lost without it. With none, only unencrypted "
@@ -115,7 +118,7 @@ const struct config_row server_table[] = {
     ROW("log-level", STRING, log_level, "info", 0, 0, "LEVEL",
         "One of error, warn, info and debug; debug logs every request."),
     ROW("memory", SIZE, memory_bytes, "128MiB", 32 * MIB, 1024 * GIB, "BYTES",
-        "Memory for bodies in transit; uploads wait when it is used up."),
+        "Memory for object data in transit; uploads wait when it is used up."),
     ROW("io-threads", UINT, io_threads, "0", 0, 64, "N",
         "Number of I/O loops; 0 means one per core."),
     ROW("workers", UINT, workers, "32", 2, 1024, "N",
@@ -130,7 +133,8 @@ const struct config_row server_table[] = {
     ROW("reserve", SIZE, reserve_bytes, "256MiB", 0, 1024 * GIB, "BYTES",
         "Refuse writes when a disk has less free space than this."),
     ROW("header-timeout", DURATION, header_timeout_ms, "30s", 100, DAY, "TIME",
-        "Time limit for sending headers, and for idle connections."),
+        "Time limit for a client to send its headers, and for idle "
+        "connections."),
     ROW("body-timeout", DURATION, body_timeout_ms, "30s", 100, DAY, "TIME",
         "Period over which --body-rate is measured."),
     ROW("body-rate", SIZE, body_rate_bytes, "1KiB", 0, GIB, "BYTES",
@@ -141,9 +145,10 @@ const struct config_row server_table[] = {
     ROW("gc-interval", DURATION, gc_interval_ms, "5s", 50, DAY, "TIME",
         "How often garbage is collected."),
     ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, 7 * DAY, "TIME",
-        "How long replaced data is kept for reads in progress."),
+        "How long the data of deleted or replaced objects is kept, so that "
+        "running reads can finish."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",
-        "Age at which unreferenced shards are collected."),
+        "Age at which unreferenced shards are deleted."),
     ROW("upload-expiry", DURATION, upload_expiry_ms, "7d", 100, 3650 * DAY,
         "TIME", "Age at which unfinished multipart uploads are aborted."),
     ROW("lifecycle-interval", DURATION, lifecycle_interval_ms, "1h", 100, DAY,
@@ -184,8 +189,8 @@ static int check_port(const char *field, const char *address, struct err *err)
     if (colon == NULL || (text_u64(colon + 1, &port) && port <= UINT16_MAX)) {
         return 0;
     }
-    return err_set(err, ERR_BAD_INPUT, "%s: %s: port is not 1 to 65535", field,
-                   address);
+    return err_set(err, ERR_BAD_INPUT,
+                   "%s: %s: the port must be from 1 to 65535", field, address);
 }
 
 static int check_addresses(const struct server_options *o, struct err *err)
@@ -225,7 +230,8 @@ static int check_websites(const struct server_options *o, struct err *err)
         }
         if (o->domain != NULL && text_ieq(name, o->domain)) {
             return err_set(err, ERR_BAD_INPUT,
-                           "website-domain: %s is --domain, where S3 is served",
+                           "website-domain: %s must differ from --domain, "
+                           "where S3 is served",
                            name);
         }
     }
@@ -282,7 +288,7 @@ int options_check(const struct server_options *o, struct err *err)
     }
     if (o->segment_bytes != 0 && o->segment_bytes < (uint64_t)1 << 20) {
         return err_set(err, ERR_BAD_INPUT,
-                       "segment-bytes: at least 1MiB, or 0");
+                       "segment-bytes: must be at least 1MiB, or 0");
     }
     if (check_websites(o, err) != 0 || check_proxies(o, err) != 0) {
         return ERR_BAD_INPUT;

@@ -203,7 +203,8 @@ int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err)
 {
     if (!x25519(private_key, public_key, shared)) {
-        return err_set(err, ERR_BAD_INPUT, "X25519 public key is of low order");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the X25519 public key is invalid (a low-order point)");
     }
     return 0;
 }
@@ -294,7 +295,7 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
     if (len < PRIM_TAG) {
         return err_set(
             err, ERR_MISMATCH,
-            "sealed bytes: %zu bytes are too few for the authentication tag",
+            "encrypted data: %zu bytes are too few for the authentication tag",
             len);
     }
     len -= PRIM_TAG;
@@ -309,7 +310,7 @@ int prim_aead_open(struct prim_aead *a, const uint8_t nonce[PRIM_NONCE],
     if (rc != 0) {
         mem_wipe(out, len);
         return err_set(err, ERR_MISMATCH,
-                       "sealed bytes: the authentication tag does not match");
+                       "encrypted data: the authentication tag does not match");
     }
     return 0;
 }

@@ -128,8 +128,8 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
     }
     /* On failure the connection is closed, which rolls back. */
     return rc == 0 ? 0
-                   : err_wrap(err, rc, "%s: from format %lld to %d", path,
-                              (long long)format, META_FORMAT);
+                   : err_wrap(err, rc, "%s: upgrading from format %lld to %d",
+                              path, (long long)format, META_FORMAT);
 }
 
 int meta_db_require_format(struct meta_db *db, int format, struct err *err)
@@ -166,8 +166,9 @@ int meta_db_finish(struct meta_db *db, struct err *err)
     int rc = 0;
 
     if (meta_wal_held(path) > 0) {
-        rc = err_set(err, ERR_FULL,
-                     "%s: the disk is too full to write all of it", path);
+        rc = err_set(
+            err, ERR_FULL,
+            "%s: the disk is too full to write the database completely", path);
     }
     meta_db_close(db);
     return rc;

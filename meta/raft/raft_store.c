@@ -379,7 +379,8 @@ static int spare_run(struct job *j, struct err *err)
     /* Not the end: the next segment is made when it is needed, or not. */
     j->index = (uint64_t)(raft_log_prepare(j->store->log, err) != 0);
     if (j->index != 0 && !j->store->spare_failed) {
-        log_errf(LOG_WARN, "no spare log segment", "%s", err->text);
+        log_errf(LOG_WARN, "could not prepare a spare Raft log segment", "%s",
+                 err->text);
     }
     return 0;
 }

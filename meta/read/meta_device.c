@@ -139,7 +139,7 @@ int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
     if (meta_read_step(db, s, &rc, err) == 1) {
         *expires_ms = column_u64(s, 2);
     } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such code");
+        rc = err_set(err, ERR_NOT_FOUND, "there is no such enrolment code");
     }
     meta_db_done(db, STMT_DEVICE_BY_CODE);
     meta_read_end(m, db);

@@ -77,7 +77,8 @@ int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
         list[i] = (struct meta_remote){.name = NULL};
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
-                     "there is no remote %s (godwit remote add)", name);
+                     "there is no remote %s; create it with godwit remote add",
+                     name);
     }
     meta_remotes_free(list, count);
     return rc;

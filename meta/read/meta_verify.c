@@ -530,10 +530,10 @@ static const struct {
      " ifnull((SELECT due FROM bucket WHERE id = c.bucket), 0) = 0"
      " AND NOT EXISTS (SELECT 1 FROM due d"
      "  WHERE d.bucket = -c.bucket AND c.number <= d.at)"},
-    {"object without a body:",
+    {"object without a data record (body):",
      NAMES "SELECT bucket, hex(key) AS key, body FROM names"
            " WHERE body NOT IN (SELECT id FROM body)"},
-    {"body with a wrong reference count:",
+    {"data record (body) with a wrong reference count:",
      NAMES "SELECT b.id AS body, b.refs AS counted, ifnull(v.n, 0) AS named"
            " FROM body b LEFT JOIN"
            " (SELECT body, count(*) AS n FROM names GROUP BY body) v"
@@ -557,11 +557,11 @@ static const struct {
      " JOIN body b ON b.id = p.body AND b.kind = 3"
      " WHERE p.offset <> ifnull((SELECT q.offset + q.size FROM part q"
      "  WHERE q.body = p.body AND q.number = p.number - 1), 0)"},
-    {"run with a wrong reference count:",
+    {"run of chunks with a wrong reference count:",
      NAMED " SELECT n.hi, n.lo, n.n AS named, r.refs AS counted FROM named n"
            " LEFT JOIN run r ON r.hi = n.hi AND r.lo = n.lo"
            " WHERE r.refs IS NOT n.n"},
-    {"run with a reference count but no references:",
+    {"run of chunks with a reference count but no references:",
      NAMED " SELECT r.hi, r.lo, r.refs AS counted FROM run r"
            " LEFT JOIN named n ON n.hi = r.hi AND n.lo = r.lo"
            " WHERE r.refs <> 0 AND n.n IS NULL"},
@@ -588,7 +588,7 @@ static const struct {
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"body that its shared chunk does not list, or lists wrongly:",
+    {"small object that its shared chunk does not list, or lists wrongly:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -599,11 +599,11 @@ static const struct {
     {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
-    {"garbage entry that does not match its run:",
+    {"garbage entry that does not match its run of chunks:",
      "SELECT g.id AS garbage FROM garbage g LEFT JOIN run r"
      " ON r.hi = run_hi(g.manifest) AND r.lo = run_lo(g.manifest)"
      " WHERE r.garbage IS NOT g.id OR r.refs <> 0"},
-    {"unreferenced run that is not marked as garbage:",
+    {"unreferenced run of chunks that is not marked as garbage:",
      "SELECT hi, lo, garbage FROM run WHERE refs = 0"
      " AND garbage NOT IN (SELECT id FROM garbage)"},
     {"server without a zone:",

@@ -60,8 +60,8 @@ static int enter(struct stopped *s, const struct server_options *o, bool make,
         if (id.server != 0 && memcmp(id.cluster, s->store->cluster_id,
                                      sizeof s->store->cluster_id) != 0) {
             rc = err_set(err, ERR_MISMATCH,
-                         "%s: its files cluster and identity belong to "
-                         "different clusters",
+                         "%s: its entries \"cluster\" and \"identity\" belong "
+                         "to different clusters",
                          data);
         }
         identity_free(&id);

@@ -267,7 +267,7 @@ int layout_add_policy(struct store *store, struct ec_policy policy,
     if (zones.realm != 0 && store->cluster == NULL) {
         return err_set(
             err, ERR_NOT_FOUND,
-            "a single server has no zones; they need --cluster and --zone");
+            "a single server has no zones; zones require --cluster and --zone");
     }
     if (object_store_knows(store->objects, policy, zones.realm)) {
         return 0;

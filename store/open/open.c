@@ -494,10 +494,10 @@ static int open_cluster(struct store *store, struct err *err)
         rc = store_write_cluster(store, err);
     } else if (rc == 0 && memcmp(store->cluster_id, cluster_id(store->cluster),
                                  sizeof store->cluster_id) != 0) {
-        rc = err_set(
-            err, ERR_MISMATCH,
-            "%s: its files cluster and identity belong to different clusters",
-            o->data);
+        rc = err_set(err, ERR_MISMATCH,
+                     "%s: its entries \"cluster\" and \"identity\" belong to "
+                     "different clusters",
+                     o->data);
     }
     if (rc == 0) {
         rc = check_partitions(store, err);
@@ -672,7 +672,8 @@ static int open_when_led(struct store *store, struct err *err)
     }
     cluster_learn_drives(store->cluster, &r);
     if (r.epoch == 0) {
-        rc = err_set(err, ERR_UNAVAILABLE, "there is no layout yet");
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
     } else {
         rc = map_list_decode(r.layout.data, r.layout.len, &maps, err);
     }

@@ -74,7 +74,7 @@ def test_a_replaced_disk_waits_until_its_drive_can_be_noted(three):
     until(lambda: three.members[0].cli("drive", "remove", str(failed),
                                        "--force").returncode == 0)
     os.makedirs(folder)
-    until(lambda: "for its drive to be registered" in owner.log(), owner.log)
+    until(lambda: "could not be registered as a drive" in owner.log(), owner.log)
     owner.stop()
     shutil.rmtree(noted)
     os.rename(noted + ".kept", noted)

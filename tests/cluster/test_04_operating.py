@@ -86,7 +86,7 @@ def test_draining_warns_of_what_the_cluster_will_not_bear(three):
     admin = three.members[0]
     said = admin.cli("node", "drain", "3")
     assert said.returncode == 0, said
-    assert "warning: without server 3 the layout" in said.stderr, said
+    assert "warning: without server 3, the data" in said.stderr, said
     assert "two servers keep the catalogue" in said.stderr, said
     assert admin.cli("node", "resume", "3").stderr == ""
     assert admin.cli("drive", "drain", "0").stderr == ""
@@ -269,8 +269,8 @@ def test_a_wildcard_needs_an_address_to_tell(three):
     for listen, more, text in (
             ("0.0.0.0", [], "--advertise ADDR:PORT"),
             ("[::]", [], "--advertise ADDR:PORT"),
-            ("0.0.0.0", ["--advertise", "0.0.0.0:1"], "a single machine"),
-            ("0.0.0.0", ["--advertise", "here"], "a single machine")):
+            ("0.0.0.0", ["--advertise", "0.0.0.0:1"], "a specific ADDR:PORT"),
+            ("0.0.0.0", ["--advertise", "here"], "a specific ADDR:PORT")):
         fourth.listen = f"{listen}:{fourth.cluster_port}"
         fourth.more = more
         fourth.may_end = True
@@ -360,7 +360,7 @@ def test_rebalance_waits_until_nothing_is_to_move(three):
         assert max(slots) - min(slots) <= 0.1 * sum(slots) / 4, slots
     at_rest(three)
     said = fourth.cli("cluster", "rebalance", "--no-wait")
-    assert said.returncode == 0 and "new plan" in said.stdout
+    assert said.returncode == 0 and "rebalancing has started" in said.stdout
     assert three.members[0].cli("cluster", "fly").returncode == 2
     all_there(three, count)
     for member in three.members[1:]:

@@ -41,7 +41,7 @@ def test_servers_write_one_chain_that_survives_the_leader():
         time.sleep(1)
         key = json.loads(audit(c.members[0], "level", "--json"))["key"]
         for member in c.members:  # each signs by the same key
-            assert "are whole" in audit(member, "verify", "--key", key)
+            assert "are intact" in audit(member, "verify", "--key", key)
         leader = c.leader()
         leader.kill9()
         others = [i for i in range(3) if c.members[i] is not leader]
@@ -61,7 +61,7 @@ def test_servers_write_one_chain_that_survives_the_leader():
                     ]) == 2
         leader.start()
         for member in c.members:
-            assert "are whole" in audit(member, "verify", "--key", key)
+            assert "are intact" in audit(member, "verify", "--key", key)
 
 
 def test_changes_of_the_cluster_have_who_made_them():

@@ -319,7 +319,7 @@ def test_operate_day_by_day(machines):
     op("godwit audit level all --keep 365d")
     op("godwit audit ls --since 24h")
     follow = m.daemon("OPERATE.md", "godwit audit ls --follow")
-    assert "whole" in op("godwit audit verify")
+    assert "intact" in op("godwit audit verify")
     op("godwit audit export")
     exported = os.path.join(m.folder, "backup",
                             os.listdir(os.path.join(m.folder, "backup"))[0])

@@ -347,7 +347,7 @@ def test_simulate_tells_what_years_of_failures_do():
     assert 0 < wide["loss_rate"] < small["loss_rate"] < 1
     assert 3.9 < wide["read_bytes"] / wide["rebuilt_bytes"] <= 4
     assert ask("--ec", "4+2") == wide != ask("--ec", "4+2", "--seed", "2")
-    assert "nines a year" in run_godwit("simulate").stdout
+    assert "nines per year" in run_godwit("simulate").stdout
     for flags, word in ((["--drive-afr", "x"], "drive-afr"), (["x"], "usage"),
                         (["--nodes", "9000"], "drives"), (["--ec", "4"], "4")):
         wrong = run_godwit("simulate", *flags)

@@ -164,7 +164,7 @@ def test_what_does_not_open_leaves_no_file(server, raw, tmp, key):
             ("right", other, b"not sealed to this identity"),
             ("changed", path, b"tag does not match"),
             ("cut", path, b"tag does not match"),
-            ("plain", path, b"not sealed: neither in Godwit's format")):
+            ("plain", path, b"not sealed: the data is neither in")):
         for command in (("cp", "--identity", identity, "s3://shut/" + name,
                          back),
                         ("cat", "--identity", identity, "s3://shut/" + name)):

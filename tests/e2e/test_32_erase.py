@@ -270,7 +270,7 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
         path.write_text(token)
         good = run_godwit("receipt", "verify", str(path))
         assert good.returncode == 0, good
-        assert ("Shared with a copy" in good.stdout) == (keys == 0)
+        assert ("a copy shares them" in good.stdout) == (keys == 0)
 
 
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(

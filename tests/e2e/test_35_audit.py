@@ -258,7 +258,7 @@ def test_an_export_is_whole_and_no_line_of_it_can_be_another(store, tmp_path):
     key = json.loads(store.cli("audit", "level", "--json").stdout)["key"]
     assert run_godwit("audit", "verify", str(path), "--key",
                       key).returncode == 0
-    assert b"are whole" in store.cli("audit", "verify").stdout
+    assert b"are intact" in store.cli("audit", "verify").stdout
     other = run_godwit("audit", "verify", str(path), "--key", "0" * 64)
     assert other.returncode == 1 and "not trusted" in other.stderr
     text = path.read_text(encoding="utf-8").splitlines(keepends=True)
@@ -296,7 +296,7 @@ def test_a_crash_loses_no_change_and_no_decision_of_a_second_ago(
     assert any(e["operation"] == "USER_PUT" for e in got)
     lines = export(s, tmp_path / "log")
     check_chain(lines)
-    assert b"are whole" in s.cli("audit", "verify").stdout
+    assert b"are intact" in s.cli("audit", "verify").stdout
     # A server that is stopped in order loses none.
     s3 = s.client()
     for i in range(20):

@@ -184,7 +184,7 @@ def test_a_password_stays_secret(make_server, tmp_path):
                     f"redis://127.0.0.1:{redis.reserve()}?stream=events")
         added = store.cli("event", "target", "add", "secret", "--url", url,
                           "--password-file", str(tmp_path / "password"))
-        assert added.stdout == b"buckets name it: arn:aws:sqs:::secret\n"
+        assert added.stdout == b"ARN for notification rules: arn:aws:sqs:::secret\n"
         flow.fails("'ann' '***'")
         assert flow.define(url + "&maxlen=9").status == 200  # it is kept
         assert b"password: the user in the URL needs one" in flow.define(

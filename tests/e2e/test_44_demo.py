@@ -21,5 +21,5 @@ def test_the_demonstration():
     for shown in ("votes", "150 versions of 150 objects",
                   "A third of its shards are gone; it reads, byte for byte",
                   "AccessDenied", "Keys destroyed: 1",
-                  "are whole", "All of it happened"):
+                  "are intact", "All of it happened"):
         assert shown in result.stdout, (shown, result.stdout)

@@ -533,7 +533,7 @@ def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
     page.press("Review")
     page.sees("This is not valid JSON")
     for text, why in ((json.dumps({"Statement": [{**old, "Effect": "Perhaps"}]}), "Effect"),
-                      (json.dumps({"Id": "x" * (30 << 10)}), "over 20480 bytes"),
+                      (json.dumps({"Id": "x" * (30 << 10)}), "20480 bytes"),
                       (json.dumps({"Id": "x" * (5 << 20)}), "too large")):
         type_document(page, text)
         page.press("Review")

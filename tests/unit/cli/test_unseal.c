@@ -118,8 +118,9 @@ static void what_is_not_sealed_is_refused(void **state)
     for (size_t len = 0; len < 40; len++) {
         err.text[0] = '\0';
         assert_int_equal(unseal_all(&b, 7, &out, &err), ERR_BAD_INPUT);
-        assert_string_equal(
-            err.text, "not sealed: neither in Godwit's format nor an age file");
+        assert_string_equal(err.text,
+                            "not sealed: the data is neither in Godwit's "
+                            "sealed format nor an age file");
         buf_char(&b, 'x');
     }
     assert_int_equal(out.len, 0);

@@ -576,7 +576,7 @@ static void what_fails_is_said_once_an_hour_and_louder_at_the_end(void **state)
                "it expires in 5 days", line, sizeof line);
     atomic_store(&back_ms, (uint64_t)0 - 30 * DAY_MS);
     atomic_store(&ahead_ms, 60000 + 3 * HOUR_MS);
-    await_line(1, "level=error", "certificate not renewed", "it ended 1 days",
+    await_line(1, "level=error", "certificate not renewed", "it expired 1 days",
                line, sizeof line);
     assert_int_equal(saved_until(b), first);
     /* As soon as the founder is there, it goes on by itself. */

@@ -85,7 +85,7 @@ static void open_refuses_every_flipped_bit_and_wipes(void **state)
                                    sizeof sealed, out, &err),
                          ERR_MISMATCH);
         assert_string_equal(
-            err.text, "sealed bytes: the authentication tag does not match");
+            err.text, "encrypted data: the authentication tag does not match");
         assert_memory_equal(out, zeros, sizeof out);
         sealed[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
@@ -229,7 +229,7 @@ static void segment_does_not_open_elsewhere(void **state)
                      ERR_MISMATCH);
     assert_string_equal(
         err.text,
-        "segment 0: sealed bytes: the authentication tag does not match");
+        "segment 0: encrypted data: the authentication tag does not match");
     assert_int_equal(aead_stream_open(other, 1, false, sealed, len, out, NULL),
                      ERR_MISMATCH);
     free(plain);

@@ -274,8 +274,9 @@ static void bad_recipients_are_refused(void **state)
     assert_int_equal(age_writer_new(many, COUNT(many), &w, NULL),
                      ERR_BAD_INPUT);
     assert_int_equal(age_writer_new(many, 1, &w, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text,
-                        "recipient 1: X25519 public key is of low order");
+    assert_string_equal(
+        err.text,
+        "recipient 1: the X25519 public key is invalid (a low-order point)");
     age_writer_free(NULL);
     age_reader_free(NULL);
 }
@@ -338,20 +339,20 @@ static void headers_that_cannot_be_are_named(void **state)
          "age header: no recipient"},
         {"age-encryption.org/v1\n-> X25519 " B43 "\nshort\n--- " B43
          "\n0123456789abcdef",
-         ERR_CORRUPT, "age header: a bad X25519 stanza"},
+         ERR_CORRUPT, "age header: invalid X25519 stanza"},
         {"age-encryption.org/v1\n-> X25519 "
          "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n" B43 "\n--- " B43
          "\n0123456789abcdef",
-         ERR_CORRUPT, "age header: a bad X25519 share"},
+         ERR_CORRUPT, "age header: invalid X25519 ephemeral share"},
         {"age-encryption.org/v1\n-> X25519  " B43 "\n" B43 "\n--- " B43
          "\n0123456789abcdef",
-         ERR_CORRUPT, "age header: a bad stanza"},
+         ERR_CORRUPT, "age header: invalid stanza"},
         {"age-encryption.org/v1\n-> other a\nbad body!\n--- " B43
          "\n0123456789abcdef",
-         ERR_CORRUPT, "age header: a bad stanza"},
+         ERR_CORRUPT, "age header: invalid stanza"},
         {"age-encryption.org/v1\n-> other a b\n" B43 B43 "\n--- " B43
          "\n0123456789abcdef",
-         ERR_CORRUPT, "age header: a bad stanza"},
+         ERR_CORRUPT, "age header: invalid stanza"},
         {"age-encryption.org/v1\n-> other a b\nQQ\n--- " B43
          "\n0123456789abcdef",
          ERR_DENIED, "age file: not sealed to this identity"},
@@ -374,7 +375,7 @@ static void headers_that_cannot_be_are_named(void **state)
     assert_int_equal(
         read_file(&own[0], longer.data, longer.len, 100, &out, &err),
         ERR_CORRUPT);
-    assert_string_equal(err.text, "age header: over 16384 bytes");
+    assert_string_equal(err.text, "age header: longer than 16384 bytes");
     buf_free(&longer);
     buf_free(&out);
 }

@@ -401,7 +401,8 @@ static void broken_framing_is_refused_with_its_reason(void **state)
         {"0\r\n" CRC ":1\r\n" CRC ":1\r\n", "appears twice"},
         {"0\r\n" CRC "\r\n", "form name:value"},
         {"0\r\n:1\r\n", "form name:value"},
-        {"0\r\nx-amz-trailer-signature:" SEED "\r\n", "not expected"},
+        {"0\r\nx-amz-trailer-signature:" SEED "\r\n",
+         "is unexpected, or is not"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -531,7 +532,8 @@ static void lines_and_trailers_have_bounds(void **state)
         assert_int_equal(aws_chunked_done(c), !more);
         aws_chunked_free(c);
     }
-    assert_string_equal(err.text, "aws-chunked: a line is over 1024 bytes");
+    assert_string_equal(err.text,
+                        "aws-chunked: a line is longer than 1024 bytes");
     buf_free(&names);
     buf_free(&b);
     buf_free(&out);

@@ -116,9 +116,9 @@ static void unwrap_refuses_changes_cuts_and_other_contexts(void **state)
     assert_int_equal(
         keyring_unwrap(f->keys, "bucket/kez", 10, w, WRAPPED, out, &err),
         ERR_MISMATCH);
-    assert_string_equal(
-        err.text,
-        "keyring: key 1: sealed bytes: the authentication tag does not match");
+    assert_string_equal(err.text,
+                        "keyring: key 1: encrypted data: the authentication "
+                        "tag does not match");
     for (size_t i = 4; i < WRAPPED; i++) {
         w[i] ^= 0x10;
         assert_int_equal(unwrap(f, w), ERR_MISMATCH);
@@ -191,7 +191,9 @@ static void newest_key_cannot_be_shredded(void **state)
 
     wrap(f, w);
     assert_int_equal(keyring_shred(f->keys, 1, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "keyring: key 1 is the newest; rotate first");
+    assert_string_equal(
+        err.text,
+        "keyring: key 1 is the newest and cannot be shredded; rotate first");
     assert_int_equal(unwrap(f, w), 0);
 }
 

@@ -247,7 +247,8 @@ static void x25519_refuses_public_keys_of_low_order(void **state)
         memset(out, 0xaa, sizeof out);
         memset(before, 0xaa, sizeof before);
         assert_int_equal(prim_x25519_shared(k, u, out, &err), ERR_BAD_INPUT);
-        assert_string_equal(err.text, "X25519 public key is of low order");
+        assert_string_equal(
+            err.text, "the X25519 public key is invalid (a low-order point)");
         assert_memory_equal(out, before, sizeof out);
     }
 }
@@ -371,7 +372,7 @@ static void opening_refuses_every_flipped_bit_and_wipes(void **state)
                              ERR_MISMATCH);
             assert_string_equal(
                 err.text,
-                "sealed bytes: the authentication tag does not match");
+                "encrypted data: the authentication tag does not match");
             assert_memory_equal(out, zeros, sizeof out);
             sealed[bit / 8] ^= (uint8_t)(1u << bit % 8);
         }

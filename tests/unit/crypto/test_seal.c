@@ -241,7 +241,7 @@ static void impossible_body_sizes_are_refused(void **state)
             seal_text_size(SEAL_SALT + SEAL_CHUNK_SEALED + n, &size, &err),
             ERR_CORRUPT);
     }
-    assert_string_equal(err.text, "sealed text: invalid length 65568");
+    assert_string_equal(err.text, "sealed data: invalid length 65568");
     assert_int_equal(seal_text_size(UINT64_MAX, &size, NULL), ERR_CORRUPT);
 }
 
@@ -376,7 +376,7 @@ static void chunks_moved_dropped_or_repeated_are_found(void **state)
     swap(body + unit, body + 2 * unit, unit);
     assert_shut(&b, text, len, &err);
     assert_string_equal(err.text,
-                        "sealed text: chunk 1: sealed bytes: the "
+                        "sealed data: chunk 1: encrypted data: the "
                         "authentication tag does not match");
     swap(body + unit, body + 2 * unit, unit);
     swap(body + 2 * unit, body + 3 * unit, unit); /* the last, too */
@@ -389,7 +389,7 @@ static void chunks_moved_dropped_or_repeated_are_found(void **state)
     b.len -= unit; /* the last one dropped */
     assert_shut(&b, text, len, &err);
     assert_string_equal(err.text,
-                        "sealed text: chunk 2: sealed bytes: the "
+                        "sealed data: chunk 2: encrypted data: the "
                         "authentication tag does not match");
     b.len += unit;
     memmove(body, body + unit, 3 * unit); /* the first dropped */
@@ -461,7 +461,7 @@ static void heads_that_cannot_be_are_named(void **state)
         int rc;
         const char *text;
     } cases[] = {
-        {0, 'X', ERR_CORRUPT, "envelope: not one"},
+        {0, 'X', ERR_CORRUPT, "envelope: the data is not a sealed object"},
         {4, 2, ERR_VERSION, "envelope: version 2"},
         {5, 0x82, ERR_UNSUPPORTED, "envelope: flags 0x82"},
         {6, 95, ERR_CORRUPT, "envelope: invalid header size of 95 bytes"},
@@ -592,7 +592,7 @@ static void ranges_open_by_themselves(void **state)
     }
     assert_int_equal(range_of(&root, &b, len, 1, 0, NULL, &err), ERR_RANGE);
     assert_string_equal(
-        err.text, "the range is outside the 196625 bytes of the sealed text");
+        err.text, "the range is outside the 196625 bytes of the sealed data");
     assert_int_equal(range_of(&root, &b, 0, len + 1, 0, NULL, NULL), ERR_RANGE);
     assert_int_equal(range_of(&root, &b, 5, UINT64_MAX, 0, NULL, NULL),
                      ERR_RANGE);
@@ -654,7 +654,7 @@ static void a_range_fed_too_much_is_refused(void **state)
         0);
     assert_int_equal(seal_reader_final(r, out, &made, &err), ERR_MISMATCH);
     assert_string_equal(err.text,
-                        "sealed text: extra bytes follow the last chunk");
+                        "sealed data: extra bytes follow the last chunk");
     assert_int_equal(seal_reader_update(r, "x", 1, out, &made, NULL),
                      ERR_MISMATCH);
     assert_int_equal(seal_reader_final(r, out, &made, NULL), ERR_MISMATCH);

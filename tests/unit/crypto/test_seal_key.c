@@ -56,10 +56,12 @@ static void an_identity_is_no_recipient_and_the_reverse(void **state)
     seal_recipient_format(&to, text);
     seal_identity_format(&own, secret);
     assert_int_equal(seal_recipient_parse(secret, &to, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "not a recipient (age1 and 58 characters)");
+    assert_string_equal(
+        err.text, "not a recipient (expected age1 followed by 58 characters)");
     assert_int_equal(seal_identity_parse(text, &own, &err), ERR_BAD_INPUT);
     assert_string_equal(err.text,
-                        "not an identity (AGE-SECRET-KEY-1 and 58 characters)");
+                        "not an identity (expected AGE-SECRET-KEY-1 followed "
+                        "by 58 characters)");
     assert_int_equal(seal_recipient_parse("", &to, NULL), ERR_BAD_INPUT);
 }
 
@@ -134,8 +136,9 @@ static void no_recipient_too_many_and_bad_points_are_refused(void **state)
     assert_int_equal(seal_segment_new(to, 9, AES, &s, NULL), ERR_BAD_INPUT);
     memset(&to[1], 0, sizeof to[1]);
     assert_int_equal(seal_segment_new(to, 2, AES, &s, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text,
-                        "recipient 2: X25519 public key is of low order");
+    assert_string_equal(
+        err.text,
+        "recipient 2: the X25519 public key is invalid (a low-order point)");
     assert_null(s);
     seal_segment_free(NULL);
 }

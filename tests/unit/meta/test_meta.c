@@ -583,7 +583,7 @@ static void a_log_that_lost_its_end_is_refused(void **state)
     assert_int_equal(pwrite(fd, "?", 1, 8 * RAFT_LOG_BLOCK + 50), 1);
     close(fd);
     assert_int_equal(open_error(dir, &err), ERR_CORRUPT);
-    assert_non_null(strstr(err.text, "has applied 8"));
+    assert_non_null(strstr(err.text, "has already applied record 8"));
     free(path);
     temp_dir_free(dir);
 }

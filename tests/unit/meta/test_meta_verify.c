@@ -133,9 +133,9 @@ static void broken_versions(struct meta_db *db)
     broken(db,
            "DELETE FROM body WHERE id = (SELECT body FROM history"
            " WHERE (flags & 2) = 0 LIMIT 1)",
-           "object without a body");
+           "object without a data record");
     broken(db, "DELETE FROM history WHERE (flags & 2) = 0",
-           "body with a wrong reference count");
+           "data record (body) with a wrong reference count");
 }
 
 static void every_broken_reference_is_reported(void **state)
@@ -156,10 +156,11 @@ static void every_broken_reference_is_reported(void **state)
            "upload without a bucket");
     broken(&db,
            "DELETE FROM body WHERE id = (SELECT body FROM version LIMIT 1)",
-           "object without a body");
+           "object without a data record");
     broken(&db, "UPDATE body SET refs = refs + 1",
-           "body with a wrong reference count");
-    broken(&db, "DELETE FROM version", "body with a wrong reference count");
+           "data record (body) with a wrong reference count");
+    broken(&db, "DELETE FROM version",
+           "data record (body) with a wrong reference count");
     broken(&db,
            "UPDATE part SET body = 1 WHERE body ="
            " (SELECT body FROM part LIMIT 1)",
@@ -175,17 +176,17 @@ static void every_broken_reference_is_reported(void **state)
            " (SELECT id FROM body WHERE kind = 3)",
            "part at a wrong offset");
     broken(&db, "UPDATE run SET refs = refs + 1 WHERE refs > 0",
-           "run with a wrong reference count");
+           "run of chunks with a wrong reference count");
     broken(&db, "DELETE FROM run WHERE refs > 0",
-           "run with a wrong reference count");
+           "run of chunks with a wrong reference count");
     broken(&db, "INSERT INTO run VALUES (1, 2, 3, 0)",
-           "run with a reference count but no references");
+           "run of chunks with a reference count but no references");
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
            "wrong count of changes that await replication");
     broken(&db, "DELETE FROM bundled",
-           "body that its shared chunk does not list");
+           "small object that its shared chunk does not list");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "body that its shared chunk does not list");
+           "small object that its shared chunk does not list");
     broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
            "deleted bytes recorded for a shared chunk that does not exist");
     broken(&db, "DELETE FROM run WHERE refs = 0", "does not match its run");

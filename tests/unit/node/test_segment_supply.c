@@ -100,7 +100,8 @@ static void below_the_reserve_puts_are_refused_with_the_reason(void **state)
     n = fill_up(0, &err);
     assert_true(n > 70 && n < 110);
     assert_non_null(strstr(err.text, "drive 3: "));
-    assert_non_null(strstr(err.text, "free is below the reserve of 10"));
+    assert_non_null(
+        strstr(err.text, "is free, which is below the reserve of 10"));
     assert_true(fake_disk_used(disk) <= 10 * MIB);
     assert_true(shard_wait_state(store, DRIVE_FULL, reason));
     assert_string_equal(reason, err.text);

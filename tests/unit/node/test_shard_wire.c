@@ -191,7 +191,7 @@ static void a_question_of_another_length_is_refused(void **state)
             free(exact);
         }
     }
-    assert_string_equal(err.text, "shard verify: head: 29 bytes, not 28");
+    assert_string_equal(err.text, "shard verify: header: 29 bytes, not 28");
 }
 
 static void a_verb_that_is_none_is_refused(void **state)
@@ -323,7 +323,7 @@ static void an_answer_of_stat_is_not_one_of_verify(void **state)
     assert_int_equal(
         shard_info_decode(SHARD_STAT, head, sizeof head, &back, &err),
         ERR_CORRUPT);
-    assert_string_equal(err.text, "shard stat: head: wrong checksum");
+    assert_string_equal(err.text, "shard stat: header: wrong checksum");
 }
 
 static void a_page_of_shards_comes_back(void **state)

@@ -435,7 +435,7 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
         {V12 ANY_GET ",\"Principal\":{\"AWS\":[]}}" END, "Invalid principal"},
         {V12 ANY_GET ",\"Principal\":{\"Foo\":\"*\"}}" END, "\"Foo\""},
         {V12 ANY_GET ",\"Principal\":\"*\",\"NotPrincipal\":\"*\"}" END,
-         "exclude"},
+         "cannot be combined with NotPrincipal"},
         {V12 ANY_GET ",\"NotAction\":\"*\",\"Principal\":\"*\"}" END,
          "NotAction"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Sid\":1}" END,

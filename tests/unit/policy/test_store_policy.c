@@ -65,25 +65,26 @@ static void what_is_wrong_is_named_by_its_path(void **state)
     is_refused("{}", "version: is missing");
     is_refused("{\"version\":2}", "version: only version 1 exists");
     is_refused("{\"version\":1,\"bucket\":\"b\"}",
-               "bucket: a string of 3 to 63 bytes");
+               "bucket: must be a string of 3 to 63 bytes");
     is_refused("{\"version\":1,\"bucket\":\"clinic\"}", "rules: is missing");
     is_refused("{\"version\":1,\"rules\":[]}",
-               "rules: an array of 1 to 100 rules");
+               "rules: must be an array of 1 to 100 rules");
     is_refused("{\"version\":1,\"rules\":[{}]}",
                "rules[0]: every rule needs a name");
     is_refused("{\"version\":1,\"rules\":[{\"name\":\"a\"},{\"name\":\"a\"}]}",
-               "rules[1]: rules[0] has the name a, too");
-    is_refused(
-        "{\"version\":1,\"subject\":\"Person\"}",
-        "subject: a metadata name of a-z 0-9 - _ . with at most 128 bytes");
+               "rules[1]: rules[0] already has the name a");
+    is_refused("{\"version\":1,\"subject\":\"Person\"}",
+               "subject: must be a metadata name of a-z 0-9 - _ . with at most "
+               "128 bytes");
     is_refused("{\"version\":1,\"redact\":{\"json\":[\"gps\",3]}}",
-               "redact.json[1]: a string of 1 to 128 bytes");
+               "redact.json[1]: must be a string of 1 to 128 bytes");
     a_rule_is_refused("\"colour\":1", "rules[1].colour: not known");
     a_rule_is_refused("\"retention\":3",
                       "rules[1].retention: an object was expected");
-    a_rule_is_refused("\"retention\":{\"minimum\":\"7\"}",
-                      "rules[1].retention.minimum: a time, such as \"12h\", "
-                      "\"30d\" or \"7y\", up to 100 years");
+    a_rule_is_refused(
+        "\"retention\":{\"minimum\":\"7\"}",
+        "rules[1].retention.minimum: must be a duration, such as \"12h\", "
+        "\"30d\" or \"7y\", up to 100 years");
     a_rule_is_refused("\"retention\":{\"mode\":\"strict\"}",
                       "rules[1].retention.mode: one of: governance, "
                       "compliance");
@@ -94,9 +95,9 @@ static void what_is_wrong_is_named_by_its_path(void **state)
         "rules[1].retention: the maximum is shorter than the minimum");
     a_rule_is_refused("\"privacy\":{\"key\":\"k\"}",
                       "rules[1].privacy: a key requires sealing \"cluster\"");
-    a_rule_is_refused("\"privacy\":{\"recipients\":[\"" RECIPIENT
-                      "\",\"age1x\"]}",
-                      "rules[1].privacy.recipients[1]: a public key, age1...");
+    a_rule_is_refused(
+        "\"privacy\":{\"recipients\":[\"" RECIPIENT "\",\"age1x\"]}",
+        "rules[1].privacy.recipients[1]: must be a public key, age1...");
 }
 
 static void the_most_is_told_that_any_rule_wants(void **state)
@@ -365,7 +366,7 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
     store_policy_free(p);
     store_policy_free(free_one);
     is_refused(RESIDENCY("\"parity\":[\"a\"]"),
-               "residency.parity: must name the same zones as data");
+               "residency.parity: must name the same zones as residency.data");
     is_refused(RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
                "residency.keys: catalogue, keys and repair have no zone in "
                "common, but every server must be in all of them");

@@ -182,7 +182,7 @@ static void keys_of_the_operator_are_his_to_change(void **state)
     w->options.master_key = w->own; /* a file that is named is his */
     assert_int_equal(start(w), 0);
     assert_int_equal(root_change(&w->g, &err), ERR_PRECONDITION);
-    assert_non_null(strstr(err.text, "put the new key before it"));
+    assert_non_null(strstr(err.text, "put the new key on a line above"));
     write_keys(w, w->own, 9, NULL);
     assert_int_equal(root_change(&w->g, &err), ERR_PRECONDITION);
     assert_non_null(strstr(err.text, "the current key on the second"));
