@@ -169,6 +169,7 @@ struct s3_put {
     size_t header_count;
     const char *if_match;      /* or NULL */
     const char *if_none_match; /* or NULL; "*" */
+    const char *version; /* or NULL; the id that MinIO gives to a replica */
     struct s3_body body;
 };
 
@@ -265,8 +266,9 @@ struct s3_client_upload {
     const char *id;
     bool no_clobber;       /* fail if the object exists */
     const char *crc64nvme; /* expected checksum in base64, or NULL */
-    /* An extra header for CompleteMultipartUpload, or NULL. */
-    const struct http_header *header;
+    /* Further headers for CompleteMultipartUpload. */
+    const struct http_header *headers;
+    size_t header_count;
 };
 
 /* Starts a multipart upload, ignoring the conditions and body of @p. The caller
@@ -300,6 +302,11 @@ int s3_client_ask(struct s3_client *c, const char *method, const char *path,
 /* The same for a POST to an object, with the headers and body of @p. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
+/* The same with any method and without a body. The key of @p may be NULL. After
+ * a success the caller frees @out. */
+int s3_client_call(struct s3_client *c, const char *method,
+                   const struct s3_put *p, const char *const *pairs,
+                   struct http_response *out, struct err *err);
 /* Fetches the bucket's subresource @sub, and sets *@out to a copy of the
  * response header @name, or of "". The caller frees it. */
 int s3_client_get_header(struct s3_client *c, const char *bucket,

@@ -620,8 +620,8 @@ int s3_client_complete_upload(struct s3_client *c,
     if (u->crc64nvme != NULL) {
         s3_call_header(&k, "x-amz-checksum-crc64nvme", u->crc64nvme);
     }
-    if (u->header != NULL) {
-        s3_call_header(&k, u->header->name, u->header->value);
+    for (size_t i = 0; i < u->header_count; i++) {
+        s3_call_header(&k, u->headers[i].name, u->headers[i].value);
     }
     rc = s3_call_plain(c, &k, err);
     buf_free(&doc);

@@ -53,6 +53,9 @@ int s3_client_delete_bucket(struct s3_client *c, const char *bucket,
 
 void s3_call_about(struct s3_call *k, const struct s3_put *p)
 {
+    if (p->version != NULL) {
+        s3_query(k, "versionId", p->version);
+    }
     if (p->content_type != NULL) {
         s3_call_header(k, "content-type", p->content_type);
     }
@@ -575,6 +578,19 @@ int s3_client_post(struct s3_client *c, const struct s3_put *p,
 
     s3_call_about(&k, p);
     return ask_path(c, &k, pairs, out, err);
+}
+
+int s3_client_call(struct s3_client *c, const char *method,
+                   const struct s3_put *p, const char *const *pairs,
+                   struct http_response *out, struct err *err)
+{
+    struct s3_call k = {.method = method, .bucket = p->bucket, .key = p->key};
+
+    s3_call_about(&k, p);
+    for (; pairs != NULL && pairs[0] != NULL; pairs += 2) {
+        s3_query(&k, pairs[0], pairs[1]);
+    }
+    return s3_call(c, &k, out, err);
 }
 
 int s3_client_get_header(struct s3_client *c, const char *bucket,

@@ -78,6 +78,9 @@ uint32_t format_of_options(const struct command *c)
         command_is_away(c->content.p, c->content.len)) {
         format = META_FORMAT_AWAY;
     }
+    if (c->replica.name != 0) {
+        format = META_FORMAT_IDS;
+    }
     return format;
 }
 

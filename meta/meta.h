@@ -211,8 +211,11 @@ struct meta_object {
     uint8_t *inline_bytes; /* NULL unless stored in the row and requested */
     uint8_t *manifest;     /* NULL when inline, empty or multipart */
     size_t manifest_len;
-    /* META_VERSION_NULL or a number; 0 in a bucket that was never versioned. */
+    /* Its name (version_name.h); 0 in a bucket that was never versioned. */
     uint64_t version;
+    uint64_t number;                  /* or META_VERSION_NULL */
+    char id[META_VERSION_ID_MAX + 1]; /* "" unless the name is a hash */
+    bool is_moved;                    /* a replica that was moved in */
     bool is_marker;  /* a delete marker has only a version and a time */
     bool is_replica; /* replicated from elsewhere (command_link.h) */
     bool hold;
@@ -228,7 +231,7 @@ int meta_object_get(struct meta *m, const char *bucket, const char *key,
                     bool with_content, struct meta_object *out,
                     struct err *err);
 /* Like meta_object_get, but for the version @which (META_VERSION_* or a
- * number). It also returns delete markers, even for META_VERSION_CURRENT if a
+ * name). It also returns delete markers, even for META_VERSION_CURRENT if a
  * marker hides the key. Returns ERR_NO_VERSION if the version does not
  * exist. */
 int meta_version_get(struct meta *m, const char *bucket, const char *key,
@@ -307,7 +310,8 @@ struct meta_list_entry {
     size_t tags_len;
     uint8_t upload[META_UPLOAD_ID]; /* only in a listing of uploads */
     /* Only in a listing of versions: */
-    uint64_t version; /* META_VERSION_NULL or a number */
+    uint64_t version; /* its name (version_name.h) */
+    char *id;         /* NULL unless the name is a hash */
     /* Higher than for all earlier versions in its partition, unless it is a
      * replica that arrived after a newer version of its key. */
     uint64_t order;

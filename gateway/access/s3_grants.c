@@ -328,7 +328,7 @@ void s3_get_object_acl(struct request *r)
     if (s3_version_param(r, &which) && s3_version_get(r, which, false, &o)) {
         list_of(r, &o, &acl);
         show(r, &acl);
-        s3_version_reply(r, o.version);
+        s3_version_reply_read(r, &o);
         acl_free(&acl);
         meta_object_free(&o);
     }
@@ -492,7 +492,7 @@ static int try_object_acl(struct request *r, uint64_t which)
     }
     if (rc == 0) {
         reply(r, 200);
-        s3_version_reply(r, o.version);
+        s3_version_reply_read(r, &o);
     } else if (rc != ERR_PRECONDITION) {
         reply_err(r, rc, &err);
     }

@@ -16,6 +16,8 @@
 #include "store/documents/s3_xml.h"
 #include "store/store.h"
 
+#define VERSION_HEADER "x-amz-version-id"
+
 /* ---- version ids ---- */
 
 bool s3_version_param(struct request *r, uint64_t *which)
@@ -29,18 +31,50 @@ bool s3_version_param(struct request *r, uint64_t *which)
     return true;
 }
 
-void s3_version_header(struct request *r, const char *name, uint64_t version)
+void s3_version_header(struct request *r, const char *name,
+                       const struct meta_object *o)
 {
     char text[VERSION_ID_TEXT];
 
-    if (version != 0) {
-        reply_header(r, name, "%s", version_id_text(version, text));
+    if (o->version != 0) {
+        reply_header(r, name, "%s", version_id_shown(o->version, o->id, text));
     }
+}
+
+void s3_version_reply_read(struct request *r, const struct meta_object *o)
+{
+    s3_version_header(r, VERSION_HEADER, o);
+}
+
+/* A command's answer has only the hash of another store's id. The request
+ * usually has its text; if not, the version's row has. */
+static void reply_hashed(struct request *r, uint64_t name)
+{
+    const char *asked = request_param(r, "versionId");
+    struct meta_object o = {.version = name};
+
+    if (asked != NULL && version_name_of(asked, strlen(asked)) == name) {
+        reply_header(r, VERSION_HEADER, "%s", asked);
+        return;
+    }
+    if (!request_on_loop(r)) {
+        meta_version_get(r->store->meta, r->bucket, r->key, name, false, &o,
+                         NULL);
+    }
+    s3_version_reply_read(r, &o);
+    meta_object_free(&o);
 }
 
 void s3_version_reply(struct request *r, uint64_t version)
 {
-    s3_version_header(r, "x-amz-version-id", version);
+    char text[VERSION_ID_TEXT];
+
+    version &= ~META_VERSION_MARKER;
+    if (version_name_is_hashed(version)) {
+        reply_hashed(r, version);
+    } else if (version != 0) {
+        reply_header(r, VERSION_HEADER, "%s", version_id_text(version, text));
+    }
 }
 
 void s3_version_reply_made(struct request *r, uint64_t version)
@@ -63,7 +97,8 @@ static void reply_marker(struct request *r, uint64_t which,
 {
     char date[TEXT_TIME_MAX];
 
-    s3_version_reply_deleted(r, o->version | META_VERSION_MARKER);
+    reply_header(r, "x-amz-delete-marker", "true");
+    s3_version_reply_read(r, o);
     if (which == META_VERSION_CURRENT) {
         reply_error(r, S3_NoSuchKey, NULL);
         return;

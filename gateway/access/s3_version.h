@@ -21,9 +21,12 @@ struct request;
 /* That of ?versionId=. False: a reply was made. */
 bool s3_version_param(struct request *r, uint64_t *which);
 
-/* The header @name, unless @version is 0. */
-void s3_version_header(struct request *r, const char *name, uint64_t version);
+/* Sets the header @name to the id of @o, if its bucket has versions. */
+void s3_version_header(struct request *r, const char *name,
+                       const struct meta_object *o);
 /* x-amz-version-id of what was read. */
+void s3_version_reply_read(struct request *r, const struct meta_object *o);
+/* x-amz-version-id of the version of @r's key that a command has changed. */
 void s3_version_reply(struct request *r, uint64_t version);
 /* x-amz-version-id of what was written; none for the null version. */
 void s3_version_reply_made(struct request *r, uint64_t version);

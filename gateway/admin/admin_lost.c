@@ -55,7 +55,8 @@ static void put_lost(struct lost *l, const struct meta_list_entry *e,
     buf_str(b, l->any ? ",{" : "{");
     l->any = true;
     put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_text(e->version, version), false);
+    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
+                    false);
     put_json_u64(b, "bytes", e->size_bytes, false);
     put_json_u64(b, "modified_ms", e->modified_ms, false);
     put_json_bool(b, "silent", silent, false);
@@ -106,7 +107,8 @@ static void put_next(struct lost *l, const struct meta_list_entry *e)
     }
     buf_char(b, '{');
     put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_text(e->version, version), true);
+    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
+                    true);
     buf_str(b, "}}\n");
 }
 

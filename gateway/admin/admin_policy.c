@@ -88,7 +88,8 @@ static void version_json(struct buf *b, const struct policy_seen *seen,
     }
     buf_char(b, '{');
     put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_text(e->version, version), false);
+    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
+                    false);
     put_json_bool(b, "latest", e->is_latest, false);
     put_json_bool(b, "marker", e->is_marker, false);
     put_json_u64(b, "modified_ms", e->modified_ms, false);

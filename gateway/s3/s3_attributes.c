@@ -190,7 +190,7 @@ static void show(struct request *r, const struct meta_object *o,
     b = reply_xml(r, 200, root);
     reply_header(r, "Last-Modified", "%s",
                  text_http_date(o->modified_ms, date));
-    s3_version_reply(r, o->version);
+    s3_version_reply_read(r, o);
     if ((wanted & SHOW_ETAG) != 0) {
         xml_text(b, "ETag", o->etag); /* without quotes, here alone */
     }

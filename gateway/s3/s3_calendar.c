@@ -87,7 +87,8 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     end = end_of(c, seen, &by);
     buf_str(b, c->shown++ > 0 ? ",\n{" : "\n{");
     put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_text(e->version, version), false);
+    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
+                    false);
     put_json_bool(b, "latest", e->is_latest, false);
     put_json_u64(b, "modified_ms", e->modified_ms, false);
     put_json_u64(b, "bytes", e->size_bytes, false);

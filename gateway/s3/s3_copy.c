@@ -384,7 +384,7 @@ static void reply_copied(struct object_copy *c, const char *etag,
     struct buf *b = reply_xml(r, 200, "CopyObjectResult");
 
     s3_version_reply_made(r, r->proposal.version);
-    s3_version_header(r, SOURCE_VERSION, c->source.object.version);
+    s3_version_header(r, SOURCE_VERSION, &c->source.object);
     if (c->sse != NULL) {
         s3_sse_reply(r, c->sse);
     }
@@ -611,7 +611,7 @@ static void reply_part_copied(const struct part_copy *c)
     struct request *r = c->request;
     struct buf *b = reply_xml(r, 200, "CopyPartResult");
 
-    s3_version_header(r, SOURCE_VERSION, c->source.object.version);
+    s3_version_header(r, SOURCE_VERSION, &c->source.object);
     if (c->sse != NULL) {
         s3_sse_reply(r, c->sse);
     }

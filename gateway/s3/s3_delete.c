@@ -230,7 +230,8 @@ static void show_outcome(struct buf *b, const char *key, const char *version,
     }
     if (o.marker != 0) {
         xml_bool(b, "DeleteMarker", true);
-        xml_text(b, "DeleteMarkerVersionId", version_id_text(o.marker, text));
+        xml_text(b, "DeleteMarkerVersionId",
+                 version_id_shown(o.marker, version, text));
     }
     if (o.error != S3_OK) {
         xml_text(b, "Code", s3_error_code(o.error));

@@ -116,7 +116,7 @@ static void reply_validators(struct request *r, const struct meta_object *o)
 
     reply_header(r, "ETag", "\"%s\"", o->etag);
     reply_header_text(r, "Last-Modified", text_http_date(o->modified_ms, date));
-    s3_version_reply(r, o->version);
+    s3_version_reply_read(r, o);
 }
 
 static void reply_object_headers(struct request *r, const struct get *g,

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
@@ -64,6 +65,23 @@ static bool judge_remote(struct request *r, const struct s3_replication *rules)
     return rc == 0;
 }
 
+/* Returns false if an error reply was sent. */
+static bool share_names(struct request *r, const struct meta_bucket *bucket)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_VERSIONING];
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (c->len > 0 && c->value[0] == META_VERSIONING_ENABLED) {
+        rc = meta_share_names(r->store->meta, bucket->name,
+                              replica_site(r->store->cluster_id, bucket), &err);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    }
+    return rc == 0;
+}
+
 bool s3_link_fits(struct request *r, struct buf *value)
 {
     struct s3_replication rules, before;
@@ -79,7 +97,7 @@ bool s3_link_fits(struct request *r, struct buf *value)
         return false;
     }
     good = s3_replication_read(value->data, value->len, &rules) &&
-           judge_remote(r, &rules);
+           judge_remote(r, &rules) && share_names(r, &bucket);
     if (good && s3_replication_read(c->value, c->len, &before)) {
         if (strcmp(before.remote, rules.remote) == 0 &&
             strcmp(before.bucket, rules.bucket) == 0) {

@@ -382,7 +382,7 @@ static void show_version(const struct listing *l, struct buf *b,
 
     xml_open(b, element);
     name_text(l, b, "Key", e->name);
-    xml_text(b, "VersionId", version_id_text(e->version, text));
+    xml_text(b, "VersionId", version_id_shown(e->version, e->id, text));
     xml_bool(b, "IsLatest", e->is_latest);
     xml_time(b, "LastModified", e->modified_ms);
     if (!e->is_marker) {
@@ -414,7 +414,7 @@ static void show_versions_head(const struct listing *l, struct buf *b,
     }
     if (last != NULL && !last->is_prefix) {
         xml_text(b, "NextVersionIdMarker",
-                 version_id_text(last->version, text));
+                 version_id_shown(last->version, last->id, text));
     }
     xml_u64(b, "MaxKeys", l->max);
     optional_name(l, b, "Delimiter", l->query.delimiter);

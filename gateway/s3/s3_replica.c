@@ -24,6 +24,7 @@ bool s3_replica_asked(const struct request *r)
 static bool take_name(struct request *r, struct command_replica *out)
 {
     const char *text = request_header(r, REPLICA_HEADER);
+    const char *id = request_header(r, REPLICA_ID_HEADER);
     struct meta_bucket bucket = {0};
     struct err err = {{0}};
     int rc;
@@ -32,6 +33,15 @@ static bool take_name(struct request *r, struct command_replica *out)
         reply_error(r, S3_InvalidArgument,
                     REPLICA_HEADER ": must be SITE/NUMBER/MILLISECONDS");
         return false;
+    }
+    if (id != NULL && meta_format(r->store->meta) >= META_FORMAT_IDS &&
+        !replica_keep_id(id, out)) {
+        reply_error(r, S3_InvalidArgument,
+                    REPLICA_ID_HEADER ": is not a valid version id");
+        return false;
+    }
+    if (out->site == REPLICA_SITE_FOREIGN && out->name != 0) {
+        out->origin = out->name;
     }
     rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
     if (rc != 0) {
@@ -103,7 +113,15 @@ static void ask(struct request *r, struct command_more *more)
     bool known = false;
     int rc = meta_replica_known(r->store->meta, r->bucket, r->key,
                                 &more->replica, &known, &err);
+    struct meta_object o = {0};
 
+    /* It may have come by another route, such as a move. */
+    if (rc == 0 && !known && more->replica.name >= META_VERSION_SHARED) {
+        known = meta_version_get(r->store->meta, r->bucket, r->key,
+                                 more->replica.name, false, &o, NULL) == 0 &&
+                o.modified_ms == more->replica.modified_ms;
+        meta_object_free(&o);
+    }
     reply_known(r, rc, known, &err);
 }
 

@@ -87,7 +87,7 @@ static void show_tags(struct request *r, const struct meta_object *o)
         goto out;
     }
     b = reply_xml(r, 200, "Tagging");
-    s3_version_reply(r, o->version);
+    s3_version_reply_read(r, o);
     xml_open(b, "TagSet");
     for (size_t i = 0; i < tags.count; i++) {
         xml_open(b, "Tag");

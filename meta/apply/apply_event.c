@@ -101,7 +101,8 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
                       .version = version & ~META_VERSION_MARKER,
                       .bucket = s->bucket_name,
                       .key = *key,
-                      .etag = *etag};
+                      .etag = *etag,
+                      .id = s->version_id};
     struct command_bytes who[4] = {{0}};
     struct event_rules rules;
     sqlite3_stmt *q;

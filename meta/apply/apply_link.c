@@ -157,6 +157,9 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
         return rc == 0 ? add_row(s, bucket, key, version, what, size_bytes)
                        : rc;
     }
+    if ((what & META_OWED_WALK) != 0 && (r.what & META_OWED_NEW) != 0) {
+        what &= ~(uint64_t)META_OWED_OLDER; /* it is queued in its turn */
+    }
     q = meta_db_stmt(s->db, STMT_OWED_SET);
     bind_row(q, bucket, key, version);
     bind_u64(q, 4, version_number(s, s->owed++));
@@ -183,8 +186,7 @@ int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
         (is_ordered(s) && is_lifecycle(s))) {
         return 0;
     }
-    return owe(s, bucket, key, version & ~META_VERSION_MARKER, what,
-               size_bytes);
+    return owe(s, bucket, key, version, what, size_bytes);
 }
 
 static uint64_t what_of_removal(const struct step *s,
@@ -193,16 +195,20 @@ static uint64_t what_of_removal(const struct step *s,
     bool erased = s->c->type == COMMAND_ERASE_SOME ||
                   s->c->type == COMMAND_ERASE_SHARE ||
                   s->c->replica.how == REPLICA_ERASE;
+    bool brought = v->name != version_number_of(v) &&
+                   v->name != version_name_shared(s->bucket_shared, v->seq);
 
     return (v->modified_ms & REPLICA_TIME_MAX) << META_OWED_TIME_SHIFT |
-           (erased ? META_OWED_ERASED : 0) |
+           (erased ? META_OWED_ERASED : 0) | (brought ? META_OWED_BROUGHT : 0) |
+           (v->name >= META_VERSION_SHARED ? META_OWED_SHARED : 0) |
            ((v->flags & VERSION_IS_REPLICA) != 0 ? META_OWED_REPLICA : 0);
 }
 
 int link_note_removed(struct step *s, uint64_t bucket,
-                      const struct command_bytes *key, uint64_t version,
+                      const struct command_bytes *key,
                       const struct version_row *v)
 {
+    uint64_t version = version_number_of(v);
     struct owed_row r;
     int rc;
 
@@ -436,23 +442,27 @@ int apply_owed_told(struct step *s)
     return step_run(s, STMT_OWED_SET, q);
 }
 
-/* One version that the walk has met. What was replaced meanwhile is owed by
- * itself, or was; to send it now would make it the newest there. */
+/* One version that the walk has met. Unless it is current, it may go only to a
+ * store that orders versions by their times: in others it would become the
+ * newest. */
 static int owe_walked(struct step *s, uint64_t bucket,
                       const struct command_item *item)
 {
     struct version_row v;
-    uint64_t name;
-    int rc = step_version(s, bucket, &item->key, &v);
+    bool older;
+    int rc = version_find(s, bucket, &item->key, item->version, &v);
 
-    if (rc != 0 || !v.there) {
+    if (rc != 0 || !v.there || v.name != item->version) {
         return rc;
     }
-    name = (v.flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL : v.seq;
-    return name == item->version
-               ? owe(s, bucket, &item->key, name,
-                     META_OWED_NEW | META_OWED_WALK, v.size_bytes)
-               : 0;
+    older = v.in_history;
+    if ((older && s->c->type != COMMAND_OWED_HISTORY) ||
+        (v.flags & VERSION_IS_EXPIRY) != 0) {
+        return 0;
+    }
+    return owe(s, bucket, &item->key, version_number_of(&v),
+               META_OWED_NEW | META_OWED_WALK | (older ? META_OWED_OLDER : 0),
+               v.size_bytes);
 }
 
 int apply_owed_walk(struct step *s)

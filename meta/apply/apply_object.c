@@ -227,9 +227,7 @@ int apply_objects_delete(struct step *s)
         }
         s->status = 0;
     }
-    s->version = (s->bucket_flags & BUCKET_VERSIONED) != 0
-                     ? version_number(s, 0)
-                     : META_VERSION_NULL;
+    s->version = replica_own_name(s, 0);
     return rc;
 }
 

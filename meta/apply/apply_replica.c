@@ -79,8 +79,7 @@ static int read_of(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, const struct version_row *v,
                    struct replica_row *r)
 {
-    uint64_t name =
-        (v->flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL : v->seq;
+    uint64_t name = version_number_of(v);
     sqlite3_stmt *q;
 
     *r = (struct replica_row){.key = command_replica_key(key->p, key->len),
@@ -104,6 +103,109 @@ static int write_row(struct step *s, uint64_t bucket,
     bind_u64(q, 8, r->hold_stamp);
     bind_u64(q, 9, r->removed_ms);
     return step_run(s, STMT_REPLICA_PUT, q);
+}
+
+/* ---- the name of a new version ---- */
+
+static int share(struct step *s, uint64_t bucket)
+{
+    sqlite3_stmt *q;
+    int rc;
+
+    if (s->bucket_shared != 0) {
+        return 0;
+    }
+    s->bucket_shared = s->c->replica.here;
+    s->a->bucket.len = 0; /* the cached row is out of date */
+    q = meta_db_stmt(s->db, STMT_BUCKET_SHARE);
+    bind_u64(q, 1, bucket);
+    bind_u64(q, 2, s->bucket_shared);
+    rc = step_run(s, STMT_BUCKET_SHARE, q);
+    /* An older program would lose the name of a version that it moves. */
+    return rc == 0 ? meta_db_require_format(s->db, META_FORMAT_NAMES, s->err)
+                   : rc;
+}
+
+int apply_bucket_share(struct step *s)
+{
+    uint64_t bucket;
+    int rc = step_bucket(s, &s->c->bucket, &bucket);
+
+    return rc == 0 && s->status == 0 ? share(s, bucket) : rc;
+}
+
+uint64_t replica_own_name(const struct step *s, uint32_t i)
+{
+    if ((s->bucket_flags & BUCKET_VERSIONED) == 0) {
+        return META_VERSION_NULL;
+    }
+    return s->bucket_shared != 0
+               ? version_name_shared(s->bucket_shared, version_number(s, i))
+               : version_number(s, i);
+}
+
+bool replica_is_foreign(const struct step *s)
+{
+    return s->c->replica.site == REPLICA_SITE_FOREIGN &&
+           s->c->replica.name != 0;
+}
+
+/* Returns true if @v, which has the replica's name, makes the replica needless:
+ * it is the same version by another route, or a later null version. Only
+ * numbers and "null" can be the ids of two different versions. */
+static bool stands_for_replica(const struct step *s,
+                               const struct version_row *v)
+{
+    const struct command_replica *c = &s->c->replica;
+    bool unique = c->name >= META_VERSION_SHARED;
+
+    if (!replica_is_foreign(s)) {
+        return unique && v->modified_ms == c->modified_ms;
+    }
+    return unique || v->modified_ms == c->modified_ms ||
+           (c->name == META_VERSION_NULL && v->modified_ms > c->modified_ms);
+}
+
+/* Names the replica at s->place.number. */
+static int name_replica(struct step *s, uint64_t bucket)
+{
+    const struct command_replica *c = &s->c->replica;
+    uint64_t site = c->name != 0 ? c->here : s->bucket_shared;
+    struct version_row v;
+    int rc;
+
+    s->place.name = site != 0 ? version_name_shared(site, s->place.number)
+                              : s->place.number;
+    if (c->name == 0) {
+        return 0;
+    }
+    rc = version_find(s, bucket, &s->c->key, c->name, &v);
+    if (rc == 0 && v.there && stands_for_replica(s, &v)) {
+        s->status = ERR_EXISTS;
+    } else if (!v.there ||
+               (replica_is_foreign(s) && c->name == META_VERSION_NULL)) {
+        s->place.name = c->name;
+    }
+    return rc;
+}
+
+uint64_t replica_flags(const struct step *s)
+{
+    return (s->place.name == META_VERSION_NULL ? VERSION_IS_NULL : 0) |
+           (s->c->replica.site != 0 ? VERSION_IS_REPLICA : 0) |
+           (s->c->replica.moved ? VERSION_IS_MOVED : 0);
+}
+
+void replica_bind_name(struct step *s, sqlite3_stmt *q, int at)
+{
+    const struct command_replica *c = &s->c->replica;
+    uint64_t name = s->place.name;
+
+    s->version_id = (struct command_bytes){
+        (const uint8_t *)c->id, version_name_is_hashed(name) ? c->id_len : 0};
+    bind_u64(q, at,
+             name == META_VERSION_NULL || name == s->place.number ? 0 : name);
+    bind_text(q, at + 1, s->version_id.p, s->version_id.len);
 }
 
 /* ---- the place of a new version ---- */
@@ -151,7 +253,8 @@ static int is_newer(struct step *s, uint64_t bucket,
     }
     rc = read_of(s, bucket, &s->c->key, v, &r);
     site = r.site != 0 ? r.site : c->here;
-    *newer = site != c->site ? site > c->site : r.origin > c->origin;
+    *newer = site != c->site ? site > c->site
+                             : r.origin > c->origin && !replica_is_foreign(s);
     return rc;
 }
 
@@ -200,6 +303,16 @@ static int place_late(struct step *s, uint64_t bucket, struct version_row *v,
     }
 }
 
+static bool bucket_takes_replica(const struct step *s)
+{
+    bool null = s->c->replica.name == META_VERSION_NULL &&
+                s->c->type != COMMAND_OBJECT_DELETE;
+
+    return (s->bucket_flags & BUCKET_VERSIONED) != 0 ||
+           (replica_is_foreign(s) &&
+            (null || (s->bucket_flags & BUCKET_SUSPENDED) != 0));
+}
+
 /* @v is the newest version of the key. */
 static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
 {
@@ -209,7 +322,7 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
     bool newer;
     int rc = read_named(s, bucket, &r);
 
-    if ((s->bucket_flags & BUCKET_VERSIONED) == 0) {
+    if (!bucket_takes_replica(s)) {
         s->status = ERR_BUCKET_STATE;
     } else if (r.there || c->site == c->here) {
         s->status = ERR_EXISTS;
@@ -223,7 +336,10 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
         high = v->seq;
         rc = read_older(s, bucket, &s->c->key, high, v);
     }
-    return rc == 0 && s->place.late ? place_late(s, bucket, v, high) : rc;
+    if (rc == 0 && s->place.late) {
+        rc = place_late(s, bucket, v, high);
+    }
+    return rc == 0 && s->status == 0 ? name_replica(s, bucket) : rc;
 }
 
 int replica_place(struct step *s, uint64_t bucket,
@@ -234,9 +350,11 @@ int replica_place(struct step *s, uint64_t bucket,
     int rc = 0;
 
     s->place.number = version_number(s, i);
+    s->place.name = replica_own_name(s, i);
     s->place.modified_ms = s->c->time_ms;
     s->place.late = false;
     if (s->c->replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
+        s->bucket_shared == 0 &&
         !(old->there && (old->flags & VERSION_IS_REPLICA) != 0)) {
         return 0;
     }
@@ -253,16 +371,25 @@ int replica_place(struct step *s, uint64_t bucket,
     return rc;
 }
 
-int replica_note_made(struct step *s, uint64_t bucket)
+int replica_note_made(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t size_bytes)
 {
-    struct replica_row r;
+    bool null = s->place.name == META_VERSION_NULL;
+    uint64_t number = null ? META_VERSION_NULL : s->place.number;
+    int rc = 0;
 
-    if (s->c->replica.site == 0) {
-        return 0;
+    if (s->c->replica.site != 0) {
+        struct replica_row r = row_of_command(s->c);
+        r.version = number;
+        rc = write_row(s, bucket, &r);
     }
-    r = row_of_command(s->c);
-    r.version = s->place.number;
-    return write_row(s, bucket, &r);
+    /* The number of a later version might equal the name that this one has. */
+    if (rc == 0 && s->c->replica.name != 0 && !null) {
+        rc = share(s, bucket);
+    }
+    return rc == 0
+               ? link_note(s, bucket, key, number, META_OWED_NEW, size_bytes)
+               : rc;
 }
 
 /* ---- changes of a version ---- */
@@ -274,12 +401,15 @@ int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
     int rc = c->site != c->here ? read_named(s, bucket, &r) : 0;
 
     v->there = false;
-    s->body = r.there;
     if (rc == 0 && r.there && r.removed_ms == 0) {
-        rc = version_find(s, bucket, &s->c->key, r.version, v);
+        rc = version_find_number(s, bucket, &s->c->key, r.version, v);
+    } else if (rc == 0 && !r.there && c->name >= META_VERSION_SHARED) {
+        /* It may have come by another route, such as a move. */
+        rc = version_find(s, bucket, &s->c->key, c->name, v);
     }
     /* An earlier bucket of this name may have given the same number. */
     v->there = v->there && v->modified_ms == c->modified_ms;
+    s->body = r.there || v->there;
     return rc;
 }
 
@@ -312,10 +442,10 @@ int replica_note_unknown(struct step *s, uint64_t bucket)
 
     /* In a ring of sites the next one may have the version, so the removal goes
      * on, under a number that no version has. */
-    r.version = version_number(s, 0);
+    r.version = v.seq = version_number(s, 0);
+    v.name = s->c->replica.name != 0 ? s->c->replica.name : v.seq;
     rc = write_removed(s, bucket, &r);
-    return rc == 0 ? link_note_removed(s, bucket, &s->c->key, r.version, &v)
-                   : rc;
+    return rc == 0 ? link_note_removed(s, bucket, &s->c->key, &v) : rc;
 }
 
 int replica_note_removed(struct step *s, uint64_t bucket,

@@ -52,6 +52,7 @@ static int read_bucket(struct step *s, const struct command_bytes *name,
         b->id = column_u64(q, 0);
         b->flags = column_u64(q, 1);
         b->due = column_u64(q, 2);
+        b->shared = column_u64(q, 3);
     }
     meta_db_done(s->db, STMT_BUCKET_ID);
     return rc;
@@ -82,6 +83,7 @@ int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)
     *id = b->id;
     s->bucket_flags = b->flags;
     s->bucket_due = b->due;
+    s->bucket_shared = b->shared;
     s->bucket_name = *name;
     if ((b->flags & BUCKET_CLOSED) != 0) {
         s->status = ERR_BUSY;
@@ -106,6 +108,15 @@ void step_version_row(sqlite3_stmt *q, struct version_row *v)
     v->flags = column_u64(q, VERSION_COLUMN_FLAGS);
     v->lock = (uint8_t)sqlite3_column_int(q, VERSION_COLUMN_LOCK);
     v->retain_ms = column_u64(q, VERSION_COLUMN_RETAIN);
+    v->name = version_name_in_row(v->flags, v->seq,
+                                  column_u64(q, VERSION_COLUMN_NAME));
+    v->id_len = (size_t)sqlite3_column_bytes(q, VERSION_COLUMN_ID);
+    if (v->id_len > sizeof v->id) {
+        v->id_len = sizeof v->id;
+    }
+    if (v->id_len > 0) {
+        memcpy(v->id, sqlite3_column_text(q, VERSION_COLUMN_ID), v->id_len);
+    }
 }
 
 int step_version(struct step *s, uint64_t bucket,
@@ -183,7 +194,6 @@ static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
     const struct command *c = s->c;
     enum meta_statement name =
         s->place.late ? STMT_HISTORY_INSERT : STMT_VERSION_PUT;
-    bool keeps = (s->bucket_flags & BUCKET_VERSIONED) != 0;
     bool hold = s->made.given ? s->made.hold : c->hold;
     const void *tags = s->made.tags != NULL ? s->made.tags : c->tags.p;
     size_t tags_len = s->made.tags != NULL ? s->made.tags_len : c->tags.len;
@@ -205,15 +215,14 @@ static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
     bind_u64(q, 7, body);
     bind_bytes(q, 8, attrs->p, attrs->len);
     bind_u64(q, 9,
-             (keeps ? 0 : VERSION_IS_NULL) |
-                 (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
-                 (c->replica.site != 0 ? VERSION_IS_REPLICA : 0) |
+             replica_flags(s) | (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
                  governed_ms << VERSION_GOVERNED_SHIFT);
     bind_u64(q, 10, lock);
     bind_u64(q, 11, retain_ms);
     bind_bytes(q, 12, tags, tags_len);
+    replica_bind_name(s, q, 13);
     rc = step_run(s, name, q);
-    return rc == 0 ? replica_note_made(s, bucket) : rc;
+    return rc == 0 ? replica_note_made(s, bucket, &c->key, size_bytes) : rc;
 }
 
 int step_version_put(struct step *s, uint64_t bucket,
@@ -221,8 +230,8 @@ int step_version_put(struct step *s, uint64_t bucket,
                      uint64_t body, const struct command_bytes *attrs)
 {
     const struct command *c = s->c;
-    bool late = s->place.late, kept = true;
-    int rc = late ? 0 : version_make_room(s, bucket, &c->key, old, &kept);
+    bool late = s->place.late, kept;
+    int rc = version_make_room(s, bucket, &c->key, old, &kept);
 
     if (rc == 0) {
         rc = insert_version(s, bucket, size_bytes, body, attrs);
@@ -231,19 +240,13 @@ int step_version_put(struct step *s, uint64_t bucket,
         return rc;
     }
     s->body = body;
-    if ((s->bucket_flags & BUCKET_VERSIONED) != 0) {
-        s->version = s->place.number;
-    } else if ((s->bucket_flags & BUCKET_SUSPENDED) != 0) {
-        s->version = META_VERSION_NULL;
+    if ((s->bucket_flags & (BUCKET_VERSIONED | BUCKET_SUSPENDED)) != 0) {
+        s->version = s->place.name;
     }
     rc = usage_note(s, bucket, &c->key, late ? USAGE_OLDER : USAGE_CURRENT, 1,
                     size_bytes);
     if (rc == 0) {
         rc = due_note(s, bucket, &c->key, true);
-    }
-    if (rc == 0) {
-        rc = link_note(s, bucket, &c->key, s->version, META_OWED_NEW,
-                       size_bytes);
     }
     if (rc == 0) {
         rc = event_note(s, bucket, event_of_put(c), &c->key, s->version,

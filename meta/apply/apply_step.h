@@ -34,8 +34,10 @@ struct step {
     uint64_t refusal; /* enum command_refusal, with a status */
     uint64_t version; /* of META_VERSION_*: what was made or removed */
     uint8_t *codes;
-    uint64_t bucket_flags; /* of step_bucket: the bucket's */
-    uint64_t bucket_due;   /* ... and META_DUE_*, or rules */
+    uint64_t bucket_flags;  /* of step_bucket: the bucket's */
+    uint64_t bucket_due;    /* ... and META_DUE_*, or rules */
+    uint64_t bucket_shared; /* ... and its site, if it gives shared names */
+    struct command_bytes version_id; /* of the version that an event is of */
     bool erases;    /* the bytes of what goes have to go, too, and at once */
     uint64_t ruled; /* the bucket whose policy db->policy is; 0: not read */
     struct command_bytes bucket_name;
@@ -54,7 +56,7 @@ struct step {
     } made;
     /* Where that version goes, as replica_place has decided. */
     struct {
-        uint64_t number, modified_ms;
+        uint64_t number, name, modified_ms;
         bool late; /* the key has a newer version */
     } place;
     struct err *err;
@@ -82,6 +84,9 @@ struct version_row {
     uint64_t size_bytes;
     uint64_t modified_ms;
     uint64_t seq;
+    uint64_t name;                /* meta/command/version_name.h */
+    char id[META_VERSION_ID_MAX]; /* if the name is a hash */
+    size_t id_len;
     uint64_t flags; /* VERSION_* */
     uint8_t lock;
     uint64_t retain_ms;
@@ -119,10 +124,16 @@ COMMAND_TABLE(X)
 
 /* ---- apply_version.c: versions of a key ---- */
 
-/* The version that META_VERSION_* or a number names. */
+/* The version that META_VERSION_* or a name stands for. */
 int version_find(struct step *s, uint64_t bucket,
                  const struct command_bytes *key, uint64_t which,
                  struct version_row *v);
+/* The same by a number or META_VERSION_NULL. */
+int version_find_number(struct step *s, uint64_t bucket,
+                        const struct command_bytes *key, uint64_t number,
+                        struct version_row *v);
+/* Returns the number of @v, or META_VERSION_NULL. */
+uint64_t version_number_of(const struct version_row *v);
 enum version_kept { VERSION_FREE, VERSION_ON_HOLD, VERSION_RETAINED };
 /* Does something keep it? Hold beats retention; *@until_ms is when the longest
  * of retentions ends. @bypass as in the command. */
@@ -288,14 +299,14 @@ int due_sweep(struct step *s);
 
 /* ---- apply_link.c: what other stores must still hear ---- */
 
-/* @what (META_OWED_*) of a version is owed, if its bucket is linked. @version:
- * as in answers. */
+/* @what (META_OWED_*) of a version is owed, if its bucket is linked. @version
+ * is its number, or META_VERSION_NULL. */
 int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
               uint64_t version, unsigned what, uint64_t size_bytes);
-/* The version @v, called @version in answers, was removed. Its changes are no
- * longer owed, but its removal may be. */
+/* The version @v was removed. Its changes are no longer owed, but its removal
+ * may be. */
 int link_note_removed(struct step *s, uint64_t bucket,
-                      const struct command_bytes *key, uint64_t version,
+                      const struct command_bytes *key,
                       const struct version_row *v);
 /* What BUCKET_CONFIG of REPLICATION means for the bucket. */
 int link_config(struct step *s, uint64_t bucket);
@@ -306,15 +317,24 @@ int link_remove(struct step *s, uint64_t bucket);
 
 /* ---- apply_replica.c: versions that several sites share ---- */
 
-/* Decides the number and time of the @i-th version that the command makes, in
- * s->place. @old is the key's current version. The status can become
+/* Decides the number, name and time of the @i-th version that the command
+ * makes, in s->place. @old is the key's current version. The status can become
  * ERR_EXISTS, ERR_BUCKET_STATE or ERR_LIMIT, but only for a replica. */
 int replica_place(struct step *s, uint64_t bucket,
                   const struct command_bytes *key,
                   const struct version_row *old, uint32_t i);
-/* The command has inserted its version: remembers its name if it is a replica.
- */
-int replica_note_made(struct step *s, uint64_t bucket);
+/* Returns the name of the @i-th version that this site makes in the command. */
+uint64_t replica_own_name(const struct step *s, uint32_t i);
+/* Returns true if the command brings a version of REPLICA_SITE_FOREIGN. */
+bool replica_is_foreign(const struct step *s);
+/* Returns the VERSION_* flags that follow from s->place and the replica. */
+uint64_t replica_flags(const struct step *s);
+/* Binds the columns name and id of the version at s->place, from @at on. */
+void replica_bind_name(struct step *s, sqlite3_stmt *q, int at);
+/* The command has inserted its version of @key. Remembers it if it is a
+ * replica, and queues it if the bucket is linked. */
+int replica_note_made(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t size_bytes);
 /* Finds the version that the command's replica names. Sets s->body to 1 if it
  * is there, or is known to have been removed. */
 int replica_find(struct step *s, uint64_t bucket, struct version_row *v);

@@ -99,32 +99,57 @@ static int history_newest(struct step *s, uint64_t bucket,
     return history_row(s, STMT_HISTORY_NEWEST, q, bucket, key, v);
 }
 
+/* Reads the row of the history whose column seq or name is @value. */
+static int history_by(struct step *s, enum meta_statement name, uint64_t bucket,
+                      const struct command_bytes *key, uint64_t value,
+                      struct version_row *v)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_u64(q, 1, bucket);
+    bind_bytes(q, 2, key->p, key->len);
+    bind_u64(q, 3, value);
+    return history_row(s, name, q, bucket, key, v);
+}
+
 int version_find(struct step *s, uint64_t bucket,
                  const struct command_bytes *key, uint64_t which,
                  struct version_row *v)
 {
-    sqlite3_stmt *q;
-    bool null;
     int rc = step_version(s, bucket, key, v);
 
-    if (rc != 0 || which == META_VERSION_CURRENT) {
+    if (rc != 0 || which == META_VERSION_CURRENT ||
+        (v->there && v->name == which)) {
         return rc;
     }
-    null = v->there && (v->flags & VERSION_IS_NULL) != 0;
     if (which == META_VERSION_NULL) {
-        return null ? 0 : history_null(s, bucket, key, v);
+        return history_null(s, bucket, key, v);
     }
-    if (v->there && !null && v->seq == which) {
-        return 0;
+    rc = history_by(s, STMT_HISTORY_GET, bucket, key, which, v);
+    return rc == 0 && !(v->there && v->name == which)
+               ? history_by(s, STMT_HISTORY_NAMED, bucket, key, which, v)
+               : rc;
+}
+
+uint64_t version_number_of(const struct version_row *v)
+{
+    return version_name_in_row(v->flags, v->seq, 0);
+}
+
+int version_find_number(struct step *s, uint64_t bucket,
+                        const struct command_bytes *key, uint64_t number,
+                        struct version_row *v)
+{
+    int rc;
+
+    if (number == META_VERSION_NULL) {
+        return version_find(s, bucket, key, number, v);
     }
-    q = meta_db_stmt(s->db, STMT_HISTORY_GET);
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, which);
-    rc = history_row(s, STMT_HISTORY_GET, q, bucket, key, v);
-    if (rc == 0 && v->there && (v->flags & VERSION_IS_NULL) != 0) {
-        v->there = false; /* its number is not its name */
+    rc = step_version(s, bucket, key, v);
+    if (rc == 0 && !(v->there && v->seq == number)) {
+        rc = history_by(s, STMT_HISTORY_GET, bucket, key, number, v);
     }
+    v->there = v->there && version_number_of(v) == number;
     return rc;
 }
 
@@ -181,12 +206,13 @@ static int find_replaced(struct step *s, uint64_t bucket,
                          const struct command_bytes *key,
                          const struct version_row *old, struct version_row *out)
 {
-    if (bucket_is(s, BUCKET_VERSIONED)) {
+    if (replica_is_foreign(s) ? s->c->replica.name != META_VERSION_NULL
+                              : bucket_is(s, BUCKET_VERSIONED)) {
         *out = (struct version_row){.there = false};
         return 0;
     }
     *out = *old;
-    return bucket_is(s, BUCKET_SUSPENDED) &&
+    return has_history(s) &&
                    !(old->there && (old->flags & VERSION_IS_NULL) != 0)
                ? history_null(s, bucket, key, out)
                : 0;
@@ -354,14 +380,15 @@ int version_make_room(struct step *s, uint64_t bucket,
                       const struct version_row *old, bool *kept)
 {
     bool null = old->there && (old->flags & VERSION_IS_NULL) != 0;
+    bool replaces = s->place.name == META_VERSION_NULL;
     int rc = 0;
 
-    *kept = false;
-    if (bucket_is(s, BUCKET_SUSPENDED) && !null) {
+    *kept = s->place.late;
+    if (replaces && has_history(s) && !null) {
         rc = drop_null(s, bucket, key);
     }
-    if (rc == 0 && old->there && has_history(s) &&
-        (bucket_is(s, BUCKET_VERSIONED) || !null)) {
+    if (rc == 0 && !*kept && old->there && has_history(s) &&
+        !(replaces && null)) {
         *kept = true;
         rc = retire(s, bucket, key);
     }
@@ -372,7 +399,6 @@ static int put_marker(struct step *s, uint64_t bucket,
                       const struct command_bytes *key)
 {
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_PUT);
-    bool keeps = bucket_is(s, BUCKET_VERSIONED);
     bool expiry = s->c->type == COMMAND_EXPIRE && bucket_is(s, BUCKET_ORDERED);
     int rc;
 
@@ -381,13 +407,12 @@ static int put_marker(struct step *s, uint64_t bucket,
     bind_u64(q, 3, s->place.number);
     bind_u64(q, 4, s->place.modified_ms);
     bind_u64(q, 5,
-             VERSION_IS_MARKER | (keeps ? 0 : VERSION_IS_NULL) |
-                 (expiry ? VERSION_IS_EXPIRY : 0) |
-                 (s->c->replica.site != 0 ? VERSION_IS_REPLICA : 0));
-    s->version =
-        (keeps ? s->place.number : META_VERSION_NULL) | META_VERSION_MARKER;
+             VERSION_IS_MARKER | replica_flags(s) |
+                 (expiry ? VERSION_IS_EXPIRY : 0));
+    replica_bind_name(s, q, 6);
+    s->version = s->place.name | META_VERSION_MARKER;
     rc = step_run(s, STMT_HISTORY_PUT, q);
-    return rc == 0 ? replica_note_made(s, bucket) : rc;
+    return rc == 0 ? replica_note_made(s, bucket, key, 0) : rc;
 }
 
 /* A marker of what never was there is a new name, too. */
@@ -404,7 +429,7 @@ int version_delete_newest(struct step *s, uint64_t bucket,
                           const struct command_bytes *key,
                           const struct version_row *v, uint32_t i)
 {
-    bool kept = true;
+    bool kept;
     int rc = replica_place(s, bucket, key, v, i);
 
     if (rc != 0 || s->status != 0) {
@@ -419,7 +444,7 @@ int version_delete_newest(struct step *s, uint64_t bucket,
             return rc;
         }
     }
-    rc = s->place.late ? 0 : version_make_room(s, bucket, key, v, &kept);
+    rc = version_make_room(s, bucket, key, v, &kept);
     if (rc == 0 && v->there && !kept) {
         rc = drop(s, bucket, key, v);
     }
@@ -432,18 +457,15 @@ int version_delete_newest(struct step *s, uint64_t bucket,
     if (rc == 0) {
         rc = due_note(s, bucket, key, true);
     }
-    if (rc == 0) {
-        rc = link_note(s, bucket, key, s->version, META_OWED_NEW, 0);
-    }
     return rc == 0 ? event_note_removed(s, bucket, key, s->version, true) : rc;
 }
 
-/* What a version is called in answers. */
-static uint64_t name_of(const struct step *s, const struct version_row *v)
+/* What a version is called in answers and events. @v must stay valid until its
+ * event is noted. */
+static uint64_t name_of(struct step *s, const struct version_row *v)
 {
-    return !has_history(s)                     ? META_VERSION_CURRENT
-           : (v->flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL
-                                               : v->seq;
+    s->version_id = (struct command_bytes){(const uint8_t *)v->id, v->id_len};
+    return has_history(s) ? v->name : META_VERSION_CURRENT;
 }
 
 int version_remove(struct step *s, uint64_t bucket,
@@ -464,7 +486,7 @@ int version_remove(struct step *s, uint64_t bucket,
         rc = due_note(s, bucket, key, left);
     }
     if (rc == 0) {
-        rc = link_note_removed(s, bucket, key, name_of(s, v), v);
+        rc = link_note_removed(s, bucket, key, v);
     }
     if (rc == 0) {
         rc = replica_note_removed(s, bucket, key, v);
@@ -784,7 +806,7 @@ int apply_object_set(struct step *s)
     }
     if (rc == 0) {
         rc = link_note(
-            s, bucket, &c->key, s->version,
+            s, bucket, &c->key, version_number_of(&v),
             c->type == COMMAND_OBJECT_TAGS ? META_OWED_TAGS : META_OWED_LOCK,
             0);
     }

@@ -27,7 +27,7 @@ struct err;
 struct apply_bucket {
     uint8_t name[64];
     size_t len; /* 0: none */
-    uint64_t id, flags, due;
+    uint64_t id, flags, due, shared;
 };
 
 struct meta_apply {

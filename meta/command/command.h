@@ -19,6 +19,7 @@
 
 #include "meta/command/audit_entry.h"
 #include "meta/command/command_table.h"
+#include "meta/command/version_name.h"
 
 struct buf;
 struct command;
@@ -218,13 +219,6 @@ struct meta_condition {
     const char *if_none_match;
 };
 
-/* Each version in a versioned bucket has its own number, which grows with time.
- * A key's null version is the one written while versioning was not enabled. */
-#define META_VERSION_CURRENT 0 /* the newest version */
-#define META_VERSION_NULL 1
-/* Set in an answer's version if that version is a delete marker. */
-#define META_VERSION_MARKER ((uint64_t)1 << 63)
-
 enum meta_lock_mode {
     META_LOCK_NONE,
     META_LOCK_GOVERNANCE,
@@ -274,18 +268,6 @@ struct command_erased {
     uint64_t version;                 /* a number or META_VERSION_NULL */
     uint64_t modified_ms, size_bytes; /* as the proposer read them */
     enum meta_erased_how how;
-};
-
-/* Marks a change as replicated from another Godwit bucket, called a *site*. A
- * version is identified by the site that created it, its number there and its
- * time. command_link.h describes how commands use this. */
-struct command_replica {
-    uint64_t site; /* where it was made; 0: not replicated */
-    uint64_t origin;
-    uint64_t modified_ms;
-    uint64_t here;  /* the site id of the receiving bucket */
-    uint64_t stamp; /* OBJECT_TAGS, OBJECT_HOLD: the higher stamp wins */
-    uint8_t how;    /* OBJECT_DELETE: enum command_replica_how */
 };
 
 /* Optional fields of a command. A zeroed struct sets none of them. */

@@ -158,6 +158,7 @@ static void take_one_item(struct decoder *d, enum command_type type,
             decode_erased(d, out);
             break;
         case COMMAND_OWED_WALK:
+        case COMMAND_OWED_HISTORY:
             decode_walked(d, out);
             break;
         case COMMAND_ROOT_KEY:

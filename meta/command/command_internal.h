@@ -133,6 +133,10 @@ void decode_walked(struct decoder *d, struct command_item *out);
 
 void decode_record(struct decoder *d, struct command *c);
 
+/* ---- command_site.c ---- */
+
+void decode_site(struct decoder *d, struct command *c);
+
 /* ---- command_usage.c ---- */
 
 void decode_usage(struct decoder *d, struct command *c);

@@ -40,12 +40,12 @@ void command_owed_told(struct buf *out, const char *bucket,
 }
 
 void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
-                       const char *reached, bool end,
+                       const char *reached, bool end, bool history,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms)
 {
     CHECK(count <= META_DELETE_MAX);
-    command_put_head(out, COMMAND_OWED_WALK);
+    command_put_head(out, history ? COMMAND_OWED_HISTORY : COMMAND_OWED_WALK);
     put_text(out, bucket);
     put_u64(out, id);
     put_text(out, reached);
@@ -55,6 +55,22 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
     for (size_t i = 0; i < count; i++) {
         put_text(out, items[i].key);
         put_u64(out, items[i].version);
+    }
+}
+
+void command_bucket_share(struct buf *out, const char *bucket, uint64_t site)
+{
+    command_put_head(out, COMMAND_BUCKET_SHARE);
+    put_text(out, bucket);
+    put_u64(out, site);
+}
+
+static void decode_share(struct decoder *d, struct command *c)
+{
+    decode_note(d, "site");
+    c->replica.here = get_u64(&d->r);
+    if (c->replica.here == 0 || c->replica.here > INT64_MAX) {
+        wire_fail(&d->r);
     }
 }
 
@@ -111,6 +127,8 @@ void decode_link(struct decoder *d, struct command *c)
     c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
     if (c->type == COMMAND_OWED_TOLD) {
         decode_told(d, c);
+    } else if (c->type == COMMAND_BUCKET_SHARE) {
+        decode_share(d, c);
     } else {
         decode_walk(d, c);
     }
@@ -133,13 +151,18 @@ void decode_walked(struct decoder *d, struct command_item *out)
 void command_put_replica(struct buf *out, const struct command_replica *r)
 {
     put_u8(out, OPTION_REPLICA);
-    put_u32(out, REPLICA_BYTES);
+    put_u32(out,
+            (uint32_t)(REPLICA_BYTES + (r->id != NULL ? 1 + r->id_len : 0)));
     put_u64(out, r->site);
     put_u64(out, r->origin);
     put_u64(out, r->modified_ms);
     put_u64(out, r->here);
     put_u64(out, r->stamp);
     put_u8(out, r->how);
+    if (r->id != NULL) {
+        put_u8(out, r->moved);
+        put_bytes(out, r->id, r->id_len);
+    }
 }
 
 static bool replica_fits(const struct command *c)
@@ -164,7 +187,7 @@ void decode_replica(struct decoder *d, struct command *c,
 {
     struct command_replica *r = &c->replica;
 
-    if (value->p == NULL || value->len != REPLICA_BYTES) {
+    if (value->p == NULL || value->len < REPLICA_BYTES) {
         wire_fail(&d->r);
         return;
     }
@@ -174,10 +197,16 @@ void decode_replica(struct decoder *d, struct command *c,
     r->here = load_u64(value->p + 24);
     r->stamp = load_u64(value->p + 32);
     r->how = value->p[40];
+    if (value->len > REPLICA_BYTES) {
+        r->moved = value->p[REPLICA_BYTES] != 0;
+        r->id = (const char *)value->p + REPLICA_BYTES + 1;
+        r->id_len = value->len - REPLICA_BYTES - 1;
+        r->name = version_name_of(r->id, r->id_len);
+    }
     if (!replica_fits(c) || r->site == 0 || r->site > INT64_MAX ||
         r->here == 0 || r->here > INT64_MAX || r->origin == 0 ||
         r->origin >= META_OWED_REMOVAL || r->modified_ms > REPLICA_TIME_MAX ||
-        r->stamp > REPLICA_STAMP_MAX) {
+        r->stamp > REPLICA_STAMP_MAX || (r->id != NULL && r->name == 0)) {
         wire_fail(&d->r);
     }
 }

@@ -18,6 +18,11 @@
  *   than that of the last change, and OBJECT_RETAIN nothing unless it is
  *   stricter. They succeed even if the version is not there.
  *
+ * With an id, the version gets that id, unless another version of the key has
+ * it. A version of REPLICA_SITE_FOREIGN follows those with the same time, and
+ * may also go into a suspended bucket. If its id is "null", it may go into any
+ * bucket, and replaces an older null version.
+ *
  * So sites that exchange the same changes, in any order and any number of
  * times, end with the same versions in the same order.
  *
@@ -51,6 +56,11 @@ enum meta_owed_what {
     META_OWED_WALK = 8,     /* older than the link; the remote may have it */
     META_OWED_ERASED = 16,  /* a removal that is an erasure */
     META_OWED_REPLICA = 32, /* a removal of a version from another site */
+    /* These two say what the name of a removed version was. */
+    META_OWED_SHARED = 64,   /* it had the bit META_VERSION_SHARED */
+    META_OWED_BROUGHT = 128, /* the version brought it from its site */
+    /* With META_OWED_WALK: it was a delete marker, or not the current one. */
+    META_OWED_OLDER = 64,
 };
 /* A removal is queued in its own row, with this bit set in the version. It thus
  * sorts after the key's versions, and delays none of them if the remote refuses
@@ -106,15 +116,21 @@ void command_owed_told(struct buf *out, const char *bucket,
 /* Marks up to META_DELETE_MAX versions from before the link as owed, if they
  * are still current. It also records that walk @id has reached the key
  * @reached, or the last key if @end is set. All keys must be in one partition.
- * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
+ * With @history, which needs format 8, they need not be current. Fails with
+ * ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
 struct command_walked {
     const char *key;
     uint64_t version;
 };
 void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
-                       const char *reached, bool end,
+                       const char *reached, bool end, bool history,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
+
+/* Makes a bucket give its new versions names that no other site gives
+ * (version_name_shared), for as long as it exists. Each partition needs the
+ * command. Fails with ERR_NO_BUCKET. */
+void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
 
 /* Begins a value of META_CONFIG_REPLICATION, which consists of the u64 time
  * when the bucket was linked, the u8 length and name of the remote, and then

@@ -95,6 +95,9 @@
     X(REMOTE_REMOVE, 101, 5, link, remote_remove)             \
     X(OWED_TOLD, 102, 5, link, owed_told)                     \
     X(OWED_WALK, 103, 5, link, owed_walk)                     \
+    X(BUCKET_SHARE, 104, 8, link, bucket_share)               \
+    X(OWED_HISTORY, 105, 8, link, owed_walk)                  \
+    X(SITE_ITEMS, 106, 8, site, site_items)                   \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

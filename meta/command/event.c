@@ -163,6 +163,9 @@ void event_put(struct buf *out, const struct event *e)
     put_run(out, &e->user);
     put_run(out, &e->access_key);
     put_run(out, &e->address);
+    if (e->id.len > 0) {
+        put_run(out, &e->id);
+    }
 }
 
 bool event_read(const void *p, size_t len, struct event *out)
@@ -185,5 +188,6 @@ bool event_read(const void *p, size_t len, struct event *out)
     out->user = take_run(&r);
     out->access_key = take_run(&r);
     out->address = take_run(&r);
+    out->id = r.left > 0 ? take_run(&r) : (struct command_bytes){NULL, 0};
     return wire_done(&r) && version == VERSION && type < EVENT_TYPES;
 }

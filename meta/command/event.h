@@ -87,9 +87,10 @@ struct event {
     enum event_type type;
     uint64_t time_ms;
     uint64_t size_bytes;
-    uint64_t version; /* META_VERSION_NULL or a number; 0: unversioned */
+    uint64_t version; /* its name; 0: unversioned */
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
+    struct command_bytes id; /* the version's id, if its name is a hash */
 };
 void event_put(struct buf *out, const struct event *e);
 /* Decodes an event, which then points into @p. Returns false if malformed. */

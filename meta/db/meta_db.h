@@ -38,6 +38,8 @@ struct err;
 #define META_FORMAT_KEY_TERMS 11
 /* The first format whose programs know bytes that are stored at a remote. */
 #define META_FORMAT_AWAY_TABLES 12
+/* The first format whose programs keep the names of versions. */
+#define META_FORMAT_NAMES 12
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -340,6 +342,14 @@ struct err;
     X(REPLICA_REMOVE)         \
     X(REPLICA_SWEEP)          \
     X(REPLICA_CLEAR)          \
+    X(REPLICA_NAMED)          \
+    X(HISTORY_NAMED)          \
+    X(BUCKET_SHARE)           \
+    X(SITE_PUT)               \
+    X(SITE_SEEN)              \
+    X(SITE_CLEAR)             \
+    X(SITE_LIST)              \
+    X(SITE_PRESENT)           \
     X(LINK_MAKE)              \
     X(LINK_COUNT)             \
     X(LINK_WALK)              \
@@ -384,6 +394,7 @@ enum {
     VERSION_IS_REPLICA = 16, /* another site made it: apply_replica.c */
     VERSION_IS_STAMPED = 32, /* made here, with a row in the table replica */
     VERSION_IS_EXPIRY = 64, /* a lifecycle rule's marker, with BUCKET_ORDERED */
+    VERSION_IS_MOVED = 128, /* with VERSION_IS_REPLICA: it was moved in */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */
@@ -418,6 +429,8 @@ enum {
     VERSION_COLUMN_LOCK,
     VERSION_COLUMN_RETAIN,
     VERSION_COLUMN_TAGS,
+    VERSION_COLUMN_NAME, /* 0: its number, or the null version */
+    VERSION_COLUMN_ID,
 };
 
 struct meta_policy;
@@ -474,6 +487,15 @@ void bind_u64(sqlite3_stmt *s, int at, uint64_t v);
 void bind_bytes(sqlite3_stmt *s, int at, const void *p, size_t len);
 void bind_text(sqlite3_stmt *s, int at, const void *p, size_t len);
 uint64_t column_u64(sqlite3_stmt *s, int at);
+
+/* Returns the name of a version from its columns flags, seq and name. */
+static inline uint64_t version_name_in_row(uint64_t flags, uint64_t seq,
+                                           uint64_t name)
+{
+    return (flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL
+           : name != 0                    ? name
+                                          : seq;
+}
 
 /* The single rows of tables state, clock and clock_latest. */
 struct meta_state {

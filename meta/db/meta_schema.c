@@ -375,6 +375,25 @@ static const char *const classes =
     " unused INTEGER NOT NULL, missing INTEGER NOT NULL)"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 12. The name of a version if that is not its number, and its id if the
+ * name is a hash (meta/command/version_name.h). Shared: the site of a bucket
+ * that gives such names, or 0. */
+static const char *const version_names =
+    "ALTER TABLE bucket ADD COLUMN shared INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE version ADD COLUMN name INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE version ADD COLUMN id TEXT NOT NULL DEFAULT '';"
+    "ALTER TABLE history ADD COLUMN name INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE history ADD COLUMN id TEXT NOT NULL DEFAULT '';"
+    "CREATE INDEX history_named ON history (bucket, key, name)"
+    " WHERE name <> 0;";
+
+/* Format 12. What the clusters of a site group keep alike (apply_site.c). */
+static const char *const site_items =
+    "CREATE TABLE site_item ("
+    " name TEXT PRIMARY KEY, stamp INTEGER NOT NULL, value BLOB NOT NULL,"
+    " number INTEGER NOT NULL, seen INTEGER NOT NULL, trouble TEXT NOT NULL)"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -388,7 +407,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&usage},
     {&fleets, &replicas},
     {&key_terms},
-    {&classes}};
+    {&classes, &version_names, &site_items}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -16,10 +16,10 @@
 /* Of a version, in both tables: what moves between them. */
 #define VERSION_COLUMNS                             \
     "bucket, key, seq, size, etag, modified, body," \
-    " attrs, flags, lock, retain, tags"
+    " attrs, flags, lock, retain, tags, name, id"
 #define VERSION_GET                                         \
     "SELECT size, etag, modified, body, attrs, seq, flags," \
-    " lock, retain, tags FROM "
+    " lock, retain, tags, name, id FROM "
 
 /* Another than ?2 of the same account, which is all up to the '/'. */
 #define IS_ALIKE                                     \
@@ -60,7 +60,8 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_STATE_SET] =
         "UPDATE state SET applied = ?1, buckets = ?2,"
         " objects = ?3, uploads = ?4, garbage = ?5",
-    [STMT_BUCKET_ID] = "SELECT id, flags, due FROM bucket WHERE name = ?1",
+    [STMT_BUCKET_ID] =
+        "SELECT id, flags, due, shared FROM bucket WHERE name = ?1",
     [STMT_BUCKET_DUE] = "UPDATE bucket SET due = ?2 WHERE id = ?1",
     [STMT_BUCKET_SEEN] =
         "UPDATE bucket SET seen = max(seen, ?2, ?3)"
@@ -136,10 +137,11 @@ const char *const meta_sql[STMT_COUNT] = {
     " ORDER BY seq DESC LIMIT 1",
     [STMT_HISTORY_PUT] = "INSERT INTO history (" VERSION_COLUMNS
                          ") VALUES (?1, ?2, ?3, 0, '', ?4, 0, x'', ?5, 0, 0,"
-                         " x'')",
+                         " x'', ?6, ?7)",
     [STMT_HISTORY_INSERT] =
         "INSERT INTO history (" VERSION_COLUMNS
-        ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)",
+        ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13,"
+        " ?14)",
     /* From version to history, and back. */
     [STMT_HISTORY_TAKE] =
         "INSERT INTO history (" VERSION_COLUMNS ") SELECT " VERSION_COLUMNS
@@ -167,11 +169,11 @@ const char *const meta_sql[STMT_COUNT] = {
         " AND ((h.bucket, h.key) > (?1, ?2) OR h.seq < ?3)"
         " ORDER BY h.bucket, h.key, h.seq DESC LIMIT ?4",
     [STMT_HISTORY_FROM] =
-        "SELECT key, size, modified, etag, attrs, seq, flags"
+        "SELECT key, size, modified, etag, attrs, seq, flags, NULL, name, id"
         " FROM history WHERE bucket = ?1 AND key >= ?2"
         " ORDER BY key, seq DESC",
     [STMT_HISTORY_OF] =
-        "SELECT key, size, modified, etag, attrs, seq, flags"
+        "SELECT key, size, modified, etag, attrs, seq, flags, NULL, name, id"
         " FROM history WHERE bucket = ?1 AND key = ?2 AND seq < ?3"
         " ORDER BY seq DESC",
     [STMT_VERSION_SET] =
@@ -187,12 +189,13 @@ const char *const meta_sql[STMT_COUNT] = {
     " WHERE bucket = ?1 AND key = ?2 AND version = 0",
     [STMT_VERSION_PUT] =
         "INSERT OR REPLACE INTO version (version, " VERSION_COLUMNS
-        ") VALUES (0, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)",
+        ") VALUES (0, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13,"
+        " ?14)",
     [STMT_VERSION_REMOVE] =
         "DELETE FROM version"
         " WHERE bucket = ?1 AND key = ?2 AND version = 0",
     [STMT_VERSION_FROM] =
-        "SELECT key, size, modified, etag, attrs, seq, flags, tags"
+        "SELECT key, size, modified, etag, attrs, seq, flags, tags, name, id"
         " FROM version WHERE bucket = ?1 AND key >= ?2"
         " ORDER BY key, version",
     [STMT_VERSION_NAMES] =
@@ -739,6 +742,36 @@ const char *const meta_sql[STMT_COUNT] = {
         " WHERE bucket = ?1 AND trouble <> '')"
         " ORDER BY removed, key, modified, site, origin LIMIT 2)",
     [STMT_REPLICA_CLEAR] = "DELETE FROM replica WHERE bucket = ?1",
+    /* The second condition is version_name_shared. */
+    [STMT_REPLICA_NAMED] =
+        "SELECT version FROM replica WHERE bucket = ?1 AND key = ?2"
+        " AND site <> 0 AND version > 1 AND ?3 IN (origin, (1 << 61) +"
+        " ((origin + (site & 0x0ffffffffffffc00)) & 0x0fffffffffffffff))",
+    [STMT_HISTORY_NAMED] = VERSION_GET
+    "history INDEXED BY history_named"
+    " WHERE bucket = ?1 AND key = ?2 AND name = ?3 AND name <> 0",
+    [STMT_BUCKET_SHARE] = "UPDATE bucket SET shared = ?2 WHERE id = ?1",
+    [STMT_SITE_PUT] =
+        "INSERT INTO site_item VALUES (?1, ?2, ?3, ?4, 0, '') ON CONFLICT"
+        " DO UPDATE SET stamp = ?2, value = ?3, number = ?4, trouble = ''"
+        " WHERE (?2, ?3) > (stamp, value)",
+    [STMT_SITE_SEEN] =
+        "UPDATE site_item SET seen = ?2, trouble = ?3 WHERE name = ?1",
+    [STMT_SITE_CLEAR] = "DELETE FROM site_item",
+    [STMT_SITE_LIST] =
+        "SELECT name, value, stamp, number, seen, trouble FROM site_item"
+        " ORDER BY name",
+    [STMT_SITE_PRESENT] =
+        "SELECT 'bucket\n' || name, owner FROM bucket"
+        " UNION ALL SELECT 'group\n' || name, policy FROM user_group"
+        " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"
+        " ifnull(terms, '') FROM access_key LEFT JOIN key_terms USING (id)"
+        " UNION ALL SELECT 'member\n' || user_group || '\n' || user, ''"
+        " FROM group_member"
+        " UNION ALL SELECT 'setting\n' || name || '\n' || owner || '\n' || "
+        "kind,"
+        " value FROM bucket_config JOIN bucket b ON b.id = bucket"
+        " UNION ALL SELECT 'user\n' || name, policy FROM user ORDER BY 1",
     [STMT_LINK_MAKE] =
         "INSERT INTO link VALUES (?1, 0, 0, 0, x'', 0)"
         " ON CONFLICT DO NOTHING",

@@ -361,6 +361,23 @@ int meta_replica_known(struct meta *m, const char *bucket, const char *key,
     return rc;
 }
 
+int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
+                     struct err *err)
+{
+    struct buf command = {0};
+    int rc = 0;
+
+    if (meta_format(m) < META_FORMAT_IDS) {
+        return 0;
+    }
+    command_bucket_share(&command, bucket, site);
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
+    }
+    buf_free(&command);
+    return rc;
+}
+
 void meta_on_owed(struct meta *m, void (*fn)(void *arg), void *arg)
 {
     for (unsigned i = 0; i < meta_partitions(m); i++) {

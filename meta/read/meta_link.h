@@ -71,7 +71,7 @@ int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
 void meta_owed_free(struct meta_owed *list, size_t count);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
-/* Returns whether a change of this version still has to be replicated. Sets
+/* Returns whether a change of version number @version is still owed. Sets
  * *@walked to the walk that has completed the key's partition, or to 0. It
  * reads the local copy and does not wait for other servers. */
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
@@ -90,8 +90,8 @@ struct meta_replica {
     uint64_t origin;
     uint64_t tags_stamp, hold_stamp; /* 0: never changed */
 };
-/* Reads the replica record of a version, even a removed one. A version without
- * a record counts as created in this bucket. */
+/* Reads the replica record of a version number, even a removed one. A version
+ * without a record counts as created in this bucket. */
 int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err);
@@ -100,6 +100,11 @@ int meta_replica_of(struct meta *m, const char *bucket, const char *key,
 int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        const struct command_replica *r, bool *known,
                        struct err *err);
+
+/* Proposes BUCKET_SHARE to every partition, if the cluster's format allows it.
+ */
+int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
+                     struct err *err);
 
 /* Like meta_on_events, but calls @fn when a change is ready to be sent or a
  * bucket has been linked. */

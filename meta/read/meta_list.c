@@ -289,6 +289,7 @@ void meta_list_free(struct meta_list *l)
         free(l->entries[i].name);
         free(l->entries[i].attrs);
         free(l->entries[i].tags);
+        free(l->entries[i].id);
     }
     free(l->entries);
     memset(l, 0, sizeof *l);

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/command/command_link.h"
 #include "meta/read/meta_internal.h"
 
 #define POSITION_MAX (META_KEY_MAX + 1)
@@ -96,6 +97,33 @@ static int key_numbers(struct walk *w, const char *key, uint64_t *newest,
     return rc;
 }
 
+/* Sets w->below to the number of the version q->after_version. The version may
+ * have been removed, as it is by a caller that empties the bucket. */
+static int number_of_name(struct walk *w, struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(w->db, STMT_REPLICA_NAMED);
+    uint64_t name = w->q->after_version;
+    bool brought;
+    int rc = 0;
+
+    bind_u64(s, 1, w->bucket);
+    bind_u64(s, 2, command_replica_key(w->q->after, strlen(w->q->after)));
+    bind_u64(s, 3, name);
+    brought = meta_read_step(w->db, s, &rc, err) == 1;
+    w->below = brought ? column_u64(s, 0) : name;
+    meta_db_done(w->db, STMT_REPLICA_NAMED);
+    if (rc != 0 || brought || name < META_VERSION_SHARED) {
+        return rc;
+    }
+    s = meta_db_stmt(w->db, STMT_BUCKET_ID);
+    bind_text(s, 1, w->q->bucket, strlen(w->q->bucket));
+    if (meta_read_step(w->db, s, &rc, err) == 1) {
+        w->below = version_name_number(column_u64(s, 3), name);
+    }
+    meta_db_done(w->db, STMT_BUCKET_ID);
+    return rc;
+}
+
 /* Go on within the versions of q->after. When the null version, of which the
  * number is not known, is gone meanwhile, the key starts anew: something may be
  * shown twice, nothing is left out. */
@@ -106,12 +134,14 @@ static int start_behind_version(struct walk *w, struct err *err)
     bool has_null;
     int rc = key_numbers(w, after, &newest, &has_null, &null, err);
 
+    if (rc == 0 && w->q->after_version != META_VERSION_NULL) {
+        rc = number_of_name(w, err);
+    }
     if (rc != 0) {
         return rc;
     }
     set_position(w, after, strlen(after));
-    w->below = w->q->after_version;
-    if (w->below == META_VERSION_NULL) {
+    if (w->q->after_version == META_VERSION_NULL) {
         if (!has_null) {
             return 0;
         }
@@ -255,7 +285,10 @@ static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
     e->modified_ms = column_u64(t->s, 2);
     meta_column_etag(t->s, 3, e->etag);
     e->attrs = meta_column_bytes(t->s, 4, &e->attrs_len);
-    e->version = (flags & VERSION_IS_NULL) != 0 ? META_VERSION_NULL : t->seq;
+    e->version = version_name_in_row(flags, t->seq, column_u64(t->s, 8));
+    if (version_name_is_hashed(e->version)) {
+        e->id = meta_column_text(t->s, 9);
+    }
     e->order = t->seq;
     e->is_replica = (flags & VERSION_IS_REPLICA) != 0;
     e->is_marker = (flags & VERSION_IS_MARKER) != 0;

@@ -109,6 +109,7 @@ static int merge(const struct merge *g, struct meta_list *out, struct err *err)
         out->entries[out->count].name = mem_strdup(head(s)->name);
         out->count++;
         head(s)->tags = NULL;
+        head(s)->id = NULL;
         head(s)->attrs = NULL; /* the name stays: what follows is behind it */
         s->at++;
     }

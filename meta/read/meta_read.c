@@ -301,6 +301,13 @@ static void read_lock(sqlite3_stmt *s, struct meta_object *o)
     }
 }
 
+static uint64_t name_of_row(sqlite3_stmt *s)
+{
+    return version_name_in_row(column_u64(s, VERSION_COLUMN_FLAGS),
+                               column_u64(s, VERSION_COLUMN_SEQ),
+                               column_u64(s, VERSION_COLUMN_NAME));
+}
+
 static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
 {
     uint64_t flags = column_u64(s, VERSION_COLUMN_FLAGS);
@@ -316,26 +323,38 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     o->hold_said = (flags & VERSION_HOLD_SAID) != 0;
     read_lock(s, o);
     o->tags = meta_column_bytes(s, VERSION_COLUMN_TAGS, &o->tags_len);
-    if ((flags & VERSION_IS_NULL) == 0) {
-        o->version = column_u64(s, VERSION_COLUMN_SEQ);
-    } else if (versioned) {
-        o->version = META_VERSION_NULL;
+    o->is_moved = (flags & VERSION_IS_MOVED) != 0;
+    o->number =
+        version_name_in_row(flags, column_u64(s, VERSION_COLUMN_SEQ), 0);
+    o->version = versioned ? name_of_row(s) : META_VERSION_CURRENT;
+    if (version_name_is_hashed(o->version)) {
+        copy_text(s, VERSION_COLUMN_ID, o->id, META_VERSION_ID_MAX);
     }
 }
 
-/* Is the row of the statement, if any, the one that @which names? */
+/* Is the row of the statement the one that @which names? */
 static bool row_is(sqlite3_stmt *s, uint64_t which)
 {
-    bool null = (column_u64(s, VERSION_COLUMN_FLAGS) & VERSION_IS_NULL) != 0;
+    return which == META_VERSION_CURRENT || which == name_of_row(s) ||
+           which == (column_u64(s, VERSION_COLUMN_SEQ) | META_VERSION_NUMBER);
+}
 
-    switch (which) {
-        case META_VERSION_CURRENT:
-            return true;
-        case META_VERSION_NULL:
-            return null;
-        default:
-            return !null && column_u64(s, VERSION_COLUMN_SEQ) == which;
+/* Runs the statement @name for the key. Returns like find_version. */
+static int try_row(struct meta_db *db, enum meta_statement name,
+                   uint64_t bucket, const char *key, uint64_t which,
+                   sqlite3_stmt **out, int *rc, struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(db, name);
+    int step;
+
+    bind_u64(s, 1, bucket);
+    bind_bytes(s, 2, key, strlen(key));
+    if (name == STMT_HISTORY_GET || name == STMT_HISTORY_NAMED) {
+        bind_u64(s, 3, which & ~META_VERSION_NUMBER);
     }
+    step = meta_read_step(db, s, rc, err);
+    *out = s;
+    return step == 1 && !row_is(s, which) ? 0 : step;
 }
 
 /* 1: the row of *@out is it; 0: there is none; -1: *@rc. */
@@ -345,28 +364,16 @@ static int find_version(struct meta_db *db, uint64_t bucket, const char *key,
 {
     static const enum meta_statement others[] = {
         STMT_HISTORY_NEWEST, STMT_HISTORY_GET_NULL, STMT_HISTORY_GET};
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_VERSION_GET);
-    int step;
+    int step = try_row(db, STMT_VERSION_GET, bucket, key, which, out, rc, err);
 
-    bind_u64(s, 1, bucket);
-    bind_bytes(s, 2, key, strlen(key));
-    step = meta_read_step(db, s, rc, err);
-    if (step == 0 || (step == 1 && !row_is(s, which))) {
-        if (!versioned) {
-            return 0;
-        }
-        s = meta_db_stmt(db, others[which < 2 ? which : 2]);
-        bind_u64(s, 1, bucket);
-        bind_bytes(s, 2, key, strlen(key));
-        if (which > META_VERSION_NULL) {
-            bind_u64(s, 3, which);
-        }
-        step = meta_read_step(db, s, rc, err);
-        if (step == 1 && !row_is(s, which)) {
-            step = 0;
-        }
+    if (step == 0 && versioned) {
+        step = try_row(db, others[which < 2 ? which : 2], bucket, key, which,
+                       out, rc, err);
     }
-    *out = s;
+    if (step == 0 && versioned && which > META_VERSION_NULL) {
+        step =
+            try_row(db, STMT_HISTORY_NAMED, bucket, key, which, out, rc, err);
+    }
     return step;
 }
 

@@ -307,6 +307,7 @@ static const char *const dumps[] = {
     "SELECT 'erasure', * FROM erasure ORDER BY id",
     "SELECT 'erased', * FROM erased ORDER BY request, n",
     "SELECT 'erase_clean', * FROM erase_clean ORDER BY server",
+    "SELECT 'site_item', * FROM site_item ORDER BY name",
     "SELECT 'event_target', * FROM event_target ORDER BY name",
     "SELECT 'event', * FROM event ORDER BY target, number",
     "SELECT 'remote', * FROM remote ORDER BY name",
@@ -512,6 +513,11 @@ static const struct {
      "SELECT v.bucket, hex(v.key) AS key FROM version v JOIN history h"
      " ON h.bucket = v.bucket AND h.key = v.key"
      " WHERE (v.flags & 1) <> 0 AND (h.flags & 1) <> 0"},
+    {"two versions of a key with one name:",
+     "SELECT bucket, hex(key) AS key FROM ("
+     " SELECT bucket, key, name FROM version WHERE name <> 0 UNION ALL"
+     " SELECT bucket, key, name FROM history WHERE name <> 0)"
+     " GROUP BY bucket, key, name HAVING count(*) > 1"},
     {"bucket with Object Lock but without versioning:",
      "SELECT id AS bucket, flags FROM bucket WHERE (flags & 7) NOT IN (0, 1, "
      "2, 5)"},

@@ -47,3 +47,26 @@ bool replica_name_parse(const char *text, struct command_replica *out)
            take_number(&text, '/', META_OWED_REMOVAL - 1, &out->origin) &&
            take_number(&text, '\0', REPLICA_TIME_MAX, &out->modified_ms);
 }
+
+bool replica_keep_id(const char *id, struct command_replica *out)
+{
+    out->id = id;
+    out->id_len = strlen(id);
+    out->name = version_name_of(id, out->id_len);
+    return out->name != 0;
+}
+
+bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
+                     struct command_replica *out)
+{
+    struct command_replica r = {
+        .site = REPLICA_SITE_FOREIGN, .modified_ms = modified_ms, .here = here};
+
+    if (!replica_keep_id(id, &r) || modified_ms == 0 ||
+        modified_ms > REPLICA_TIME_MAX) {
+        return false;
+    }
+    r.origin = r.name;
+    *out = r;
+    return true;
+}

@@ -5,6 +5,7 @@
  *
  *     x-amz-godwit-replica: SITE/NUMBER/MILLISECONDS
  *
+ * A second header has the version's id, which the replica keeps.
  * docs/WIRE.md has the requests that carry this header.
  *
  * Pure functions. Threads: any.
@@ -19,6 +20,7 @@ struct command_replica;
 struct meta_bucket;
 
 #define REPLICA_HEADER "x-amz-godwit-replica"
+#define REPLICA_ID_HEADER "x-amz-godwit-version-id"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* The two response bodies that say whether the remote knew the version. */
@@ -36,5 +38,12 @@ const char *replica_name_text(const struct command_replica *r,
                               char out[REPLICA_NAME_MAX]);
 /* Sets the site, origin and time of @out. Returns false if @text is invalid. */
 bool replica_name_parse(const char *text, struct command_replica *out);
+/* Lets the version keep the id @id, which must stay valid as long as @out is in
+ * use. Returns false if it is not a valid id. */
+bool replica_keep_id(const char *id, struct command_replica *out);
+/* Fills @out for a version of a store that is not a linked Godwit, which goes
+ * to the site @here. Returns false if @id or @modified_ms is invalid. */
+bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
+                     struct command_replica *out);
 
 #endif

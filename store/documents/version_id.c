@@ -1,49 +1,33 @@
 #include "store/documents/version_id.h"
 
-#include <stdio.h>
 #include <string.h>
-
-#include "meta/meta.h"
 
 bool version_id_parse(const char *text, uint64_t *which, const char **why)
 {
-    uint64_t v = 0;
+    uint64_t name = text != NULL ? version_name_of(text, strlen(text))
+                                 : META_VERSION_CURRENT;
 
-    if (text == NULL) {
-        *which = META_VERSION_CURRENT;
-        return true;
-    }
-    if (strcmp(text, "null") == 0) {
-        *which = META_VERSION_NULL;
-        return true;
-    }
-    if (text[0] == '\0') {
-        *why = "Version id cannot be the empty string";
+    if (text != NULL && name == 0) {
+        *why = text[0] == '\0' ? "Version id cannot be the empty string"
+                               : "Invalid version id specified";
         return false;
     }
-    for (size_t i = 0; text[i] != '\0'; i++) {
-        const char *digit = strchr("0123456789abcdef", text[i]);
-        if (i == VERSION_ID_TEXT - 1 || digit == NULL) {
-            *why = "Invalid version id specified";
-            return false;
-        }
-        v = v << 4 | (uint64_t)(digit - "0123456789abcdef");
-    }
-    if (strlen(text) != VERSION_ID_TEXT - 1 || v <= META_VERSION_NULL ||
-        v >= META_VERSION_MARKER) {
-        *why = "Invalid version id specified";
-        return false;
-    }
-    *which = v;
+    *which = name;
     return true;
+}
+
+bool version_id_valid(const char *text)
+{
+    return version_name_of(text, strlen(text)) != 0;
 }
 
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT])
 {
-    version &= ~META_VERSION_MARKER;
-    if (version == META_VERSION_NULL) {
-        return "null";
-    }
-    snprintf(out, VERSION_ID_TEXT, "%016llx", (unsigned long long)version);
-    return out;
+    return version_name_text(version & ~META_VERSION_MARKER, out);
+}
+
+const char *version_id_shown(uint64_t version, const char *id,
+                             char out[VERSION_ID_TEXT])
+{
+    return id != NULL && id[0] != '\0' ? id : version_id_text(version, out);
 }

@@ -1,5 +1,5 @@
-/* version_id.h: S3's version ids. An id is the catalogue's version number as 16
- * hex digits, or "null".
+/* version_id.h: S3's version ids. The catalogue knows a version by a name that
+ * stands for its id (meta/command/version_name.h).
  *
  * Threads: any.
  */
@@ -9,13 +9,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VERSION_ID_TEXT 17
+#include "meta/command/version_name.h"
+
+#define VERSION_ID_TEXT (META_VERSION_ID_MAX + 1)
 
 /* Parses a version id; a NULL @text means the current version. Returns false,
  * with the reason in *@why, if it is invalid. */
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
-/* Formats a version number or META_VERSION_NULL. The META_VERSION_MARKER bit is
- * ignored. */
+bool version_id_valid(const char *text);
+/* Formats a version's name, ignoring the META_VERSION_MARKER bit. For a version
+ * with another store's id, the result is a second id that finds it too. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
+/* Returns the id that S3 shows for a version. @id is the field of that name of
+ * a struct meta_object or meta_list_entry. */
+const char *version_id_shown(uint64_t version, const char *id,
+                             char out[VERSION_ID_TEXT]);
 
 #endif

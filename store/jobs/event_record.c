@@ -64,7 +64,9 @@ static void put_object(struct buf *out, const struct event *e, uint64_t number)
         put_json_u64(out, "size", e->size_bytes, false);
         put_run(out, "eTag", &e->etag, false);
     }
-    if (e->version != 0) {
+    if (e->id.len > 0) {
+        put_run(out, "versionId", &e->id, false);
+    } else if (e->version != 0) {
         put_json_member(out, "versionId", version_id_text(e->version, version),
                         false);
     }

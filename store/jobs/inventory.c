@@ -195,7 +195,7 @@ static int add_line(struct report *r, const struct meta_list_entry *e,
         .bucket = r->bucket,
         .entry = e,
         .version_id = e->version > META_VERSION_NULL
-                          ? version_id_text(e->version, id)
+                          ? version_id_shown(e->version, e->id, id)
                           : "",
         .replication = "",
         .object = &o};

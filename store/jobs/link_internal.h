@@ -5,21 +5,47 @@
 #ifndef GODWIT_STORE_LINK_INTERNAL_H
 #define GODWIT_STORE_LINK_INTERNAL_H
 
+#include "client/http_response.h"
 #include "store/jobs/link_transfer.h"
 
-struct http_header;
 struct meta_object;
+struct meta_replica;
 
 #define LINK_SOURCE "x-amz-meta-godwit-source"
 
 /* ---- link_object.c ---- */
 
-/* Uploads @o in its own parts, with the header @name that identifies it. */
+#define LINK_NAMING_MAX 6
+
+/* What tells the remote which version a request is about. */
+struct link_naming {
+    struct http_header headers[LINK_NAMING_MAX];
+    size_t count;
+    const char *version; /* for the query, or NULL */
+    /* The remote is a Godwit or MinIO. It reads the headers when an upload is
+     * completed, and verifies checksums, so ETags need not be compared. */
+    bool replica;
+};
+
+/* Uploads @o in its own parts. */
 int link_send_object(const struct link_transfer *t, const struct meta_object *o,
-                     const struct http_header *name, struct err *err);
+                     const struct link_naming *naming, struct err *err);
 /* Returns the retention mode of @o, or NULL if its retention has ended or it
  * has none. S3 refuses a date in the past. */
 const char *link_retention(const struct meta_object *o);
+
+/* ---- link_transfer.c ---- */
+
+/* Returns the name that the version of an owed removal had. @r is its record.
+ */
+uint64_t link_removed_name(const struct link_transfer *t,
+                           const struct meta_replica *r);
+/* Reads the record of the owed version, whose time is @modified_ms. */
+int link_read_replica(const struct link_transfer *t, uint64_t modified_ms,
+                      struct meta_replica *out, struct err *err);
+/* Reads the owed version. */
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err);
 
 /* ---- link_plain.c, link_site.c ---- */
 

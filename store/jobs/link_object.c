@@ -9,7 +9,6 @@
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "meta/read/meta_link.h"
-#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/link_internal.h"
@@ -32,6 +31,7 @@ const char *link_retention(const struct meta_object *o)
 
 /* Some bytes of the object, which may be read more than once. */
 struct source {
+    const struct link_naming *naming;
     struct store_get reader;
     uint64_t begin, size;
     bool hashing; /* its ETag is no MD5 */
@@ -198,13 +198,6 @@ static int judge_etag(const struct link_transfer *t, const char *there,
                      there, here);
 }
 
-/* Returns true if the upload goes to a Godwit. That refuses a body with the
- * wrong checksum, so ETags need not be compared. */
-static bool is_replica(const struct s3_put *p)
-{
-    return strcmp(p->headers[0].name, REPLICA_HEADER) == 0;
-}
-
 static int put_whole(const struct link_transfer *t, const struct meta_object *o,
                      struct s3_put *p, struct source *s, struct err *err)
 {
@@ -213,7 +206,7 @@ static int put_whole(const struct link_transfer *t, const struct meta_object *o,
 
     p->body = body_of(s, 0, o->size_bytes);
     rc = s3_client_put_object(t->client, p, &etag, err);
-    if (rc == 0 && !is_replica(p)) {
+    if (rc == 0 && !s->naming->replica) {
         rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
     }
     free(etag);
@@ -251,7 +244,8 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
     int rc = s3_client_create_upload(t->client, p, &id, err);
 
     u.id = id;
-    u.header = is_replica(p) ? &p->headers[0] : NULL;
+    u.headers = s->naming->headers;
+    u.header_count = s->naming->replica ? s->naming->count : 0;
     for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
         rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
     }
@@ -264,7 +258,7 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
     }
     s3_parts_free(&parts);
     free(id);
-    if (rc != 0 || s->hashing || is_replica(p)) {
+    if (rc != 0 || s->hashing || s->naming->replica) {
         return rc;
     }
     rc = s3_client_head_object(t->client, p->bucket, p->key, &info, err);
@@ -276,12 +270,15 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
 }
 
 int link_send_object(const struct link_transfer *t, const struct meta_object *o,
-                     const struct http_header *name, struct err *err)
+                     const struct link_naming *naming, struct err *err)
 {
     struct said said = {.count = 0};
-    struct s3_put p = {
-        .bucket = t->rules->bucket, .key = t->owed->key, .headers = said.list};
-    struct source s = {.reader = {.store = t->store, .object = o}};
+    struct s3_put p = {.bucket = t->rules->bucket,
+                       .key = t->owed->key,
+                       .headers = said.list,
+                       .version = naming->version};
+    struct source s = {.naming = naming,
+                       .reader = {.store = t->store, .object = o}};
     uint8_t key[AEAD_KEY];
     struct sse_how how;
     int rc = 0;
@@ -297,7 +294,9 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
         s.hashing = how.kind == SSE_KMS;
     }
     if (rc == 0) {
-        say(&said, name->name, name->value); /* first: see is_replica */
+        for (size_t i = 0; i < naming->count; i++) {
+            say(&said, naming->headers[i].name, naming->headers[i].value);
+        }
         say_all(o, &said);
         if (how.kind != SSE_NONE) { /* what is sealed here is there */
             say(&said, "x-amz-server-side-encryption", "AES256");

@@ -25,7 +25,7 @@
 #include "store/jobs/link_internal.h"
 #include "store/store.h"
 
-#define SOURCE_MAX 64
+#define SOURCE_MAX (VERSION_ID_TEXT + 48)
 #define CLUSTER_TEXT 17 /* of its id, as much as tells clusters apart */
 
 static void cluster_text(const struct store *store, char out[CLUSTER_TEXT])
@@ -33,14 +33,14 @@ static void cluster_text(const struct store *store, char out[CLUSTER_TEXT])
     text_hex(store->cluster_id, (CLUSTER_TEXT - 1) / 2, out);
 }
 
-static void source_text(const struct link_transfer *t, uint64_t number,
+static void source_text(const struct link_transfer *t, uint64_t name,
                         uint64_t modified_ms, char out[SOURCE_MAX])
 {
     char cluster[CLUSTER_TEXT], version[VERSION_ID_TEXT];
 
     cluster_text(t->store, cluster);
     snprintf(out, SOURCE_MAX, "%s/%s/%llu", cluster,
-             version_id_text(number, version), (unsigned long long)modified_ms);
+             version_id_text(name, version), (unsigned long long)modified_ms);
 }
 
 /* Was it made here, and came back from where it was sent? */
@@ -193,15 +193,23 @@ static int send_set(const struct link_transfer *t, const struct meta_object *o,
 
 /* ---- one change ---- */
 
+/* Returns true if the version itself is to be sent. One that was not current
+ * when the walk met it is not, because it would become the newest there. */
+static bool is_sent(const struct link_transfer *t)
+{
+    return (t->owed->what & (META_OWED_NEW | META_OWED_OLDER)) == META_OWED_NEW;
+}
+
 static int send_object(const struct link_transfer *t,
                        const struct meta_object *o, struct err *err)
 {
-    bool is_new = (t->owed->what & META_OWED_NEW) != 0;
+    bool is_new = is_sent(t);
     char source[SOURCE_MAX];
     char *id = NULL;
     int rc = 0;
 
-    if (came_back(t, o)) {
+    if (came_back(t, o) ||
+        (!is_new && (t->owed->what & (META_OWED_TAGS | META_OWED_LOCK)) == 0)) {
         return 0;
     }
     source_text(t, o->version, o->modified_ms, source);
@@ -213,8 +221,9 @@ static int send_object(const struct link_transfer *t,
     if (rc == 0 && id != NULL) {
         rc = send_set(t, o, id, err);
     } else if (rc == 0 && is_new) {
-        rc = link_send_object(t, o, &(struct http_header){LINK_SOURCE, source},
-                              err);
+        struct link_naming naming = {.headers = {{LINK_SOURCE, source}},
+                                     .count = 1};
+        rc = link_send_object(t, o, &naming, err);
     }
     free(id);
     return rc;
@@ -242,18 +251,24 @@ static int send_marker(const struct link_transfer *t, struct err *err)
 int link_plain_send(const struct link_transfer *t, const struct meta_object *o,
                     struct err *err)
 {
-    return o->is_marker ? send_marker(t, err) : send_object(t, o, err);
+    if (o->is_marker) {
+        return is_sent(t) ? send_marker(t, err) : 0;
+    }
+    return send_object(t, o, err);
 }
 
 int link_plain_remove(const struct link_transfer *t, struct err *err)
 {
     char source[SOURCE_MAX];
-    char *id;
-    int rc;
+    struct meta_replica replica;
+    char *id = NULL;
+    int rc = link_read_replica(t, t->owed->modified_ms, &replica, err);
 
-    source_text(t, t->owed->version & ~META_OWED_REMOVAL, t->owed->modified_ms,
-                source);
-    rc = find_there(t, source, &id, err);
+    if (rc == 0) {
+        source_text(t, link_removed_name(t, &replica), t->owed->modified_ms,
+                    source);
+        rc = find_there(t, source, &id, err);
+    }
     if (rc == 0 && id != NULL) {
         rc = s3_client_delete_version(t->client, t->rules->bucket, t->owed->key,
                                       id, err);

@@ -370,6 +370,58 @@ static int follow_target(struct lane *l, bool linked, bool running,
 
 /* ---- what was there before ---- */
 
+/* Queues the versions of @page, and records that the walk is past @reached. */
+static int owe_page(struct lane *l, const struct meta_list *page,
+                    const char *reached, bool end, struct err *err)
+{
+    bool history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS;
+    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
+    struct buf command = {0};
+    size_t n = 0;
+    int rc;
+
+    for (size_t i = 0; i < page->count; i++) {
+        const struct meta_list_entry *e = &page->entries[i];
+        if (history || (e->is_latest && !e->is_marker)) {
+            items[n++] = (struct command_walked){e->name, e->version};
+        }
+    }
+    command_owed_walk(&command, l->bucket, l->rules.walk, reached, end, history,
+                      items, n, clock_real_ms());
+    rc = meta_propose_wait(l->part, &command, NULL, err);
+    buf_free(&command);
+    free(items);
+    return rc;
+}
+
+/* Queues the versions of the key of @last that are older than it. */
+static int walk_key(struct lane *l, const struct meta_list_entry *last,
+                    const char *reached, struct err *err)
+{
+    struct meta_list_query q = {.bucket = l->bucket,
+                                .prefix = last->name,
+                                .exact = true,
+                                .delimiter = "",
+                                .after = last->name,
+                                .after_version = last->version,
+                                .max = WALK_PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list page = {0};
+        rc = meta_list_versions(l->part, &q, &page, err);
+        if (rc == 0 && page.count > 0) {
+            q.after_version = page.entries[page.count - 1].version;
+            rc = owe_page(l, &page, reached, false, err);
+        }
+        more = page.truncated;
+        meta_list_free(&page);
+    }
+    return rc;
+}
+
+/* A walk goes on at a key, so a page that ends within one is extended. */
 static int walk_page(struct lane *l, const char *reached, struct err *err)
 {
     struct meta_list_query q = {.bucket = l->bucket,
@@ -377,28 +429,18 @@ static int walk_page(struct lane *l, const char *reached, struct err *err)
                                 .delimiter = "",
                                 .after = reached,
                                 .max = WALK_PAGE};
-    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
     struct meta_list page = {0};
-    struct buf command = {0};
-    size_t n = 0;
     int rc = meta_list_versions(l->part, &q, &page, err);
 
-    for (size_t i = 0; i < page.count; i++) {
-        const struct meta_list_entry *e = &page.entries[i];
-        if (e->is_latest && !e->is_marker) {
-            items[n++] = (struct command_walked){e->name, e->version};
-        }
+    if (rc == 0 && page.truncated) {
+        rc = walk_key(l, &page.entries[page.count - 1], reached, err);
     }
     if (rc == 0) {
-        const char *last =
-            page.count > 0 ? page.entries[page.count - 1].name : "";
-        command_owed_walk(&command, l->bucket, l->rules.walk, last,
-                          !page.truncated, items, n, clock_real_ms());
-        rc = meta_propose_wait(l->part, &command, NULL, err);
+        rc = owe_page(l, &page,
+                      page.count > 0 ? page.entries[page.count - 1].name : "",
+                      !page.truncated, err);
     }
-    buf_free(&command);
     meta_list_free(&page);
-    free(items);
     return rc;
 }
 

@@ -10,6 +10,7 @@
 #include "meta/read/meta_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
+#include "store/documents/version_id.h"
 #include "store/jobs/link_internal.h"
 #include "store/store.h"
 
@@ -20,22 +21,29 @@ struct named {
     const struct link_transfer *transfer;
     struct meta_replica replica;
     char text[REPLICA_NAME_MAX];
-    struct http_header header;
+    char id[VERSION_ID_TEXT];
+    struct link_naming naming;
 };
 
-static int read_name(const struct link_transfer *t, uint64_t modified_ms,
+/* @o is the version, or NULL if it was removed. */
+static int read_name(const struct link_transfer *t, const struct meta_object *o,
                      struct named *n, struct err *err)
 {
-    struct command_replica name = {.modified_ms = modified_ms};
-    int rc = meta_replica_of(t->store->meta, t->bucket, t->owed->key,
-                             t->owed->version & ~META_OWED_REMOVAL, modified_ms,
-                             &n->replica, err);
+    struct command_replica name = {
+        .modified_ms = o != NULL ? o->modified_ms : t->owed->modified_ms};
+    int rc = link_read_replica(t, name.modified_ms, &n->replica, err);
+    const char *id =
+        o != NULL ? version_id_shown(o->version, o->id, n->id)
+                  : version_id_text(link_removed_name(t, &n->replica), n->id);
 
     name.site = n->replica.site != 0 ? n->replica.site : t->own_site;
     name.origin = n->replica.origin;
     n->transfer = t;
-    n->header =
-        (struct http_header){REPLICA_HEADER, replica_name_text(&name, n->text)};
+    n->naming = (struct link_naming){
+        .headers = {{REPLICA_HEADER, replica_name_text(&name, n->text)},
+                    {REPLICA_ID_HEADER, id}},
+        .count = 2,
+        .replica = true};
     return rc;
 }
 
@@ -48,8 +56,8 @@ static int post(const struct named *n, const char *const *pairs,
     const struct link_transfer *t = n->transfer;
     struct s3_put p = {.bucket = t->rules->bucket,
                        .key = t->owed->key,
-                       .headers = &n->header,
-                       .header_count = 1,
+                       .headers = n->naming.headers,
+                       .header_count = n->naming.count,
                        .body.data = ""};
     struct buf answer = {0};
     int rc;
@@ -83,14 +91,16 @@ static int send_object(const struct named *n, const struct meta_object *o,
     bool known = false;
     int rc = 0;
 
-    if (t->tried || (t->owed->what & META_OWED_WALK) != 0) {
+    if (t->tried || (t->owed->what & META_OWED_WALK) != 0 ||
+        n->replica.site == REPLICA_SITE_FOREIGN) {
         rc = tell(n, "ask", &known, err); /* cheaper than sending the bytes */
     }
     if (rc != 0 || known) {
         return rc;
     }
-    rc = link_send_object(t, o, &n->header, err);
-    return rc == ERR_PRECONDITION && tell(n, "ask", &known, NULL) == 0 && known
+    rc = link_send_object(t, o, &n->naming, err);
+    /* The site names the header if it has the version already. */
+    return rc == ERR_PRECONDITION && strstr(err->text, REPLICA_HEADER) != NULL
                ? 0
                : rc;
 }
@@ -159,8 +169,7 @@ static int send_changes(const struct named *n, struct err *err)
     if (tags == 0 && hold == 0 && (t->owed->what & META_OWED_LOCK) == 0) {
         return 0;
     }
-    rc = meta_version_get(t->store->meta, t->bucket, t->owed->key,
-                          t->owed->version, false, &o, err);
+    rc = link_read_version(t, false, &o, err);
     if (rc == 0) {
         rc = send_values(n, &o, tags, hold, err);
     }
@@ -174,7 +183,7 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
                    const struct meta_object *o, struct err *err)
 {
     struct named n;
-    int rc = read_name(t, o->modified_ms, &n, err);
+    int rc = read_name(t, o, &n, err);
 
     if (rc == 0 && (t->owed->what & META_OWED_NEW) != 0 &&
         n.replica.site != site) { /* a version never goes back to its origin */
@@ -188,7 +197,7 @@ int link_site_remove(const struct link_transfer *t, struct err *err)
 {
     bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
     struct named n;
-    int rc = read_name(t, t->owed->modified_ms, &n, err);
+    int rc = read_name(t, NULL, &n, err);
 
     if (rc != 0 ||
         ((t->owed->what & META_OWED_REPLICA) != 0 && n.replica.site == 0)) {

@@ -14,14 +14,14 @@ const char *link_status(struct store *store, const struct s3_replication *rules,
     bool before;
 
     if (o->is_replica || rules == NULL) {
-        return o->is_replica ? "REPLICA" : "";
+        return o->is_replica && !o->is_moved ? "REPLICA" : "";
     }
     rule = s3_replication_rule_of(rules, key, o->tags, o->tags_len);
     before = o->modified_ms < rules->since_ms;
     if (rule == NULL || (before && !rule->existing)) {
         return "";
     }
-    switch (meta_owed_of(store->meta, bucket, key, o->version, &walked)) {
+    switch (meta_owed_of(store->meta, bucket, key, o->number, &walked)) {
         case META_OWED_FAILED:
             return "FAILED";
         case META_OWED_PENDING:

@@ -12,6 +12,38 @@
 #include "store/jobs/link_internal.h"
 #include "store/store.h"
 
+uint64_t link_removed_name(const struct link_transfer *t,
+                           const struct meta_replica *r)
+{
+    bool brought = (t->owed->what & META_OWED_BROUGHT) != 0;
+    uint64_t number =
+        brought ? r->origin : t->owed->version & ~META_OWED_REMOVAL;
+
+    if ((t->owed->what & META_OWED_SHARED) == 0 ||
+        number >= META_VERSION_SHARED) {
+        return number;
+    }
+    return version_name_shared(brought ? r->site : t->own_site, number);
+}
+
+int link_read_replica(const struct link_transfer *t, uint64_t modified_ms,
+                      struct meta_replica *out, struct err *err)
+{
+    return meta_replica_of(t->store->meta, t->bucket, t->owed->key,
+                           t->owed->version & ~META_OWED_REMOVAL, modified_ms,
+                           out, err);
+}
+
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err)
+{
+    uint64_t which = t->owed->version;
+
+    which |= which != META_VERSION_NULL ? META_VERSION_NUMBER : 0;
+    return meta_version_get(t->store->meta, t->bucket, t->owed->key, which,
+                            with_content, out, err);
+}
+
 static int find_site(const struct link_transfer *t, uint64_t *site,
                      struct err *err)
 {
@@ -76,8 +108,7 @@ static int send_version(const struct link_transfer *t,
 static int send_change(const struct link_transfer *t, struct err *err)
 {
     struct meta_object o = {0};
-    int rc = meta_version_get(t->store->meta, t->bucket, t->owed->key,
-                              t->owed->version, true, &o, err);
+    int rc = link_read_version(t, true, &o, err);
 
     if (rc == ERR_NO_VERSION || rc == ERR_NO_KEY || rc == ERR_NO_BUCKET) {
         return 0; /* it was removed meanwhile */

@@ -63,13 +63,10 @@ class Pair:
     def versions(self, s3, bucket):
         """Of each key, the oldest first: ETag, or None for a marker."""
         found = s3.list_object_versions(Bucket=bucket)
-        rows = ([(v["Key"], v["LastModified"], v["VersionId"], v["ETag"])
-                 for v in found.get("Versions", [])] +
-                [(m["Key"], m["LastModified"], m["VersionId"], None)
-                 for m in found.get("DeleteMarkers", [])])
+        rows = found.get("Versions", []) + found.get("DeleteMarkers", [])
         out = {}
-        for key, _, _, etag in sorted(rows, key=lambda r: r[2]):
-            out.setdefault(key, []).append(etag)
+        for row in sorted(rows, key=lambda row: row["VersionId"]):
+            out.setdefault(row["Key"], []).append(row.get("ETag"))
         return out
 
     def assert_same(self):

@@ -9,6 +9,7 @@ import datetime
 import json
 import os
 import random
+import uuid
 
 import pytest
 
@@ -17,6 +18,7 @@ from users import code
 from util import eventually
 
 NAME = "x-amz-godwit-replica"
+ID = "x-amz-godwit-version-id"
 
 
 class Site:
@@ -40,9 +42,9 @@ class Site:
         return json.loads(self.server.cli("link", "ls", "--json").stdout)["links"][0]
 
     def rows(self):
+        """Objects, then delete markers; of each key the oldest first."""
         found = self.s3.list_object_versions(Bucket="both")
-        rows = found.get("Versions", []) + found.get("DeleteMarkers", [])
-        return sorted(rows, key=lambda row: (row["Key"], row["VersionId"]))
+        return found.get("Versions", [])[::-1] + found.get("DeleteMarkers", [])[::-1]
 
     def content(self):
         def tags(row):
@@ -50,7 +52,7 @@ class Site:
                 Bucket="both", Key=row["Key"], VersionId=row["VersionId"])["TagSet"]
 
         return [(row["Key"], row["LastModified"], row.get("ETag"), row["IsLatest"],
-                 tags(row)) for row in self.rows()]
+                 row["VersionId"], tags(row)) for row in self.rows()]
 
 
 @pytest.fixture
@@ -196,6 +198,52 @@ def test_an_erasure_spares_a_later_write_that_arrives_late(make_server):
                                   LegalHold={"Status": "OFF"})
     eventually(lambda: erasure()["state"] == "done", timeout=120)
     assert [row["Key"] for row in site.rows()] == ["ann/new"] * 2
+
+
+def test_history_from_before_the_link_keeps_its_ids(make_server, tmp):
+    """R3: also the null version, and what a delete marker hides."""
+    a, b = Site(make_server()), Site(make_server())
+    for body in (b"1", b"2"):
+        a.s3.put_object(Bucket="both", Key="k", Body=body)
+    a.s3.delete_object(Bucket="both", Key="k")
+    assert a.server.raw().request("PUT", "both", "old", body=b"x", headers={
+        NAME: "1/1/3000", ID: "null"}).status == 200
+    a.link_to(b, tmp)
+    b.link_to(a, tmp)
+    settle(a, b)
+    assert sorted(len(row["VersionId"]) for row in b.rows()) == [4, 16, 16, 16]
+    made = b.s3.delete_objects(Bucket="both", Delete={"Objects": [
+        {"Key": "old"}, {"Key": "k"}]})["Deleted"]
+    settle(a, b)
+    assert {(row["Key"], row["VersionId"]) for row in a.rows() if row["IsLatest"]} == \
+        {(row["Key"], str(uuid.UUID(row["DeleteMarkerVersionId"]))) for row in made}
+    a.line.close()
+    b.line.close()
+
+
+@pytest.mark.parametrize("foreign", [str(uuid.UUID(int=7 << 100)),
+                                     "3/L4kqtJlcpXroDTDmJ+rmSpXd3dIbrHY"])
+def test_a_foreign_id_works_wherever_s3_has_one(sites, foreign):
+    a, b = sites
+    assert a.server.raw().request("PUT", "both", "k", body=b"x", headers={
+        NAME: "1/5/3000", ID: foreign}).status == 200
+    settle(a, b)
+    s3, where = b.s3, {"Bucket": "both", "Key": "k"}
+    named = {**where, "VersionId": foreign}
+    assert s3.put_object_tagging(**where, Tagging={"TagSet": []})["VersionId"] == foreign
+    assert s3.copy_object(**where, CopySource=named)["CopySourceVersionId"] == foreign
+    for call in (s3.get_object, s3.head_object, s3.get_object_tagging,
+                 s3.delete_object_tagging):
+        assert call(**named)["VersionId"] == foreign
+    assert s3.get_object_attributes(**named, ObjectAttributes=["ETag"])["VersionId"] == foreign
+    s3.put_object(Bucket="both", Key="later", Body=b"")
+    page = s3.list_object_versions(Bucket="both", MaxKeys=2)
+    assert page["NextVersionIdMarker"] == page["Versions"][1]["VersionId"] == foreign
+    assert s3.delete_object(**named)["VersionId"] == foreign
+    assert [row["Key"] for row in s3.list_object_versions(
+        Bucket="both", KeyMarker="k", VersionIdMarker=foreign)["Versions"]] == ["later"]
+    settle(a, b)
+    assert code(a.s3.get_object, **named) == "NoSuchVersion"
 
 
 def test_a_replica_needs_permission_and_a_valid_name(make_server):

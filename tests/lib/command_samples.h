@@ -136,8 +136,8 @@ static inline void encode_link(int type, struct buf *out)
             command_owed_told(out, "bucket", &owed);
             break;
         default:
-            command_owed_walk(out, "bucket", 1ull << 33, "b", true, walked, 2,
-                              22);
+            command_owed_walk(out, "bucket", 1ull << 33, "b", true, false,
+                              walked, 2, 22);
     }
 }
 

@@ -30,7 +30,7 @@
 static void numbers_are_ids_and_back(void **state)
 {
     static const uint64_t numbers[] = {2, 1024 * 1024, 0x123456789abcdef,
-                                       META_VERSION_MARKER - 1};
+                                       META_VERSION_NUMBER - 1};
     char text[VERSION_ID_TEXT];
     const char *why;
     uint64_t v;
@@ -63,6 +63,8 @@ static void what_is_no_id_is_refused(void **state)
         "00000000000ffff",
         "8000000000000005", /* with the bit of markers */
         "NULL",
+        "twenty or more, with spaces",
+        "3/L4kqtJlcpXroDTDmJ<+rmSpXd3dIbrHY",
     };
     const char *why = NULL;
     uint64_t v;

@@ -282,11 +282,11 @@ static void a_walk_takes_what_keys_still_name(void **state)
     assert_int_equal(link_to(&b, NULL), 0);
     items[0].version = put(&b, "a");
     items[1].version = put(&b, "b");
-    command_owed_walk(&b.command, "b", 5, "b", true, items, 3, 4);
+    command_owed_walk(&b.command, "b", 5, "b", true, false, items, 3, 4);
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(link_to(&b, "dr"), 0);
     put(&b, "b");
-    command_owed_walk(&b.command, "b", 5, "b", true, items, 3, 4);
+    command_owed_walk(&b.command, "b", 5, "b", true, false, items, 3, 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, OWED), 2);
     assert_int_equal(number(&b, "SELECT walk * walked FROM link"), 5);

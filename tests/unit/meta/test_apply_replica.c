@@ -74,8 +74,11 @@ static void encode_delete(struct buf *out, const char *key, uint64_t time_ms,
 /* The version @origin of site 1, as site 0 gets it. */
 static struct command_more of_other(uint64_t origin, uint64_t ms, uint8_t how)
 {
-    return (struct command_more){
-        .replica = {site_id(1), origin, ms, site_id(0), 0, how}};
+    return (struct command_more){.replica = {.site = site_id(1),
+                                             .origin = origin,
+                                             .modified_ms = ms,
+                                             .here = site_id(0),
+                                             .how = how}};
 }
 
 static int arrive(struct base *b, const char *etag, uint64_t origin,
@@ -274,6 +277,156 @@ static void it_waits_for_all_servers_to_know_it(void **state)
     assert_int_equal(command_decode(bytes.data, bytes.len, &c, NULL), 0);
     assert_int_equal(format_of_options(&c), 7);
     buf_free(&bytes);
+}
+
+/* ---- ids ---- */
+
+#define UUID "3f1c9a52-07be-4d6a-9c41-5d2e8b7a6f10"
+#define OPAQUE "3/L4kqtJlcpXroDTDmJ+rmSpXd3dIbrHY"
+
+static uint64_t name_of(const char *id)
+{
+    return version_name_of(id, strlen(id));
+}
+
+static int arrive_as(struct base *b, uint64_t site, const char *id,
+                     const char *etag, uint64_t ms)
+{
+    struct command_more more = of_other(name_of(id), ms, 0);
+
+    more.replica.site = site;
+    more.replica.id = id;
+    more.replica.id_len = strlen(id);
+    encode_put(&b->command, "k", etag, 1, &more);
+    return go(b);
+}
+
+static int move_in(struct base *b, const char *id, const char *etag,
+                   uint64_t ms)
+{
+    return arrive_as(b, REPLICA_SITE_FOREIGN, id, etag, ms);
+}
+
+static void remove_here(struct base *b, uint64_t name)
+{
+    struct command_more more = {.version = name};
+
+    encode_delete(&b->command, "k", 1, &more);
+    assert_int_equal(go(b), 0);
+}
+
+static void set_versioning(struct base *b, uint8_t state)
+{
+    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    assert_int_equal(go(b), 0);
+}
+
+static void foreign_versions_keep_ids_times_and_order(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "d", 900);
+    assert_int_equal(move_in(&b, UUID, "a", 100), 0);
+    assert_int_equal(b.version, name_of(UUID));
+    assert_int_equal(move_in(&b, OPAQUE, "b", 100), 0);
+    assert_int_equal(move_in(&b, "null", "c", 100), 0);
+    assert_order(&b, "abcd");
+    assert_int_equal(move_in(&b, UUID, "x", 101), ERR_EXISTS);
+    assert_int_equal(
+        number(&b, "SELECT modified FROM history WHERE id = '" UUID "'"), 100);
+    remove_here(&b, name_of(OPAQUE));
+    assert_int_equal(move_in(&b, OPAQUE, "b", 100), ERR_EXISTS);
+    remove_here(&b, number(&b, "SELECT min(seq) FROM history")); /* no id */
+    assert_order(&b, "acd");
+    base_close(&b);
+}
+
+static void a_foreign_null_version_replaces_only_an_older_one(void **state)
+{
+    (void)state;
+    for (uint8_t versioning = 0; versioning < 3; versioning++) {
+        struct base b;
+        base_init(&b);
+        command_bucket_create(&b.command, "b", "me", 1);
+        assert_int_equal(go(&b), 0);
+        put_here(&b, "a", 200);
+        if (versioning != 0) {
+            set_versioning(&b, versioning);
+        }
+        assert_int_equal(move_in(&b, "null", "x", 100), ERR_EXISTS);
+        assert_int_equal(move_in(&b, "null", "b", 300), 0);
+        assert_order(&b, "b");
+        assert_int_equal(move_in(&b, UUID, "d", 500),
+                         versioning != 0 ? 0 : ERR_BUCKET_STATE);
+        assert_int_equal(move_in(&b, "null", "c", 400), 0);
+        assert_order(&b, versioning != 0 ? "cd" : "c");
+        base_close(&b);
+    }
+}
+
+static void no_two_versions_of_a_key_get_one_id(void **state)
+{
+    char id[META_VERSION_ID_MAX + 1];
+    uint64_t first, future;
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "a", 100);
+    first = b.version;
+    future = (b.next + 2) << 20; /* the number of "d" */
+    assert_int_equal(
+        arrive_as(&b, site_id(1), version_name_text(first, id), "b", 200), 0);
+    assert_true(b.version >= META_VERSION_SHARED);
+    assert_int_equal(
+        arrive_as(&b, site_id(1), version_name_text(future, id), "c", 300), 0);
+    assert_int_equal(b.version, future);
+    put_here(&b, "d", 400);
+    assert_int_equal(number(&b, "SELECT seq FROM version"), future);
+    assert_int_equal(b.version, version_name_shared(site_id(0), future));
+    remove_here(&b, future);
+    remove_here(&b, first);
+    assert_order(&b, "bd");
+    base_close(&b);
+}
+
+static void a_listing_goes_on_behind_a_version_that_was_removed(void **state)
+{
+    struct meta_list_query q = {
+        .bucket = "b", .prefix = "", .delimiter = "", .after = "k", .max = 9};
+    char id[META_VERSION_ID_MAX + 1];
+    uint64_t names[3];
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "a", 100);
+    assert_int_equal(move_in(&b, UUID, "b", 200), 0);
+    names[0] = b.version;
+    put_here(&b, "c", 300);
+    names[1] = b.version;
+    names[2] = version_name_shared(site_id(1), 77);
+    version_name_text(names[2], id);
+    {
+        struct command_more more = of_other(77, 400, 0);
+        more.replica.id = id;
+        more.replica.id_len = strlen(id);
+        encode_put(&b.command, "k", "d", 1, &more);
+        assert_int_equal(go(&b), 0);
+    }
+    put_here(&b, "e", 500);
+    for (size_t i = 3; i-- > 0;) {
+        struct meta_list page;
+        remove_here(&b, names[i]);
+        q.after_version = names[i];
+        assert_int_equal(meta_list_versions_on(&b.db, &q, &page, NULL), 0);
+        assert_int_equal(page.count, i + 1);
+        assert_false(page.entries[0].is_latest);
+        meta_list_free(&page);
+    }
+    base_close(&b);
 }
 
 /* ---- a ring of sites, by seeds ---- */
@@ -543,6 +696,10 @@ int main(void)
         cmocka_unit_test(another_site_cannot_weaken_a_retention),
         cmocka_unit_test(a_bucket_without_versions_takes_no_replica),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),
+        cmocka_unit_test(foreign_versions_keep_ids_times_and_order),
+        cmocka_unit_test(a_foreign_null_version_replaces_only_an_older_one),
+        cmocka_unit_test(no_two_versions_of_a_key_get_one_id),
+        cmocka_unit_test(a_listing_goes_on_behind_a_version_that_was_removed),
         cmocka_unit_test(sites_end_equal),
     };
 
