@@ -26,14 +26,17 @@
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
-#define SENDERS 8
+/* Threads of one target, which its partitions share. */
+#define SENDERS_MAX 4
 #define BATCH_MAX 100   /* events of a message */
 #define LOOK_MS 1000    /* who leads may have changed */
 #define CONNECT_MS 5000 /* ... and the next are the target's */
 #define ANSWER_MS 10000
+#define CLOSE_POLL_MS 5
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 60000
-/* An idle sender program is ended before a broker or firewall drops it. */
+/* An idle lane gives up its threads, and its sender program is ended before a
+ * broker or firewall drops it. */
 #define IDLE_MS 30000
 
 _Static_assert(BATCH_MAX <= PROTOCOL_BATCH_MAX, "a sender takes every batch");
@@ -49,7 +52,8 @@ struct lane {
     char *trouble; /* as the catalogue has it */
     struct http_client *client;
     struct event_process *process; /* for a broker; NULL if none runs */
-    uint64_t used_ms;              /* when @process last got a batch */
+    struct workers *workers; /* shared by the target's lanes; NULL if idle */
+    uint64_t used_ms;        /* when the lane last had work */
     bool listed;      /* the looker's: the last round saw the target, and led */
     bool busy;        /* under the mutex */
     unsigned fails;   /* in a row */
@@ -61,8 +65,7 @@ struct event_sender {
     struct job *job;
     pthread_mutex_t mutex; /* guards stopping, busy and clients */
     bool stopping;
-    struct workers *workers; /* NULL: nothing was ever sent */
-    struct lane *lanes;      /* META_EVENT_TARGETS_MAX of each partition */
+    struct lane *lanes; /* META_EVENT_TARGETS_MAX of each partition */
     size_t lane_count;
     struct metric *sent, *failed;            /* events; messages */
     struct metric *waiting, *lost, *failing; /* events; events; targets */
@@ -289,7 +292,6 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
     if (rc != 0) {
         end_process(l);
     }
-    l->used_ms = clock_mono_ms();
     *taken = rc == 0 && confirmed == batch.count ? count
              : confirmed > 0                     ? places[confirmed - 1] + 1
                                                  : 0;
@@ -329,7 +331,29 @@ static void note_trouble(struct lane *l, const struct err *err)
     }
 }
 
-/* One message; *@more: others may wait. */
+static bool serves(const struct lane *l, const struct meta_event_target *t)
+{
+    return strcmp(l->name, t->name) == 0 && strcmp(l->url, t->url) == 0 &&
+           strcmp(l->secret, t->secret) == 0;
+}
+
+/* Sets *@same to false if the lane's target was changed or removed. */
+static int check_target(const struct lane *l, bool *same, struct err *err)
+{
+    struct meta_event_target *list = NULL;
+    size_t count = 0;
+    int rc = meta_event_targets(l->part, &list, &count, err);
+
+    *same = false;
+    for (size_t i = 0; i < count; i++) {
+        *same = *same || serves(l, &list[i]);
+    }
+    meta_event_targets_free(list, count);
+    return rc;
+}
+
+/* Sends one message, and sets *@more if others may wait. The target is read
+ * after the events, so no event goes to a URL that was replaced before it. */
 static int send_some(struct lane *l, bool *more)
 {
     struct meta_event *list = NULL;
@@ -337,7 +361,10 @@ static int send_some(struct lane *l, bool *more)
     size_t count = 0, taken = 0;
     int rc = meta_events(l->part, l->name, BATCH_MAX, &list, &count, &err);
 
-    *more = rc == 0 && count > 0;
+    *more = false;
+    if (rc == 0 && count > 0) {
+        rc = check_target(l, more, &err);
+    }
     if (*more) {
         int sent = broker_url_is_broker(l->url)
                        ? send_to_broker(l, list, count, &taken, &err)
@@ -366,21 +393,27 @@ static bool leads(const struct event_sender *s, struct meta *part)
     return stats.leader;
 }
 
-static void send_all(struct work *w)
+/* After each message the lane goes to the back of the queue, so that the
+ * target's other partitions get their turn. */
+static void send_next(struct work *w)
 {
     struct lane *l = LIST_OF(w, struct lane, work);
     struct event_sender *s = l->sender;
-    bool more = true;
+    bool more = false;
     int rc = 0;
 
-    while (rc == 0 && more && job_goes_on(s->job) && leads(s, l->part)) {
+    if (job_goes_on(s->job) && leads(s, l->part)) {
         rc = send_some(l, &more);
     }
+    l->used_ms = clock_mono_ms();
     l->next_ms = rc != 0
                      ? clock_mono_ms() +
                            rng_pause_ms(l->fails, AGAIN_MIN_MS, AGAIN_MAX_MS)
                      : 0;
     l->fails = rc != 0 ? l->fails + 1 : 0;
+    if (rc == 0 && more && workers_run(l->workers, w)) {
+        return;
+    }
     pthread_mutex_lock(&s->mutex);
     l->busy = false;
     pthread_mutex_unlock(&s->mutex);
@@ -388,6 +421,45 @@ static void send_all(struct work *w)
 }
 
 /* ---- looking ---- */
+
+/* Returns the threads that another lane of the same target has, or NULL. */
+static struct workers *shared_workers(const struct lane *l)
+{
+    const struct event_sender *s = l->sender;
+
+    for (size_t i = 0; i < s->lane_count; i++) {
+        const struct lane *other = &s->lanes[i];
+        if (other != l && other->workers != NULL &&
+            strcmp(other->name, l->name) == 0) {
+            return other->workers;
+        }
+    }
+    return NULL;
+}
+
+/* Each target has its own threads, so one that hangs delays no other. */
+static void take_workers(struct lane *l)
+{
+    unsigned parts = meta_partitions(l->sender->store->meta);
+
+    if (l->workers == NULL) {
+        l->workers = shared_workers(l);
+    }
+    if (l->workers == NULL) {
+        l->workers = workers_new(
+            "events", parts < SENDERS_MAX ? parts : SENDERS_MAX, parts);
+    }
+}
+
+/* The process goes first, because it dies with the thread that started it. */
+static void rest_lane(struct lane *l)
+{
+    end_process(l);
+    if (l->workers != NULL && shared_workers(l) == NULL) {
+        workers_free(l->workers);
+    }
+    l->workers = NULL;
+}
 
 static void clear_lane(struct lane *l)
 {
@@ -397,7 +469,7 @@ static void clear_lane(struct lane *l)
     l->client = NULL;
     pthread_mutex_unlock(&l->sender->mutex);
     http_client_free(c);
-    end_process(l);
+    rest_lane(l);
     if (l->secret != NULL) {
         mem_wipe(l->secret, strlen(l->secret));
     }
@@ -450,8 +522,7 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
 {
     uint64_t now = clock_mono_ms();
 
-    if (strcmp(l->name, t->name) != 0 || strcmp(l->url, t->url) != 0 ||
-        strcmp(l->secret, t->secret) != 0) {
+    if (!serves(l, t)) {
         clear_lane(l); /* it is another one, or was told other things */
         snprintf(l->name, sizeof l->name, "%s", t->name);
         l->url = mem_strdup(t->url);
@@ -463,13 +534,11 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
     if (now < l->next_ms) {
         return l->next_ms - now;
     }
-    if (s->workers == NULL) {
-        s->workers = workers_new("events", SENDERS, s->lane_count);
-    }
+    take_workers(l);
     pthread_mutex_lock(&s->mutex);
     l->busy = true;
     pthread_mutex_unlock(&s->mutex);
-    CHECK(workers_run(s->workers, &l->work)); /* a place for each lane */
+    CHECK(workers_run(l->workers, &l->work)); /* a place for each lane */
     return LOOK_MS;
 }
 
@@ -508,15 +577,15 @@ static void look_at(struct event_sender *s, struct lane *lanes,
     meta_event_targets_free(list, count);
 }
 
-/* Ends the sender programs that are idle, or whose target was removed or is now
- * served by another leader. */
+/* Ends the threads and sender programs of lanes that are idle, or whose target
+ * was removed or is now served by another leader. */
 static void end_unneeded(struct event_sender *s)
 {
     for (size_t i = 0; i < s->lane_count; i++) {
         struct lane *l = &s->lanes[i];
-        if (l->name[0] != '\0' && !is_busy(s, l) && l->process != NULL &&
+        if (l->workers != NULL && !is_busy(s, l) &&
             (!l->listed || clock_mono_ms() - l->used_ms > IDLE_MS)) {
-            end_process(l);
+            rest_lane(l);
         }
         l->listed = false;
     }
@@ -571,7 +640,7 @@ static void *sender_open(void *arg, struct job *job)
         s->lanes[i].sender = s;
         s->lanes[i].part =
             meta_partition(store->meta, (unsigned)(i / META_EVENT_TARGETS_MAX));
-        s->lanes[i].work.fn = send_all;
+        s->lanes[i].work.fn = send_next;
     }
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     meta_on_events(store->meta, wake, job);
@@ -600,8 +669,10 @@ static void sender_close(void *state)
 
     meta_on_events(s->store->meta, NULL, NULL);
     s->store->events = NULL;
-    if (s->workers != NULL) {
-        workers_free(s->workers);
+    for (size_t i = 0; i < s->lane_count; i++) {
+        while (is_busy(s, &s->lanes[i])) { /* sender_leave has interrupted it */
+            clock_sleep_ms(CLOSE_POLL_MS);
+        }
     }
     for (size_t i = 0; i < s->lane_count; i++) {
         clear_lane(&s->lanes[i]);

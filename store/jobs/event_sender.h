@@ -12,7 +12,8 @@
  * (event_process.h), and stay until the broker has confirmed them. There is one
  * process for each target and partition, while it has work.
  *
- * Threads: the job's thread looks for queued events, and a pool sends them.
+ * Threads: the job's thread looks for queued events. A target has threads of
+ * its own that send them, while it has work.
  */
 #ifndef GODWIT_STORE_EVENT_SENDER_H
 #define GODWIT_STORE_EVENT_SENDER_H

@@ -8,6 +8,7 @@ import hashlib
 import hmac
 import json
 import re
+import socket
 import time
 
 import pytest
@@ -15,6 +16,7 @@ import pytest
 from receiver import Receiver
 from server import free_port
 from users import code
+from util import eventually
 
 
 @pytest.fixture
@@ -206,3 +208,47 @@ def test_what_finds_no_room_is_counted(server, s3, bucket):
     s3.put_bucket_notification_configuration(Bucket=bucket,
                                              NotificationConfiguration={})
     server.cli("event", "target", "rm", "gone")
+
+
+def test_targets_that_hang_delay_no_other(make_server, receiver):
+    """If targets shared eight threads, these would hold them for 100 seconds."""
+    s = make_server("--partitions", "1")
+    s3, raw = s.client(), s.raw()
+    s3.create_bucket(Bucket="log")
+    dead = [f"dead{i}" for i in range(80)]
+    with socket.create_server(("127.0.0.1", 0), backlog=128) as silent:
+        for name in dead:
+            reply = raw.request("POST", path="/-/events", body=json.dumps({
+                "name": name, "url": f"http://127.0.0.1:{silent.getsockname()[1]}"}).encode())
+            assert reply.status == 200, reply
+        add_target(s, receiver, "well")
+        s3.put_bucket_notification_configuration(Bucket="log", NotificationConfiguration={
+            "QueueConfigurations": [
+                {"QueueArn": f"arn:aws:sqs:::{name}", "Events": ["s3:ObjectCreated:*"]}
+                for name in (*dead, "well")]})
+        s3.put_object(Bucket="log", Key="k", Body=b"")
+        assert receiver.wait(receiver.names) == [("ObjectCreated:Put", "k")]
+
+
+def test_a_busy_target_takes_a_new_url_with_its_next_message(server, s3, bucket, receiver):
+    class Slow(Receiver):
+        def take(self, *message):
+            status = super().take(*message)
+            self.over.wait()
+            return status
+
+    old = Slow()
+    try:
+        add_target(server, old, "moving")
+        tell(s3, bucket, "moving")
+        old.wait(lambda: old.messages)  # the test event, which is not yet answered
+        server.cli("event", "target", "add", "moving", "--url",
+                   f"http://127.0.0.1:{receiver.port}")
+        s3.put_object(Bucket=bucket, Key="k", Body=b"")
+        old.over.set()
+        eventually(lambda: receiver.names() or old.names(), 120)
+        assert old.names() == []
+    finally:
+        old.stop()
+    s3.put_bucket_notification_configuration(Bucket=bucket, NotificationConfiguration={})
+    server.cli("event", "target", "rm", "moving")
