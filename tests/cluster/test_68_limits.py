@@ -17,6 +17,7 @@ pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))
 LIMIT = 60000
 RATE = 10
+BUCKETS = ("plain", "kept", "mixed")
 VERSIONS = (b"<VersioningConfiguration><Status>Enabled</Status>"
             b"</VersioningConfiguration>")
 
@@ -85,29 +86,54 @@ def test_a_rate_is_shared_and_follows_the_load(three):
             eventually(holds, timeout=120)
 
 
+def upload(raw, bucket, key, body, end):
+    reply = raw.request("POST", bucket, key, query={"uploads": ""})
+    if reply.status != 200:
+        return reply
+    which = {"uploadId": reply.xml.findtext("UploadId")}
+    reply = raw.request("PUT", bucket, key, body=body, query={"partNumber": "1", **which})
+    if reply.status != 200 or end == "leave":
+        return reply
+    if end == "abort":
+        return raw.request("DELETE", bucket, key, query=which)
+    return raw.request("POST", bucket, key, query=which, body=(
+        "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>"
+        f"<ETag>{reply.headers['etag']}</ETag></Part></CompleteMultipartUpload>").encode())
+
+
+def delete_a_version(raw, dice):
+    reply = raw.get("mixed", None, query={"versions": ""})
+    found = reply.status == 200 and reply.xml.findall("*[VersionId]")
+    if not found:
+        return reply
+    version = dice.choice(found)
+    return raw.request("DELETE", "mixed", version.findtext("Key"),
+                       query={"versionId": version.findtext("VersionId")})
+
+
 def change(raw, dice):
-    """Only "plain" ever gets smaller."""
-    bucket, key = dice.choice(("plain", "kept")), f"k{dice.randrange(20)}"
+    """The bucket "kept" never shrinks, so its size at the end is the largest that it had."""
+    bucket, key = dice.choice(BUCKETS), f"k{dice.randrange(20)}"
     body, kind = bytes(dice.randrange(6000)), dice.randrange(10)
+    if kind > 7 and bucket == "mixed":
+        return delete_a_version(raw, dice)
     if kind < 2:
         return raw.delete(bucket, key)
     if kind == 2:
         return raw.put(bucket, key, headers={
             "x-amz-copy-source": f"plain/k{dice.randrange(20)}"})
     if kind == 3:
-        reply = raw.request("POST", "kept", key, query={"uploads": ""})
-        if reply.status != 200:
-            return reply
-        return raw.request("PUT", "kept", key, body=body, query={
-            "partNumber": "1", "uploadId": reply.xml.findtext("UploadId")})
+        return upload(raw, bucket, key, body, dice.choice(
+            ("leave", "complete") if bucket == "kept" else ("complete", "abort")))
     return raw.put(bucket, key, body)
 
 
 def test_counts_and_limits_outlive_leaders(three):
-    for bucket in "plain", "kept":
+    for bucket in BUCKETS:
         persist(lambda: three.raw(0).request("PUT", bucket))
-    persist(lambda: three.raw(0).request("PUT", "kept", body=VERSIONS,
-                                         query={"versioning": ""}))
+    for bucket in "kept", "mixed":
+        persist(lambda: three.raw(0).request("PUT", bucket, body=VERSIONS,
+                                             query={"versioning": ""}))
     limit(three.members[1], bucket="kept", bytes=str(LIMIT), objects="100")
     limit(three.members[2], account="root", bytes=str(2 * LIMIT))
     with Clients(three.members * 2, change) as clients:
@@ -121,7 +147,7 @@ def test_counts_and_limits_outlive_leaders(three):
     def agree():  # a write whose client was cut off may still land
         said = [usage(member) for member in three.members]
         return all(counts(lines[bucket]) == recount(three.raw(0), bucket)
-                   for lines in said for bucket in ("plain", "kept"))
+                   for lines in said for bucket in BUCKETS)
     eventually(agree)
     held = {name: line["bytes"] for name, line in usage(three.members[0]).items()}
     assert held["kept"] <= LIMIT and sum(held.values()) <= 2 * LIMIT

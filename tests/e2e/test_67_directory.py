@@ -231,6 +231,22 @@ def test_sessions_end_when_the_directory_drops_a_person(store, raw, office):
     assert iam_of(store).get_account_summary()["SummaryMap"]["Providers"] == 0
 
 
+def test_only_an_administrators_lock_in_openldap_ends_sessions(store, raw, office):
+    """Anybody can cause the other kind of lock, with wrong passwords."""
+    locks = {"guessed": "20260101000000Z", "locked": "000001010000Z"}
+    office.add(*map(person, locks), group("lockable", *map(person_dn, locks)))
+    rule(store, group_dn("lockable"), "readonly")
+    store.cli("provider", "set", "office", "--recheck", "1s")
+    sessions = {name: session(raw, name) for name in locks}
+    for name, since in locks.items():
+        office.replace(person_dn(name), "pwdAccountLockedTime", since)
+    eventually(sessions["locked"].has_ended, timeout=120)
+    assert refusal(by_password(raw, "locked")) == WRONG
+    assert "is disabled" in failure(store, "test", "office", "--user", "locked")
+    store.cli("provider", "test", "office", "--user", "guessed")
+    assert sessions["guessed"].may() == "get"
+
+
 def test_nothing_needs_the_directory_to_start(store, raw, office):
     ann = session(raw, "ann")
     office.stop()

@@ -191,6 +191,21 @@ def test_bytes_are_slowed_and_arrive_whole(store, size, count):
     eventually(lambda: is_slowed(lambda: raw.get(name, "k").body == body))
 
 
+def test_a_full_bucket_tells_a_device_to_try_again():
+    """The agent gives up an object that is denied."""
+    with edge_device.tls_server() as store:
+        store.client().create_bucket(Bucket="sensors")
+        at = ("s3://sensors", "--ca", store.tls_ca, "--objects")
+        with contextlib.closing(edge_device.Device(store, "dev", "sensors")) as device:
+            first, second = ([edge_device.Item(n, f"dev/{n}", b"reading")] for n in (1, 2))
+            limit(store, *at, "1")
+            assert device.batch(first) == {1: edge_device.STORED}
+            assert device.batch(second) == {2: edge_device.RETRY}
+            assert device.batch(first) == {1: edge_device.REPEATED}
+            limit(store, *at, "2")
+            assert device.batch(second) == {2: edge_device.STORED}
+
+
 def test_a_full_bucket_costs_a_device_no_object(tmp_path):
     """In a batch and in parts. The store opens the large one when the parts
     already fill the bucket."""

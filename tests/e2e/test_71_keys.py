@@ -290,6 +290,19 @@ def test_one_list_has_all_users(store, root):
     assert made_by(store, "key", "add", "science/eve").put("a", "bobs") == DENIED
 
 
+def test_remove_takes_only_the_exact_name(store):
+    account = made_by(store, "user", "add", "twin")
+    member = made_by(store, "user", "add", "twin", "--account", "root", "--attach", "readwrite")
+    store.cli("user", "remove", "twin")
+    assert account.put("a") == UNKNOWN
+    for name, why in ("twin", b"name it /twin"), ("/TWIN", b"no such user"):
+        done = store.cli("user", "remove", name, check=False)
+        assert done.returncode == 1 and why in done.stderr
+    assert member.put("a") == "OK"
+    store.cli("user", "remove", "/twin")
+    assert member.put("a") == UNKNOWN
+
+
 def test_new_names_do_not_differ_only_by_case(store, root):
     root.client("iam").create_user(UserName="Stork")
     store.cli("account", "add", "Crane")

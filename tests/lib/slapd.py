@@ -33,6 +33,7 @@ attributetype (1.2.840.113556.1.4.159 NAME 'accountExpires' EQUALITY integerMatc
     SYNTAX 1.3.6.1.4.1.1466.115.121.1.27)
 modulepath /usr/lib/ldap
 moduleload back_mdb
+moduleload ppolicy
 allow bind_anon_dn
 sizelimit {limit}
 TLSCertificateFile {folder}/server.pem
@@ -43,6 +44,7 @@ suffix "{base}"
 rootdn "{admin}"
 rootpw secret
 directory {folder}
+overlay ppolicy
 access to attrs=userPassword by anonymous auth by * none
 access to * by dn.exact="{reader}" read by anonymous auth by * none
 """
