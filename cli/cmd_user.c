@@ -179,11 +179,12 @@ static void print_time(const char *label, const char *json, const char *member)
 }
 
 /* Creates a user or a key, and prints the key. */
-static int add(const struct options *o, const char *path, const char *subject,
-               const char *value, struct err *err)
+static int add(const struct options *o, const char *path,
+               const char *const *pairs, const char *subject, const char *value,
+               struct err *err)
 {
     struct buf json = {0};
-    int rc = tell(o, path, NULL, subject, value, &json, err);
+    int rc = tell(o, path, pairs, subject, value, &json, err);
     const char *made = (char *)json.data;
 
     if (rc == 0 && o->json) {
@@ -229,7 +230,8 @@ static int ask_list(const struct options *o, const char *path,
     return rc;
 }
 
-static int list_users(const struct options *o, bool only_accounts,
+/* Without @details it prints the four columns of release 0.1.0. */
+static int list_users(const struct options *o, bool only_accounts, bool details,
                       struct err *err)
 {
     struct buf json = {0};
@@ -237,8 +239,8 @@ static int list_users(const struct options *o, bool only_accounts,
     int rc = ask_list(o, USERS, NULL, "users", &json, &u, err);
 
     if (rc == 0 && !o->json) {
-        printf("%-24s %-19s %-6s  %-64s  %s\n", "USER", "CREATED", "POLICY",
-               "CANONICAL ID", "ACCOUNT");
+        printf("%-24s %-19s %-6s  %-*s%s\n", "USER", "CREATED", "POLICY",
+               details ? 66 : 0, "CANONICAL ID", details ? "ACCOUNT" : "");
     }
     for (; u != NULL; u = json_next(u)) {
         char *name = json_text(u, "name"), *id = json_text(u, "canonical_id");
@@ -246,9 +248,10 @@ static int list_users(const struct options *o, bool only_accounts,
         char *account = json_text(u, "account");
         char created[40];
         if (!only_accounts || strchr(name, '/') == NULL) {
-            printf("%-24s %-19s %-6s  %s  %s\n", name,
+            printf("%-24s %-19s %-6s  %-*s%s\n", name,
                    cli_time(json_u64(u, "created_ms"), created),
-                   policy[0] != '\0' ? "own" : "-", id, account);
+                   policy[0] != '\0' ? "own" : "-", details ? 66 : 0, id,
+                   details ? account : "");
         }
         free(name);
         free(id);
@@ -361,9 +364,9 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     int rc;
 
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        rc = add(o, USERS, "name", argv[2], err);
+        rc = add(o, USERS, NULL, "name", argv[2], err);
     } else if (is_either(argv[1], "list", "ls") && rest == 1) {
-        rc = list_users(o, false, err);
+        rc = list_users(o, false, strcmp(argv[1], "ls") == 0, err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
         rc = show_user(o, argv[2], err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
@@ -391,11 +394,13 @@ static int run_user(int argc, char **argv)
 
 static int act_account(void *options, int rest, char **argv, struct err *err)
 {
+    static const char *const unique[] = {"unique", "", NULL};
+
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        return add(options, USERS, "name", argv[2], err);
+        return add(options, USERS, unique, "name", argv[2], err);
     }
     return is_either(argv[1], "list", "ls") && rest == 1
-               ? list_users(options, true, err)
+               ? list_users(options, true, true, err)
                : err_set(err, ERR_BAD_INPUT, "expected ls, or add NAME");
 }
 
@@ -412,9 +417,9 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
     int rc;
 
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        rc = add(o, KEYS, "name", argv[2], err);
+        rc = add(o, KEYS, NULL, "name", argv[2], err);
     } else if (strcmp(argv[1], "rotate") == 0 && rest == 2) {
-        rc = add(o, KEYS, "rotate", argv[2], err);
+        rc = add(o, KEYS, NULL, "rotate", argv[2], err);
     } else if (strcmp(argv[1], "ls") == 0) {
         rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
     } else if (strcmp(argv[1], "list") == 0 && rest == 2) {
@@ -450,12 +455,12 @@ const struct cli_command cli_account = {
 
 const struct cli_command cli_user = {
     "user",
-    "list|add|show|policy|remove [NAME] [options]",
+    "ls|list|add|show|policy|remove [NAME] [options]",
     "create and remove users",
     "add creates a user, and prints its access key and secret once. Without "
     "--account the user is an account of its own. A user within an account is "
-    "called ACCOUNT/NAME, and in root's account /NAME or just NAME. show "
-    "prints its policy "
+    "called ACCOUNT/NAME, and in root's account /NAME or just NAME. ls "
+    "is list with a column for the account. show prints a user's policy "
     "and its canonical id, which policies and ACLs use. policy replaces the "
     "policy with --policy FILE, or removes it with --clear. remove deletes a "
     "user and its keys, once it owns no buckets.",

@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "base/json.h"
-#include "gateway/access/identities.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_group.h"
@@ -76,23 +75,6 @@ static void change(struct request *r, const char *what)
     }
 }
 
-/* Proposes r->command, which creates the group @name. */
-static void create_group(struct request *r, const char *name)
-{
-    struct err err = {{0}};
-    int rc = identities_propose_name(r, &err);
-
-    if (rc == ERR_EXISTS) {
-        reply_error(r, S3_PreconditionFailed,
-                    "%s: already exists, ignoring case", name);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
-}
-
 /* ?name; false: a reply was made. */
 static bool named(struct request *r, const char **name)
 {
@@ -135,11 +117,7 @@ void admin_group_put(struct request *r)
     iam_free(read);
     command_group_put(&r->command, name, create, policy->data, policy->len,
                       r->time_ms);
-    if (create) {
-        create_group(r, name);
-    } else {
-        change(r, name);
-    }
+    change(r, name);
 }
 
 /* Also of a group of an account (iam_record.h): ACCOUNT/NAME. */

@@ -223,7 +223,7 @@ static const struct {
     MEMBER(name, RELEASED),
     MEMBER(access_key, RELEASED | ROTATION),
     MEMBER(secret_key, RELEASED | ROTATION),
-    MEMBER(policy, NEW_USER | USER_POLICY),
+    MEMBER(policy, RELEASED),
     MEMBER(account, NEW_USER),
     MEMBER(attach, NEW_USER),
     MEMBER(key_policy, NEW_KEY),
@@ -336,9 +336,12 @@ static int check_name(struct request *r, const char *name, bool or_member,
                : 0;
 }
 
+/* Release 0.1.0 accepts names that differ only by case, so they are refused
+ * only with ?unique. */
 static int add_account(struct request *r, const struct asked *a,
                        char row[META_USER_MAX + 1], struct err *err)
 {
+    bool unique = request_param(r, "unique") != NULL;
     int rc = check_name(r, a->name, false, err);
 
     if (rc == 0 && a->attach[0] != '\0') {
@@ -351,10 +354,10 @@ static int add_account(struct request *r, const struct asked *a,
     strcpy(row, a->name);
     command_user_put(&r->command, row, true, a->policy, strlen(a->policy),
                      r->time_ms);
-    rc = identities_propose_name(r, err);
-    return rc == ERR_EXISTS
-               ? err_set(err, rc, "%s: already exists, ignoring case", row)
-               : rc;
+    rc = unique ? identities_propose_name(r, err) : identities_propose(r, err);
+    return rc == ERR_EXISTS ? err_set(err, rc, "%s: already exists%s", row,
+                                      unique ? ", ignoring case" : "")
+                            : rc;
 }
 
 /* Finds what the rows of the account @shown begin with. */
@@ -537,6 +540,13 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
 {
     uint64_t *end_ms = &key->terms.expires_ms;
 
+    /* Release 0.1.0 accepts and ignores "policy". A program that sends newer
+     * members with it means "key_policy", and must not get a wider key. */
+    if (a->policy[0] != '\0' &&
+        (a->expires[0] != '\0' || a->key_policy[0] != '\0')) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "policy: does not restrict a key; use key_policy");
+    }
     if (a->expires[0] != '\0' &&
         read_end(r, "expires", a->expires, end_ms, err) != 0) {
         return ERR_BAD_INPUT;

@@ -306,19 +306,33 @@ def test_remove_takes_only_the_exact_name(store):
 def test_new_names_do_not_differ_only_by_case(store, root):
     root.client("iam").create_user(UserName="Stork")
     store.cli("account", "add", "Crane")
-    store.cli("group", "add", "Waders")
-    for words in (("user", "add", "stork", "--account", "root"), ("account", "add", "CRANE"),
-                  ("user", "add", "crane"), ("group", "add", "waders")):
+    root.client("iam").create_group(GroupName="Waders")
+    assert code(root.client("iam").create_group, GroupName="waders") == "EntityAlreadyExists"
+    for words in (("user", "add", "stork", "--account", "root"), ("account", "add", "CRANE")):
         done = store.cli(*words, check=False)
         assert done.returncode == 1 and b"ignoring case" in done.stderr, words
     store.cli("user", "add", "stork", "--account", "Crane")
+
+
+def test_what_the_release_accepts_and_prints_stays(store, root):
+    lower, upper = (made_by(store, "user", "add", name) for name in ("ibis", "IBIS"))
+    lower.s3.create_bucket(Bucket="ibis")
+    assert (lower.put("a", "ibis"), upper.put("a", "ibis")) == ("OK", DENIED)
+    for name in "rails", "RAILS":
+        store.cli("group", "add", name)
+    key = root.make(name="ibis", policy=document(allow("s3:GetObject")))
+    assert key.put("a", "ibis") == "OK"
+    head, *lines = store.cli("user", "list").stdout.decode().splitlines()
+    assert head == f"{'USER':24} {'CREATED':19} POLICY  CANONICAL ID"
+    assert {len(line.split(" ")[-1]) for line in lines} == {64}
 
 
 @pytest.mark.parametrize("path, body, why", [
     ("keys", {"name": "root", "expires": "soon"}, "is neither a lifetime"),
     ("keys", {"name": "root", "expires": "2001-01-01T00:00:00Z"}, "not in the future"),
     ("keys", {"name": "root", "key_policy": "{}"}, "policy: "),
-    ("keys", {"name": "root", "policy": document(allow("s3:*"))}, "policy has no meaning"),
+    ("keys", {"name": "root", "expires": "1d", "policy": document(allow("s3:*"))},
+     "use key_policy"),
     ("keys", {"name": "nobody"}, "nobody: there is no such user"),
     ("keys", {"rotate": "GWNONE"}, "GWNONE: there is no such access key"),
     ("users", {"name": "u", "account": "none"}, "there is no account"),
