@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "client/credentials.h"
 #include "gateway/access/identities.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
@@ -75,6 +76,19 @@ int user_keys_check(struct request *r, const char *access_key,
         return err_set(err, ERR_EXISTS, "access key: is taken");
     }
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static bool is_configured(const struct request *r, const char *access_key)
+{
+    struct credentials keys[ACCESS_ROOT_KEYS];
+    size_t count = access_root_keys(r->store->access, keys);
+    bool found = false;
+
+    for (size_t i = 0; i < count; i++) {
+        found = found || strcmp(keys[i].access_key, access_key) == 0;
+        credentials_free(&keys[i]);
+    }
+    return found;
 }
 
 static int check_owner(const struct request *r, const char *user,
@@ -153,7 +167,7 @@ int user_keys_get(struct request *r, const char *access_key,
     rc = meta_key_get(r->store->meta, access_key, &out->row, err);
     if (rc == ERR_NOT_FOUND) {
         return err_set(err, rc,
-                       access_is_root(r->store, access_key)
+                       is_configured(r, access_key)
                            ? "%.128s: this key of root is configured on the "
                              "server, in DATA/credentials or the environment"
                            : "%.128s: there is no such access key",
@@ -167,6 +181,32 @@ int user_keys_get(struct request *r, const char *access_key,
     }
     iam_record_free(&record);
     return rc;
+}
+
+int user_keys_get_any(struct request *r, const char *access_key,
+                      struct user_key *out, struct err *err)
+{
+    struct meta_key *row = &out->row;
+    int rc = user_keys_get(r, access_key, out, err);
+
+    if (rc != ERR_NOT_FOUND || !is_configured(r, access_key)) {
+        return rc;
+    }
+    if (meta_format(r->store->meta) < KEY_CONFIGURED_FORMAT) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "this needs all servers of the cluster to be upgraded");
+    }
+    if (strlen(access_key) < META_ACCESS_KEY_MIN) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is too short to be rotated; replace it in "
+                       "DATA/credentials or the environment",
+                       access_key);
+    }
+    credentials_draw(row->access_key, row->secret_key); /* nobody learns it */
+    snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
+    strcpy(row->user, META_ROOT_USER);
+    out->terms.configured = out->unstored = true;
+    return 0;
 }
 
 void user_key_free(struct user_key *key)
@@ -259,13 +299,18 @@ int user_keys_change(struct request *r, const struct user_key *key,
     if (rc == 0) {
         rc = check_secret(secret_key, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && key->unstored) {
+        command_key_create(&r->command, row->user, row->access_key,
+                           row->secret_key, &terms, r->time_ms);
+    } else if (rc == 0) {
         command_key_change(&r->command, row->user, row->access_key, secret_key,
                            &terms, row->terms, r->time_ms);
+    }
+    if (rc == 0) {
         rc = identities_propose(r, err);
     }
     buf_free(&terms);
-    return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND
+    return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND || rc == ERR_EXISTS
                ? err_set(err, rc, "%s: another request has just changed it",
                          row->access_key)
                : rc;
@@ -298,6 +343,13 @@ int user_keys_remove(struct request *r, const struct user_key *key,
 {
     int rc = check_owner(r, key->row.user, err);
 
+    if (rc == 0 && strcmp(key->row.user, META_ROOT_USER) == 0 &&
+        is_configured(r, key->row.access_key)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "%s: first remove it from DATA/credentials or the "
+                     "environment of every server, or it would stay valid",
+                     key->row.access_key);
+    }
     if (rc == 0) {
         command_key_remove(&r->command, key->row.access_key);
         rc = identities_propose(r, err);

@@ -21,6 +21,7 @@ struct user_key {
     struct meta_key row;
     struct key_terms terms;
     bool inactive; /* by its terms, or by the IAM API's UpdateAccessKey */
+    bool unstored; /* see user_keys_get_any */
 };
 
 /* Returns the user whose key signed the request. */
@@ -51,9 +52,15 @@ void user_keys_free(struct user_key *keys, size_t count);
  * @secret_key is "". Returns ERR_PRECONDITION if it changed meanwhile. */
 int user_keys_change(struct request *r, const struct user_key *key,
                      const char *secret_key, struct err *err);
+/* Like user_keys_get, but also finds a key of root that is only in this
+ * server's configuration. user_keys_change then creates a row for it. */
+int user_keys_get_any(struct request *r, const char *access_key,
+                      struct user_key *out, struct err *err);
 /* Undoes the IAM API's UpdateAccessKey, which is noted in the user's record. */
 int user_keys_activate(struct request *r, const struct user_key *key,
                        struct err *err);
+/* Returns ERR_PRECONDITION for a key that this server also has in its
+ * configuration, because it would stay valid, and without its terms. */
 int user_keys_remove(struct request *r, const struct user_key *key,
                      struct err *err);
 

@@ -581,7 +581,7 @@ static int rotate_key(struct request *r, const struct asked *a,
                  &end_ms, err);
 
     if (rc == 0) {
-        rc = user_keys_get(r, a->rotate, old, err);
+        rc = user_keys_get_any(r, a->rotate, old, err);
     }
     if (rc == 0 && old->inactive) {
         rc = err_set(err, ERR_PRECONDITION, "%s: is disabled", a->rotate);
@@ -593,6 +593,7 @@ static int rotate_key(struct request *r, const struct asked *a,
         uint64_t ms = lifetime_of(old);
         old->terms.lifetime_ms = ms;
         key->terms.lifetime_ms = 0;
+        key->terms.configured = false;
         key->terms.expires_ms = ms < KEY_ENDLESS_MS ? r->time_ms + ms : 0;
         rc = add_key(r, a, old->row.user, key, err);
     }

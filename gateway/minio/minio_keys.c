@@ -65,7 +65,8 @@ static bool is_service_account(const struct user_key *key)
 {
     const char *user = key->row.user;
 
-    return strcmp(user + (user[0] == '/'), key->row.access_key) != 0;
+    return !key->terms.configured &&
+           strcmp(user + (user[0] == '/'), key->row.access_key) != 0;
 }
 
 /* Reads the key that the query names. Call user_key_free in any case. */

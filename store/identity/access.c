@@ -68,6 +68,7 @@ struct access {
     char root_name[META_USER_MAX + 1];        /* ... the catalogue has one */
     atomic_bool root_named;                   /* it has, and root has it */
     atomic_ullong looked; /* 1 + the revision of a catalogue without one */
+    atomic_bool root_has_terms; /* a configured key of root has a row */
     atomic_ullong root_version; /* that of @root */
     pthread_mutex_t mutex;      /* guards: */
     struct root_keys root;
@@ -114,7 +115,9 @@ static int look_up(struct store *store, pthread_mutex_t *mutex,
                    void (*drop)(struct counted *it), int absent,
                    struct counted **out, struct err *err)
 {
-    uint64_t revision = meta_access_revision(store->meta); /* of what is read */
+    /* Both only grow, so their sum changes whenever either does. */
+    uint64_t revision = meta_access_revision(store->meta) +
+                        atomic_load(&store->access->root_version);
     struct place *p = place_of(places, count, name);
     struct counted *it = NULL;
     bool known;
@@ -497,14 +500,15 @@ static int take_member(const struct store *store, const struct meta_user *row,
     return rc;
 }
 
-/* Returns ERR_NOT_FOUND if the key is disabled. */
-static int take_terms(const struct meta_key *key, struct access_user *u,
-                      struct err *err)
+/* Returns ERR_NOT_FOUND if the key is disabled, or needs a configured secret
+ * that this server does not have. */
+static int take_terms(const struct meta_key *key, bool configured,
+                      struct access_user *u, struct err *err)
 {
     struct key_terms terms;
     int rc = key_terms_read(key->terms, &terms, err);
 
-    if (rc == 0 && terms.disabled) {
+    if (rc == 0 && (terms.disabled || (terms.configured && !configured))) {
         rc = err_set(err, ERR_NOT_FOUND, "the access key is not active");
     }
     if (rc == 0 && terms.policy != NULL) {
@@ -518,39 +522,62 @@ static int take_terms(const struct meta_key *key, struct access_user *u,
     return rc;
 }
 
+/* @configured is root, if this server's configuration has the key; or NULL. */
+static int user_of_key(struct store *store, const struct meta_key *key,
+                       const struct meta_user *row,
+                       const struct access_user *configured,
+                       struct counted **out, struct err *err)
+{
+    struct access_user *u;
+    int rc = 0;
+
+    if (strcmp(key->user, META_ROOT_USER) == 0) {
+        u = root_new(access_root_name(store), configured != NULL
+                                                  ? configured->secret_key
+                                                  : key->secret_key);
+    } else {
+        u = user_new(row->name, key->secret_key, false);
+        rc = strchr(row->name, '/') != NULL
+                 ? take_member(store, row, key->access_key, u, err)
+                 : user_policy_read(store, row, NULL, &u->policy, err);
+    }
+    if (rc == 0) {
+        rc = take_terms(key, configured != NULL, u, err);
+    }
+    if (rc == 0) {
+        *out = &u->counted;
+        return 0;
+    }
+    if (rc != ERR_NOT_FOUND) { /* not as if it had none, which allows more */
+        log_errf(LOG_ERROR, "policy of a user", "%s: %s", u->name, err->text);
+    }
+    access_user_free(u);
+    return ERR_NOT_FOUND;
+}
+
+/* A configured key of root needs no row, but obeys the terms of one. */
 static int user_read(struct store *store, const char *access_key,
                      struct counted **out, struct err *err)
 {
+    struct access_user *configured = find_root(store, access_key);
     struct meta_user row = {.policy = NULL};
-    struct access_user *u;
-    struct meta_key key;
+    struct meta_key key = {.terms = NULL};
     int rc = meta_key_local(store->meta, access_key, &key, &row, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    if (strcmp(key.user, META_ROOT_USER) == 0) {
-        u = root_new(access_root_name(store), key.secret_key);
-    } else {
-        u = user_new(row.name, key.secret_key, false);
-        rc = strchr(row.name, '/') != NULL
-                 ? take_member(store, &row, access_key, u, err)
-                 : user_policy_read(store, &row, NULL, &u->policy, err);
-    }
-    if (rc == 0) {
-        rc = take_terms(&key, u, err);
+    if (configured != NULL &&
+        (rc == ERR_NOT_FOUND ||
+         (rc == 0 && strcmp(key.user, META_ROOT_USER) != 0))) {
+        *out = share(&configured->counted);
+        rc = 0;
+    } else if (rc == 0) {
+        if (configured != NULL) {
+            atomic_store(&store->access->root_has_terms, true);
+        }
+        rc = user_of_key(store, &key, &row, configured, out, err);
     }
     meta_key_free(&key);
-    if (rc == ERR_NOT_FOUND) {
-        access_user_free(u);
-    } else if (rc != 0) { /* not as if it had none, which allows more */
-        log_errf(LOG_ERROR, "policy of a user", "%s: %s", u->name, err->text);
-        access_user_free(u);
-        rc = ERR_NOT_FOUND;
-    } else {
-        *out = &u->counted;
-    }
     meta_user_free(&row);
+    access_user_free(configured);
     return rc;
 }
 
@@ -561,20 +588,23 @@ int access_user(struct store *store, const char *access_key,
     struct counted *it = NULL;
     int rc;
 
-    *out = find_root(store, access_key);
-    if (*out != NULL) {
-        return 0;
-    }
     if (!atomic_load(&store->ready)) {
-        return err_set(err, ERR_UNAVAILABLE, "the server is starting");
+        rc = err_set(err, ERR_UNAVAILABLE, "the server is starting");
+    } else if (strlen(access_key) > META_ACCESS_KEY_MAX) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no such access key");
+    } else {
+        rc = look_up(store, &l->mutex, l->users, PLACES, access_key, user_read,
+                     user_drop, ERR_NOT_FOUND, &it, err);
     }
-    if (strlen(access_key) > META_ACCESS_KEY_MAX) {
-        return err_set(err, ERR_NOT_FOUND, "there is no such access key");
+    if (rc != 0) { /* root must get in while the catalogue is unreadable */
+        *out =
+            rc != ERR_NOT_FOUND && !atomic_load(&store->access->root_has_terms)
+                ? find_root(store, access_key)
+                : NULL;
+        return *out != NULL ? 0 : rc;
     }
-    rc = look_up(store, &l->mutex, l->users, PLACES, access_key, user_read,
-                 user_drop, ERR_NOT_FOUND, &it, err);
-    *out = rc == 0 ? LIST_OF(it, struct access_user, counted) : NULL;
-    if (rc == 0 && (*out)->key_expires_ms != 0 && /* spares most the clock */
+    *out = LIST_OF(it, struct access_user, counted);
+    if ((*out)->key_expires_ms != 0 && /* spares most the clock */
         key_has_expired((*out)->key_expires_ms, clock_real_ms())) {
         access_user_free(*out);
         *out = NULL;

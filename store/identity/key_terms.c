@@ -34,6 +34,10 @@ static bool read_member(const struct json_node *m, struct key_terms *t)
         t->disabled = true;
         return m->kind == JSON_TRUE;
     }
+    if (strcmp(m->name, "configured") == 0) {
+        t->configured = true;
+        return m->kind == JSON_TRUE;
+    }
     if (strcmp(m->name, "lifetime_ms") == 0) {
         return m->kind == JSON_NUMBER && text_u64(m->text, &t->lifetime_ms);
     }
@@ -89,6 +93,9 @@ void key_terms_write(const struct key_terms *t, struct buf *out)
     }
     if (t->disabled) {
         put_json_bool(&members, "disabled", true, false);
+    }
+    if (t->configured) {
+        put_json_bool(&members, "configured", true, false);
     }
     if (members.len > 0) { /* the last comma is left out */
         buf_printf(out, "{%.*s}", (int)members.len - 1, (char *)members.data);

@@ -6,10 +6,14 @@
  *     policy        an IAM policy, as text. The key may do only what both this
  *                   policy and the key's user allow.
  *     expires_ms    the time from which the key is no longer valid
- *     lifetime_ms   of a rotated key: how long it was meant to last, or 2^53
- * for no end. A second rotation needs that. disabled      true while the key is
- * not valid name, description   labels, which have no effect original      the
- * policy as a client of MinIO's admin API wrote it
+ *     lifetime_ms   how long a rotated key was meant to last, or 2^53 for no
+ *                   end. A second rotation needs that.
+ *     disabled      true while the key is not valid
+ *     configured    true if the row only sets an end for a key of root that
+ *                   servers have in their configuration. Its secret is unused.
+ *     name          a label, which has no effect
+ *     description   another label
+ *     original      the policy as a client of MinIO's admin API wrote it
  *
  * An unknown member makes the terms unreadable and the key invalid, because it
  * might restrict the key.
@@ -26,12 +30,15 @@ struct buf;
 struct err;
 
 #define KEY_ENDLESS_MS ((uint64_t)1 << 53)
+/* The cluster format that "configured" needs, because an older server would
+ * accept the key after its end. */
+#define KEY_CONFIGURED_FORMAT 8
 
 struct key_terms {
     char *policy, *name, *description, *original; /* NULL: none */
     uint64_t expires_ms;                          /* 0: never */
     uint64_t lifetime_ms;                         /* 0: it was never rotated */
-    bool disabled;
+    bool disabled, configured;
 };
 
 /* Parses @text, which may be NULL. Returns ERR_CORRUPT if it is malformed. Call

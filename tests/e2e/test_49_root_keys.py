@@ -6,6 +6,7 @@ Method: as the manual says, while programs work with the old keys, with keys of
 a user, with temporary credentials and with a presigned URL.
 """
 import hashlib
+import json
 import signal
 import sqlite3
 import subprocess
@@ -64,6 +65,44 @@ def test_other_keys_take_the_place_of_roots(make_server):
         assert account(s.endpoint, again) == before
         got = client("s3", s.endpoint, *user).get_object(Bucket=BUCKET, Key="k")
         assert got["Body"].read() == b"body"
+
+
+def test_a_configured_key_is_rotated_by_one_command(make_server):
+    s = make_server()
+    old = s.credentials
+
+    def key(*words, **more):
+        return s.cli("key", *words, "--data", s.data, "--json", **more)
+
+    def rotate(old_for):
+        made = json.loads(key("rotate", old[0], "--old-for", old_for).stdout)
+        return made["access_key"], made["secret_key"]
+    programs = Programs([s.endpoint], old)
+    before = account(s.endpoint, old)
+    assert key("rotate", old[0], "--expires", "soon", check=False).returncode != 0
+    assert json.loads(key("ls").stdout)["keys"][0]["user"] == "/ann"  # root has none
+    new = rotate("7d")
+    programs.go_on()
+    assert account(s.endpoint, new) == account(s.endpoint, old) == before
+    eventually(lambda: [k["used_ms"] for k in json.loads(key("ls").stdout)["keys"]
+                        if k["access_key"] == old[0]][0])
+    programs.end()
+
+    reload(s, LATER)  # the file still decides whether the key exists at all
+    eventually(lambda: lists(s, old) == "InvalidAccessKeyId")
+    reload(s, old)
+    eventually(lambda: lists(s, old) == "OK")
+
+    rotate("0s")
+    assert lists(s, programs.who["session"]) == "InvalidAccessKeyId"
+    assert b"first remove it" in key("rm", old[0], check=False).stderr
+    s.restart(kill=True)
+    assert lists(s, old) == "InvalidAccessKeyId"
+    assert account(s.endpoint, new) == before
+    write(s, LATER)
+    s.restart()
+    key("rm", old[0])
+    assert account(s.endpoint, LATER) == before
 
 
 def test_devices_deliver_meanwhile():

@@ -196,9 +196,10 @@ def test_only_root_manages_roots_keys(root):
     admin = root.make("users", name="admin", policy=document(allow("*")))
     for reply in (admin.admin("POST", "keys", name="root"), admin.admin("POST", "keys", name="/"),
                   admin.admin("POST", "keys", rotate=own.access),
+                  admin.admin("POST", "keys", rotate=root.access),
                   admin.admin("DELETE", "keys", {"access_key": own.access})):
         assert reply.status == 403 and b"only root" in reply.body
-    reply = root.admin("POST", "keys", rotate=root.access)
+    reply = root.admin("DELETE", "keys", {"access_key": root.access})
     assert reply.status == 404 and b"DATA/credentials" in reply.body
     assert own.put("a") == "OK"
 
