@@ -128,7 +128,7 @@ static void run_pass(struct recheck *c, const struct rows *rows)
     for (size_t i = 0; i < rows->count && job_goes_on(c->job); i++) {
         if (is_over(&rows->list[i], clock_vouch_ms())) {
             struct buf command = {0};
-            command_user_remove(&command, rows->list[i].stored.name);
+            record_row_removal(&rows->list[i], &command);
             propose(c, &command);
             record_row_set(&rows->list[i], PERSON_GRANT, "");
         }

@@ -166,6 +166,21 @@ int apply_user_remove(struct step *s)
     return rc == 0 ? run(s, STMT_USER_REMOVE, &s->c->name) : rc;
 }
 
+int apply_user_remove_if(struct step *s)
+{
+    bool found, same = true;
+    int rc = step_has(s, STMT_USER_GET, &s->c->name, &found);
+
+    if (rc == 0 && found) {
+        rc = same_policy(s, STMT_USER_GET, &same);
+    }
+    if (rc != 0 || !same) {
+        s->status = rc == 0 ? ERR_PRECONDITION : 0;
+        return rc;
+    }
+    return apply_user_remove(s);
+}
+
 static int put_key(struct step *s, bool of_root)
 {
     sqlite3_stmt *q;

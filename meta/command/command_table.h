@@ -103,7 +103,8 @@
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \
     X(ALLOWANCE_SET, 113, 6, usage, allowance)                \
     X(KEY_SET, 130, 7, key, key_set)                          \
-    X(KEY_USED, 131, 7, key, key_used)
+    X(KEY_USED, 131, 7, key, key_used)                        \
+    X(USER_REMOVE_IF, 132, 8, user, user_remove_if)
 /* clang-format on */
 
 #endif

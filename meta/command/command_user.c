@@ -69,6 +69,15 @@ void command_user_remove(struct buf *out, const char *name)
     put_text(out, name);
 }
 
+void command_user_remove_if(struct buf *out, const char *name, const void *read,
+                            size_t read_len)
+{
+    CHECK(read_len <= META_USER_POLICY_MAX);
+    command_put_head(out, COMMAND_USER_REMOVE_IF);
+    put_text(out, name);
+    put_blob(out, read, read_len);
+}
+
 void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms)
 {
@@ -162,6 +171,10 @@ void decode_user(struct decoder *d, struct command *c)
             break;
         case COMMAND_USER_RENAME:
             c->owner = decode_text(d, "new name", 1, META_USER_MAX, false);
+            break;
+        case COMMAND_USER_REMOVE_IF:
+            c->attrs =
+                decode_blob(d, "policy that was read", META_USER_POLICY_MAX);
             break;
         case COMMAND_KEY_PUT:
             take_access_key(d, c);

@@ -1,4 +1,5 @@
-/* command_user.h: commands on the terms and the last use of an access key.
+/* command_user.h: commands on the terms and the last use of an access key,
+ * and the conditional removal of a user.
  *
  * The terms, such as a key's own policy, are opaque to the catalogue;
  * store/identity/key_terms.h describes them. The other commands on users and
@@ -21,6 +22,10 @@ struct buf;
 #define META_KEY_TERMS_MAX (48 << 10)
 #define META_SERVICE_MAX 16 /* "s3", "iam", "sts" or "godwit" */
 
+/* Like command_user_remove, but returns ERR_PRECONDITION if the user's policy
+ * no longer equals @read. */
+void command_user_remove_if(struct buf *out, const char *name, const void *read,
+                            size_t read_len);
 /* Like command_key_put, but with @terms, and @user may be META_ROOT_USER. */
 void command_key_create(struct buf *out, const char *user,
                         const char *access_key, const char *secret_key,

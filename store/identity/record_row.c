@@ -133,6 +133,12 @@ int record_row_command(const struct record_row *row, uint64_t time_ms,
     return rc;
 }
 
+void record_row_removal(const struct record_row *row, struct buf *out)
+{
+    command_user_remove_if(out, row->stored.name, row->stored.policy,
+                           row->stored.policy_len);
+}
+
 bool record_row_is_conflict(int rc)
 {
     return rc == ERR_EXISTS || rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION;

@@ -52,6 +52,10 @@ bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
  * Returns ERR_BAD_INPUT if the row is too large. */
 int record_row_command(const struct record_row *row, uint64_t time_ms,
                        struct buf *out, struct err *err);
+/* Appends the command that removes @row and its access keys. It fails like that
+ * of record_row_command, and with ERR_UNSUPPORTED below the cluster's format 8.
+ */
+void record_row_removal(const struct record_row *row, struct buf *out);
 /* Returns true if @rc means that the row changed since it was read. The caller
  * should then read it again and retry. */
 bool record_row_is_conflict(int rc);

@@ -144,10 +144,36 @@ static void the_commands_keep_their_bytes_and_wait_for_all_servers(void **state)
     buf_free(&golden);
 }
 
+static void a_user_is_removed_only_as_it_was_read(void **state)
+{
+    static const char bytes[] = "\x03\0\0\0ann\x01\0\0\0p";
+    struct command c;
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    command_user_put(&b.command, "ann", true, "q", 1, 1);
+    assert_int_equal(go(&b), 0);
+    command_user_remove_if(&b.command, "ann", "p", 1);
+    assert_int_equal(b.command.data[0], 132);
+    assert_memory_equal(b.command.data + b.command.len - (sizeof bytes - 1),
+                        bytes, sizeof bytes - 1);
+    assert_int_equal(command_decode(b.command.data, b.command.len, &c, NULL),
+                     0);
+    assert_int_equal(format_of_options(&c), 8);
+    assert_int_equal(go(&b), ERR_PRECONDITION);
+    command_user_remove_if(&b.command, "ann", "q", 1);
+    assert_int_equal(go(&b), 0);
+    command_user_remove_if(&b.command, "ann", "q", 1);
+    assert_int_equal(go(&b), ERR_NOT_FOUND);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_needs_a_user_or_root),
+        cmocka_unit_test(a_user_is_removed_only_as_it_was_read),
         cmocka_unit_test(terms_change_only_as_they_were_read),
         cmocka_unit_test(the_latest_use_stays_and_goes_with_its_key),
         cmocka_unit_test(
