@@ -171,18 +171,10 @@ int sealed_body_open(const char *secret, const void *p, size_t len,
     return rc;
 }
 
-int sealed_body_seal(const char *secret, const void *p, size_t len,
-                     struct buf *out, struct err *err)
+int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
+                      uint8_t key[PRIM_KEY], struct err *err)
 {
-    uint8_t head[SEALED_BODY_HEAD], key[PRIM_KEY];
-    int rc;
-
-    rng_bytes(head, sizeof head);
+    rng_bytes(head, SEALED_BODY_HEAD);
     head[CIPHER_AT] = AES_GCM;
-    rc = derive(secret, head, key, err);
-    if (rc == 0) {
-        sealed_body_seal_by(key, head, p, len, out);
-    }
-    mem_wipe(key, sizeof key);
-    return rc;
+    return derive(secret, head, key, err);
 }

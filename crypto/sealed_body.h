@@ -2,8 +2,10 @@
  *
  * A body that holds secrets is encrypted with the caller's secret key:
  *
- *     32 bytes  salt; the key is Argon2id(secret, salt), with 1 pass, 64 MiB
- * and 4 lanes 1 byte   cipher: 0 AES-256-GCM, 1 ChaCha20-Poly1305 8 bytes nonce
+ *     32 bytes  salt; the key is Argon2id(secret, salt), with 1 pass,
+ *               64 MiB and 4 lanes
+ *     1 byte    cipher: 0 AES-256-GCM, 1 ChaCha20-Poly1305
+ *     8 bytes   nonce
  *     pieces    each 16 KiB of plaintext and a tag; the last may be shorter
  *
  * A piece's nonce is those 8 bytes and its number, a little-endian u32 from 1.
@@ -34,11 +36,13 @@ struct err;
  * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
-/* Appends the body for the plaintext @p. Can return ERR_BUSY and ERR_NOMEM. */
-int sealed_body_seal(const char *secret, const void *p, size_t len,
-                     struct buf *out, struct err *err);
+/* Draws the @head of a new body and derives its @key, which the caller wipes.
+ * Can return ERR_BUSY and ERR_NOMEM. */
+int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
+                      uint8_t key[PRIM_KEY], struct err *err);
 
-/* These do the same with a key that is already derived. */
+/* These append the plaintext, or the body, with a key that is already derived.
+ */
 int sealed_body_open_by(const uint8_t key[PRIM_KEY], const void *p, size_t len,
                         struct buf *out, struct err *err);
 void sealed_body_seal_by(const uint8_t key[PRIM_KEY],

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "crypto/sealed_body.h"
 #include "gateway/access/s3_access.h"
@@ -290,8 +291,15 @@ static const char *secret_of(const struct request *r)
                               : r->user->secret_key;
 }
 
+/* What encrypts the reply. */
+struct sealing {
+    uint8_t head[SEALED_BODY_HEAD], key[PRIM_KEY];
+};
+
+/* Deriving the reply's key can fail, so it comes before any change. Otherwise a
+ * call could create an access key whose secret nobody learns. */
 static int answer(struct minio_call *c, const struct route *route,
-                  struct err *err)
+                  struct sealing *sealing, struct err *err)
 {
     const struct buf *text = &c->r->document;
     struct json_tree *tree = NULL;
@@ -313,6 +321,10 @@ static int answer(struct minio_call *c, const struct route *route,
             c->text = (const char *)text->data;
         }
     }
+    if (rc == 0 && (route->flags & SEALED_OUT) != 0) {
+        rc = sealed_body_begin(secret_of(c->r), sealing->head, sealing->key,
+                               err);
+    }
     if (rc == 0) {
         rc = route->answer(c, err);
     }
@@ -326,6 +338,7 @@ void minio_admin(struct request *r)
     const struct route *route = find_route(r);
     bool sealed = (route->flags & SEALED_OUT) != 0;
     struct minio_call c = {.r = r};
+    struct sealing sealing = {{0}, {0}};
     struct err err = {{0}};
     int rc;
 
@@ -333,10 +346,10 @@ void minio_admin(struct request *r)
         reword_error(r, NULL, 0);
         return;
     }
-    rc = answer(&c, route, &err);
+    rc = answer(&c, route, &sealing, &err);
     if (rc == 0 && sealed) {
-        rc = sealed_body_seal(secret_of(r), c.out.data, c.out.len,
-                              &r->reply_body, &err);
+        sealed_body_seal_by(sealing.key, sealing.head, c.out.data, c.out.len,
+                            &r->reply_body);
     } else if (rc == 0) {
         buf_append(&r->reply_body, c.out.data, c.out.len);
     }
@@ -348,5 +361,6 @@ void minio_admin(struct request *r)
         reply_header(r, "Content-Type", "application/%s",
                      sealed ? "octet-stream" : "json");
     }
+    mem_wipe(&sealing, sizeof sealing);
     buf_wipe(&c.out);
 }

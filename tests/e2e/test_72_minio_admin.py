@@ -6,12 +6,14 @@ The expected answers are those of MinIO RELEASE.2025-01-20.
 """
 import hashlib
 import json
+import os
 
 import pytest
 
 import sealed_body
 from s3http import S3
-from server import Server, free_port
+from server import GODWIT, Server, free_port
+from util import run
 
 EMPTY = hashlib.sha256().hexdigest()
 SEALED_IN = ("add-user", "attach", "detach", "add-service-account", "update-service-account")
@@ -216,6 +218,18 @@ def test_a_narrowed_key_of_root_changes_no_rights(store, root):
                          ("PUT", "set-user-or-group-policy"), ("PUT", "update-group-members"),
                          ("POST", "idp/builtin/policy/attach")):
         assert key.refusal(method, call) == DENIED, call
+
+
+def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
+    with open(GODWIT, "rb") as file:
+        if b"__asan_init" in file.read():
+            pytest.skip("a sanitizer does not let another library come first")
+    library = str(tmp_path / "failing_argon2.so")
+    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+        os.path.join(os.path.dirname(__file__), "failing_argon2.c"))
+    store = make_server("--minio-admin", env={"LD_PRELOAD": library})
+    assert Admin(store, *store.credentials).send("PUT", "add-service-account", {}).status >= 500
+    assert json.loads(store.cli("key", "ls", "--json").stdout) == {"keys": []}
 
 
 def test_quota_usage_and_drives(root):
