@@ -22,7 +22,7 @@ struct options {
     bool json;
     char *oidc, *clients, *secret_file, *jwks, *policy_claim, *scopes;
     char *ldap, *base, *bind_dn, *bind_password_file, *user_filter, *group_base;
-    bool console, starttls, nested;
+    bool console, starttls, nested, keys;
     uint64_t timeout_ms, recheck_ms;
     char *claim, *group, *user, *attach;
     char *token_file, *password_file;
@@ -67,6 +67,9 @@ static const struct config_row table[] = {
     TEXT("group-base", group_base, "DN",
          "The base DN for groups, if it differs from --base."),
     FLAG("nested", nested, "Also count nested groups."),
+    FLAG("keys", keys,
+         "Let its people create access keys for themselves. --no-keys suspends "
+         "those that exist."),
     CLI_ROW(
         struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
         "TIME",
@@ -94,7 +97,7 @@ static const struct config_row table[] = {
 /* `set` must tell --no-nested from no flag, so the options are read a second
  * time, with these flags on. A flag was given if both readings agree. */
 struct flags {
-    bool console, starttls, nested;
+    bool console, starttls, nested, keys;
 };
 static struct flags from_on;
 
@@ -105,9 +108,9 @@ static void read_flags(int argc, char **argv)
     int rest;
 
     config_init(table, &o);
-    o.console = o.starttls = o.nested = true;
+    o.console = o.starttls = o.nested = o.keys = true;
     config_args(table, &o, argc - 1, copy + 1, &rest, NULL);
-    from_on = (struct flags){o.console, o.starttls, o.nested};
+    from_on = (struct flags){o.console, o.starttls, o.nested, o.keys};
     config_free(table, &o);
     free(copy);
 }
@@ -256,6 +259,7 @@ static int put_settings(const struct options *o, struct buf *body,
     put_flag(body, "console", o->console, from_on.console);
     put_flag(body, "starttls", o->starttls, from_on.starttls);
     put_flag(body, "nested", o->nested, from_on.nested);
+    put_flag(body, "keys", o->keys, from_on.keys);
     if (o->clients != NULL) {
         put_list(body, "clients", o->clients);
     }

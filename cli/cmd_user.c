@@ -20,7 +20,7 @@ struct options {
     char *data;
     char *access_key, *secret_key, *secret_key_file, *policy;
     char *account, *attach, *expires, *old_for;
-    bool json, clear;
+    bool json, clear, own;
 };
 
 #define KEY_ROWS                                                               \
@@ -78,6 +78,9 @@ static const struct config_row key_table[] = {
             "2030-06-01T00:00:00Z."),
     CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
             "rotate: how long the old key stays valid. Default: 7d."),
+    CLI_ROW(struct options, "own", BOOL, own, NULL, 0, 0, NULL,
+            "In place of USER: the person whose temporary credentials from a "
+            "sign-in are in use."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -311,7 +314,9 @@ static const char *time_or_dash(const char *key, const char *member,
 static int list_keys(const struct options *o, const char *user, bool details,
                      struct err *err)
 {
-    const char *const pairs[] = {user != NULL ? "user" : "all",
+    const char *const pairs[] = {o->own         ? "own"
+                                 : user != NULL ? "user"
+                                                : "all",
                                  user != NULL ? user : "", NULL};
     struct buf json = {0};
     const char *k;
@@ -346,7 +351,7 @@ static int list_keys(const struct options *o, const char *user, bool details,
 static int take_away(const struct options *o, const char *path,
                      const char *what, const char *value, struct err *err)
 {
-    const char *const pairs[] = {what, value, NULL};
+    const char *const pairs[] = {what, value, o->own ? "own" : NULL, "", NULL};
 
     return cli_order(&o->common, o->data, "DELETE", path, pairs, err);
 }
@@ -414,12 +419,16 @@ static int run_account(int argc, char **argv)
 static int act_key(void *options, int rest, char **argv, struct err *err)
 {
     struct options *o = options;
+    const char *const own[] = {o->own ? "own" : NULL, "", NULL};
     int rc;
 
-    if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        rc = add(o, KEYS, NULL, "name", argv[2], err);
+    if (o->own && rest == 2 &&
+        (is_either(argv[1], "ls", "list") || strcmp(argv[1], "add") == 0)) {
+        rc = err_set(err, ERR_BAD_INPUT, "give either USER or --own");
+    } else if (strcmp(argv[1], "add") == 0 && (rest == 2 || o->own)) {
+        rc = add(o, KEYS, own, "name", o->own ? "" : argv[2], err);
     } else if (strcmp(argv[1], "rotate") == 0 && rest == 2) {
-        rc = add(o, KEYS, NULL, "rotate", argv[2], err);
+        rc = add(o, KEYS, own, "rotate", argv[2], err);
     } else if (strcmp(argv[1], "ls") == 0) {
         rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
     } else if (strcmp(argv[1], "list") == 0 && rest == 2) {

@@ -1,6 +1,6 @@
 // Access keys, with which users and programs sign their requests.
 
-import { admin } from "./api.js";
+import { admin, adminMaybe, may } from "./api.js";
 import { ask, button, changed, choice, command, empty, field, filtered, h, head, hint, pageOf,
   small, sure, table } from "./dom.js";
 import { time } from "./format.js";
@@ -11,8 +11,10 @@ export const showKey = (made) => ask({ title: `Access key for ${made.name}`, bod
   h("h3", {}, "Access key"), command(made.access_key),
   h("h3", {}, "Secret key"), command(made.secret_key)] });
 
-/** @param {Record<string, string | undefined>} asked */
-const post = (asked) => admin("POST", "keys", {}, { body: JSON.stringify(asked) });
+const OWN = { own: "" }; // the query for the keys of the person who is signed in
+
+/** @param {Record<string, string | undefined>} asked @param {object} [query] */
+const post = (asked, query = {}) => admin("POST", "keys", query, { body: JSON.stringify(asked) });
 /** @param {string} name */
 export const addKey = (name) => post({ name }).then(showKey).then(changed);
 
@@ -20,22 +22,23 @@ export const addKey = (name) => post({ name }).then(showKey).then(changed);
 const LIFETIMES = [["", "Never"], ["30d", "In 30 days"], ["90d", "In 90 days"],
   ["365d", "In a year"]];
 
-/** @param {string[]} names */
+/** @param {string[] | null} names Null for a key of one's own. */
 async function addKeyFor(names) {
   const made = await ask({ title: "Create an access key", verb: "Create",
-    body: [field("User", choice("name", names), "The key has the permissions of this user."),
+    body: [names &&
+      field("User", choice("name", names), "The key has the permissions of this user."),
       field("Expires", choice("expires", LIFETIMES))],
-    act: ({ name, expires }) => post({ name, expires: expires || undefined }) });
+    act: ({ name, expires }) => post({ name, expires: expires || undefined }, names ? {} : OWN) });
   if (made) await showKey(made).then(changed);
 }
 
-/** @param {string} key */
-async function rotate(key) {
+/** @param {string} key @param {object} query */
+async function rotate(key, query) {
   const made = await ask({ title: `Rotate ${key}`, verb: "Rotate",
     body: field("The old key ends", choice("old_for",
       [["7d", "In 7 days"], ["1d", "In a day"], ["0s", "Now"]]),
     "A new key with the same permissions takes its place."),
-    act: ({ old_for }) => post({ rotate: key, old_for }) });
+    act: ({ old_for }) => post({ rotate: key, old_for }, query) });
   if (made) await showKey(made).then(changed);
 }
 
@@ -51,24 +54,37 @@ const termsOf = ({ state, key_policy, expires_ms }) => [state === "disabled" && 
 
 const COLUMNS = [["Access key"], ["Restrictions"], ["Last used", "side"], ["Created", "side"],
   ["", "do"]];
-/** @param {Key} key */
-const cells = (key) => [h("code", {}, key.access_key), termsOf(key),
+/** @param {Key} key @param {object} query */
+const cells = (key, query = {}) => [h("code", {}, key.access_key), termsOf(key),
   key.used_ms > 0 ? time(key.used_ms) : "Not recorded", time(key.created_ms),
-  [small("Rotate", key.access_key, () => rotate(key.access_key)),
+  [small("Rotate", key.access_key, () => rotate(key.access_key, query)),
     small("Delete", key.access_key, () => sure("Delete", key.access_key,
       "Requests and sessions that use this key stop working at once.",
-      () => admin("DELETE", "keys", { access_key: key.access_key })))]];
+      () => admin("DELETE", "keys", { access_key: key.access_key, ...query })))]];
+
+/** @param {Key[]} keys @param {object} [query] */
+export const keyTable = (keys, query) =>
+  table(query ? "Your access keys" : "Access keys", COLUMNS, keys.map((key) => cells(key, query)));
 
 /** @param {Key[]} keys */
-export const keyTable = (keys) => table("Access keys", COLUMNS, keys.map(cells));
+const ownKeys = (keys) => [
+  hint("Your own keys have your permissions. They stop when you lose these, or 30 days after ",
+    "you last signed in through OpenID Connect."),
+  h("p", {}, button("Create a key for yourself", () => addKeyFor(null))),
+  keys.length > 0 && keyTable(keys, OWN)];
 
 export async function show(_, signal) {
+  const own = await adminMaybe("OwnKeys", "keys", OWN, signal);
+  if (own && !may("AdminKeys")) {
+    return { title: "Access keys", content: [head("Access keys"), ownKeys(own.keys)] };
+  }
   const [{ users }, { keys }] = await Promise.all([admin("GET", "users", {}, { signal }),
     admin("GET", "keys", { all: "" }, { signal })]);
   const names = users.map((u) => u.name).filter((name) => !nameOf(name).kind);
   const rows = keys.map((key) => {
     const [code, ...rest] = cells(key);
     return { name: `${key.access_key} ${key.user}`, cells: [code, key.user === "/" ? "root"
+      : key.user.startsWith("/person:") ? key.user
       : h("a", { href: pageOf("users", key.user) }, nameOf(key.user).name), ...rest] };
   });
 
@@ -81,5 +97,6 @@ export async function show(_, signal) {
     rows.length > 0 ? filtered("Access keys", [COLUMNS[0], ["User"], ...COLUMNS.slice(1)], rows)
       : empty("No access keys yet", h("p", {}, h("a", { href: "#/users" }, "Create a user"),
         " to get one.")),
+    own && [h("h2", {}, "Your keys"), ownKeys(own.keys)],
   ] };
 }

@@ -22,7 +22,7 @@ import * as replication from "./replication.js";
 import * as servers from "./servers.js";
 import * as users from "./users.js";
 
-// The menu: name, title, page, and the admin operation that the page needs.
+// The menu: name, title, page, and the admin operations of which the page needs one.
 // #/NAME/ARGUMENT/... shows pages[NAME](arguments, life).
 const menu = [
   ["overview", "Overview", overview.show, "Status"],
@@ -30,14 +30,14 @@ const menu = [
   ["servers", "Servers", servers.show, "Status"],
   ["devices", "Devices", devices.show, "AdminDevices"],
   ["users", "Users and groups", users.show, "AdminUsers"],
-  ["keys", "Access keys", keys.show, "AdminKeys"],
+  ["keys", "Access keys", keys.show, "AdminKeys", "OwnKeys"],
   ["encryption", "Encryption", encryption.show, "AdminMasterKeys"],
   ["events", "Events", events.show, "AdminEvents"],
   ["replication", "Replication", replication.show, "AdminLinks"],
   ["erasures", "Erasures", erasures.show, "AdminErasures"],
   ["audit", "Audit log", audit.show, "AdminAudit"],
 ];
-const offered = () => menu.filter(([, , , operation]) => !operation || may(operation));
+const offered = () => menu.filter(([, , , ...needs]) => !needs.length || needs.some(may));
 const home = () => offered()[0][0];
 const pages = { ...Object.fromEntries(menu.map(([n, , show]) => [n, show])),
   bucket: bucket.show, calendar: calendar.show, deleted: objects.showDeleted,

@@ -306,6 +306,7 @@ paths:
       summary: Make a user with a key, or (update) give one another policy
       parameters:
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: unique, in: query, allowEmptyValue: true, description: Refuse an account whose name differs from another only by case, schema: {type: string}}
       requestBody: {$ref: "#/components/requestBodies/User"}
       responses:
         "200":
@@ -401,9 +402,10 @@ paths:
       parameters:
         - {name: user, in: query, description: "NAME, ACCOUNT/NAME or root", schema: {type: string}}
         - {name: all, in: query, allowEmptyValue: true, description: The keys of all users, schema: {type: string}}
+        - {name: own, in: query, allowEmptyValue: true, description: "The keys of the person who signed in; needs no permission", schema: {type: string}}
       responses:
         "200":
-          description: All but root's configured keys
+          description: Root's configured keys are included only once they are rotated
           content:
             application/json:
               schema:
@@ -428,6 +430,8 @@ paths:
       operationId: AdminKeyPut
       tags: [users]
       summary: Create a key for a user, or (rotate) the successor of a key
+      parameters:
+        - {name: own, in: query, allowEmptyValue: true, description: "In place of name: the person who signed in", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -439,6 +443,7 @@ paths:
                 name: {type: string, description: "NAME, ACCOUNT/NAME or root"}
                 access_key: {type: string, description: Random if it is left out}
                 secret_key: {type: string}
+                policy: {type: string, deprecated: true, description: Has no effect}
                 key_policy: {type: string, description: "An IAM policy, as text, that narrows the key"}
                 expires: {type: string, description: "Such as 90d or 2030-06-01T00:00:00Z"}
                 rotate: {type: string, description: "In place of name and key_policy: the key to replace"}
@@ -454,6 +459,7 @@ paths:
       summary: Remove a key
       parameters:
         - {name: access_key, in: query, required: true, schema: {type: string}}
+        - {name: own, in: query, allowEmptyValue: true, description: It is a key of the person who signed in, schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
@@ -1520,6 +1526,7 @@ components:
         user_filter: {type: string, maxLength: 1000}
         group_base: {type: string, maxLength: 1000}
         nested: {type: boolean}
+        keys: {type: boolean, description: Its people may create access keys for themselves}
         recheck_ms: {type: integer, minimum: 1000, maximum: 300000}
     ProviderRule:
       type: object

@@ -20,6 +20,7 @@
 #include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/store.h"
 
@@ -330,6 +331,11 @@ static bool authorize(struct iam_call *c)
     if (c->r->session != NULL) {
         return iam_call_refuse(c, S3_AccessDenied,
                                "Cannot call %s with session credentials",
+                               c->action->name);
+    }
+    if (person_is(c->r->user)) { /* whose sessions cannot call it either */
+        return iam_call_refuse(c, S3_AccessDenied,
+                               "Cannot call %s with the access key of a person",
                                c->action->name);
     }
     if (!text_starts(c->action->name, "Get") &&

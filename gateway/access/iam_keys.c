@@ -191,7 +191,7 @@ bool iam_take_key_user(struct iam_call *c)
     int rc = user_keys_get(c->r, iam_call_arg(c, "AccessKeyId"), &key, &err);
 
     iam_call_prefix(c->r, prefix);
-    if (rc == 0 && strcmp(key.row.user, user_keys_caller(c->r)) == 0) {
+    if (rc == 0 && user_keys_is_caller(c->r, key.row.user)) {
         strcpy(c->row, u->name);
         c->name = u->short_name;
     } else if (rc == 0 && text_starts(key.row.user, prefix) &&

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
+#include "gateway/access/own_keys.h"
 #include "gateway/access/s3_actions.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_version.h"
@@ -594,6 +595,9 @@ static bool authorize_admin(struct request *r)
     char action[64];
 
     snprintf(action, sizeof action, "godwit:%s", s3_operation(r->op)->name);
+    if (own_keys_are_asked(r)) {
+        return own_keys_authorize(r, action);
+    }
     return (s3_may_administer(r, action) || deny(r, action, "this cluster")) &&
            (!gives_rights(r) || s3_require_full_key(r));
 }

@@ -20,6 +20,7 @@
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
@@ -206,6 +207,11 @@ static void give_session(struct request *r, const struct sts_form *f,
     if ((kind != SESSION_PLAIN &&
          !iam_role_take(r, f->role, f->duration_s, c.role)) ||
         (r->web != NULL && !keep_token(r, &c))) {
+        return;
+    }
+    if (c.role[0] != '\0' && r->web == NULL && person_is(r->user)) {
+        reply_error(r, S3_AccessDenied,
+                    "the access key of a person cannot assume a role");
         return;
     }
     rc = c.role[0] != '\0' ? access_role(r->store, c.role, &role, &err) : 0;

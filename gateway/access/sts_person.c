@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "base/wire.h"
 #include "crypto/prim.h"
 #include "gateway/access/sts_form.h"
 #include "gateway/access/sts_web.h"
@@ -18,6 +17,7 @@
 #include "gateway/signin/signin.h"
 #include "store/identity/issuer.h"
 #include "store/identity/person.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/web_token.h"
 
 /* Replies unless @rc is 0, and returns true if it is. */
@@ -33,13 +33,20 @@ static bool answer(struct request *r, int rc, const struct err *err)
     return rc == 0;
 }
 
+/* A sign-in also tells the person's access keys which rules now fit, even if
+ * none does. */
 static bool take_person(struct request *r, const struct record_row *p,
                         const char *subject, const char *login,
                         const struct buf *grant, struct session_claims *c)
 {
-    struct err err = {{0}};
+    struct err err = {{0}}, unnoted = {{0}};
     int rc = person_claims(p, subject, login, (char *)grant->data, c, &err);
+    int noted = person_keys_confirm(r->store, p, subject, rc == 0 ? c : NULL,
+                                    r->time_ms, &unnoted);
 
+    if (noted != 0) {
+        return answer(r, noted, &unnoted);
+    }
     if (rc == 0) {
         rc = person_user(r->store, p, c, &r->user, &err);
     }
@@ -77,11 +84,14 @@ bool sts_person_by_token(struct request *r, const struct record_row *p,
 {
     struct buf grant = {0}, context = {0};
     struct err err = {{0}};
+    int rc = sts_person_grant(r->store, p, t, &grant, &err);
     bool good;
 
+    if (rc == ERR_DENIED) { /* it is unknown which rules fit */
+        person_keys_confirm(r->store, p, t->subject, NULL, r->time_ms, NULL);
+    }
     web_token_person_context(t, &context);
-    good = answer(r, sts_person_grant(r->store, p, t, &grant, &err), &err) &&
-           sts_web_keep(r, &context, c) &&
+    good = answer(r, rc, &err) && sts_web_keep(r, &context, c) &&
            take_person(r, p, t->subject, t->subject, &grant, c);
     buf_free(&context);
     buf_free(&grant);
@@ -221,10 +231,7 @@ static bool admit(struct request *r, const struct sts_form *f,
     struct err err = {{0}};
     bool good;
 
-    put_text(&context, "ldap:user");
-    put_text(&context, who->dn);
-    put_text(&context, "ldap:username");
-    put_text(&context, who->name);
+    directory_context(who, &context);
     good =
         answer(r, directory_fit(p, who, &grant, &err), &err) &&
         sts_web_keep(r, &context, c) &&

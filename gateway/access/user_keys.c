@@ -8,14 +8,31 @@
 #include "base/mem.h"
 #include "client/credentials.h"
 #include "gateway/access/identities.h"
+#include "gateway/access/own_keys.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "store/identity/credentials.h"
+#include "store/identity/person.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/session.h"
 
-const char *user_keys_caller(const struct request *r)
+const char *user_keys_caller(const struct request *r,
+                             char out[META_USER_MAX + 1])
 {
-    return r->user->root ? META_ROOT_USER : r->user->name;
+    if (person_is(r->user)) {
+        person_keys_row_of(r->user, out);
+    } else {
+        snprintf(out, META_USER_MAX + 1, "%s",
+                 r->user->root ? META_ROOT_USER : r->user->name);
+    }
+    return out;
+}
+
+bool user_keys_is_caller(const struct request *r, const char *user)
+{
+    char caller[META_USER_MAX + 1];
+
+    return strcmp(user, user_keys_caller(r, caller)) == 0;
 }
 
 /* ---- checks ---- */
@@ -112,7 +129,7 @@ static int check_terms(const struct request *r, const char *user,
     if (check_owner(r, user, err) != 0) {
         return ERR_DENIED;
     }
-    if (own_ms != 0 && strcmp(user, user_keys_caller(r)) == 0 &&
+    if (own_ms != 0 && user_keys_is_caller(r, user) &&
         (terms->expires_ms == 0 || terms->expires_ms > own_ms)) {
         return err_set(err, ERR_DENIED,
                        "a key that expires cannot give its own user a key "
@@ -143,16 +160,33 @@ static int read_record(struct request *r, const char *user,
     }
     rc = identities_read(r, &iam_users, user, &found, record, err);
     meta_user_free(&found);
-    return rc;
+    /* A person gets a row only with the first key. */
+    return rc == ERR_NOT_FOUND && person_keys_is_row(user) ? 0 : rc;
 }
 
-static int parse(struct user_key *key, const struct iam_record *record,
-                 struct err *err)
+static bool is_suspended(const struct request *r, const char *user)
 {
+    struct access_user *u = NULL;
+    bool suspended = person_keys_is_row(user) &&
+                     (person_keys_user(r->store, user, &u, NULL) != 0 ||
+                      key_has_expired(u->key_expires_ms, r->time_ms));
+
+    access_user_free(u);
+    return suspended;
+}
+
+static int parse(const struct request *r, struct user_key *key,
+                 const struct iam_record *record, struct err *err)
+{
+    const char *person = person_keys_is_row(key->row.user)
+                             ? iam_list_find(&record->about, PERSON_KEYS_USER)
+                             : NULL;
     int rc = key_terms_read(key->row.terms, &key->terms, err);
 
+    snprintf(key->shown, sizeof key->shown, "%s",
+             person != NULL ? person : key->row.user);
     key->inactive =
-        key->terms.disabled ||
+        key->terms.disabled || is_suspended(r, key->row.user) ||
         iam_list_find(&record->inactive, key->row.access_key) != NULL;
     return rc;
 }
@@ -177,7 +211,7 @@ int user_keys_get(struct request *r, const char *access_key,
         rc = read_record(r, out->row.user, &record, err);
     }
     if (rc == 0) {
-        rc = parse(out, &record, err);
+        rc = parse(r, out, &record, err);
     }
     iam_record_free(&record);
     return rc;
@@ -231,7 +265,7 @@ int user_keys_list(struct request *r, const char *user, struct user_key **out,
     for (size_t i = 0; i < n; i++) {
         keys[i].row = rows[i];
         rows[i].terms = NULL;
-        rc = rc == 0 ? parse(&keys[i], &record, err) : rc;
+        rc = rc == 0 ? parse(r, &keys[i], &record, err) : rc;
     }
     meta_keys_free(rows, n);
     iam_record_free(&record);
@@ -254,27 +288,57 @@ void user_keys_free(struct user_key *keys, size_t count)
 
 /* ---- changing ---- */
 
+int user_keys_check_room(struct request *r, const char *user, struct err *err)
+{
+    struct meta_key *keys = NULL;
+    size_t count = 0;
+    int rc = meta_keys(r->store->meta, user, &keys, &count, err);
+
+    meta_keys_free(keys, count);
+    return rc == 0 && count >= IAM_LIST_MAX
+               ? err_set(err, ERR_LIMIT, "a user can give itself only %d keys",
+                         IAM_LIST_MAX)
+               : rc;
+}
+
+static int prepare_person(struct request *r, const char *user, struct err *err)
+{
+    int rc = user_keys_is_caller(r, user)
+                 ? own_keys_check(r, err)
+                 : err_set(err, ERR_DENIED,
+                           "people create and rotate their keys themselves");
+
+    rc = rc == 0 ? user_keys_check_room(r, user, err) : rc;
+    return rc == 0 ? person_keys_begin(r->store, &r->session->claims, err) : rc;
+}
+
 int user_keys_add(struct request *r, const char *user, const char *access_key,
                   const char *secret_key, struct user_key *key, struct err *err)
 {
     struct meta_key *row = &key->row;
     struct buf terms = {0};
+    bool of_person = person_keys_is_row(user);
     int rc = check_terms(r, user, &key->terms, &terms, err);
 
     if (rc == 0) {
         rc = user_keys_check(r, access_key, secret_key, err);
     }
+    if (rc == 0 && of_person) {
+        rc = prepare_person(r, user, err);
+    }
     if (rc != 0) {
         buf_free(&terms);
         return rc;
     }
+    snprintf(key->shown, sizeof key->shown, "%s",
+             of_person ? r->user->name : user);
     snprintf(row->user, sizeof row->user, "%s", user);
     snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
     snprintf(row->secret_key, sizeof row->secret_key, "%s", secret_key);
     if (access_key[0] == '\0') {
         credentials_draw(row->access_key, row->secret_key);
     }
-    if (terms.len == 0 && strcmp(user, META_ROOT_USER) != 0) {
+    if (terms.len == 0 && !of_person && strcmp(user, META_ROOT_USER) != 0) {
         command_key_put(&r->command, user, row->access_key, row->secret_key,
                         r->time_ms); /* which every version knows */
     } else {

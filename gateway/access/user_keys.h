@@ -2,9 +2,10 @@
  *
  * These functions send no reply, and the caller must have authorized the
  * request. They return ERR_DENIED for what no policy can allow: only root
- * manages root's keys, and a key that expires cannot give its own user a key
- * that lasts longer. Terms need the cluster's format 7, or else they return
- * ERR_UNSUPPORTED. A @user is a row of the catalogue, or META_ROOT_USER.
+ * manages root's keys, only a person creates its keys (own_keys.h), and a key
+ * that expires cannot give its own user a key that lasts longer. Terms need the
+ * cluster's format 7, or else they return ERR_UNSUPPORTED. A @user is a row of
+ * the catalogue, or META_ROOT_USER.
  *
  * Threads: as request.h; on a worker.
  */
@@ -20,17 +21,26 @@ struct request;
 struct user_key {
     struct meta_key row;
     struct key_terms terms;
-    bool inactive; /* by its terms, or by the IAM API's UpdateAccessKey */
+    /* What to call row.user: itself, or the name of a person. */
+    char shown[META_USER_MAX + 1];
+    /* By its terms, by the IAM API's UpdateAccessKey, or because its person has
+     * no rights. */
+    bool inactive;
     bool unstored; /* see user_keys_get_any */
 };
 
-/* Returns the user whose key signed the request. */
-const char *user_keys_caller(const struct request *r);
+/* Gets the user that the caller's keys belong to, and returns @out. */
+const char *user_keys_caller(const struct request *r,
+                             char out[META_USER_MAX + 1]);
+bool user_keys_is_caller(const struct request *r, const char *user);
 
 /* Checks a pair that a client chose; "" stands for a part that it left out.
  * Returns ERR_BAD_INPUT, or ERR_EXISTS if the access key is taken. */
 int user_keys_check(struct request *r, const char *access_key,
                     const char *secret_key, struct err *err);
+/* Returns ERR_LIMIT if @user has as many keys as it may give itself, so that no
+ * user can fill the catalogue. */
+int user_keys_check_room(struct request *r, const char *user, struct err *err);
 /* Creates a key for @user with the terms in @key. If @access_key is "", it
  * draws a pair. It stores the pair in @key. Can return ERR_NOT_FOUND, and the
  * errors of user_keys_check. */

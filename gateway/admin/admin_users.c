@@ -13,13 +13,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/identities.h"
+#include "gateway/access/own_keys.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "policy/json_tree.h"
 #include "store/documents/owner_id.h"
-#include "store/identity/provider.h"
+#include "store/identity/person_keys.h"
 #include "store/store.h"
 
 #define INLINE_POLICY "default" /* what --policy is called in the IAM API */
@@ -102,7 +103,7 @@ static void put_key(const struct request *r, const struct user_key *k,
 
     buf_str(b, b->len > 0 ? ",{" : "{");
     put_json_member(b, "access_key", k->row.access_key, false);
-    put_json_member(b, "user", k->row.user, false);
+    put_json_member(b, "user", k->shown, false);
     put_json_member(b, "state",
                     key_has_expired(t->expires_ms, r->time_ms) ? "expired"
                     : k->inactive                              ? "disabled"
@@ -139,7 +140,8 @@ static int put_all_keys(struct request *r, struct buf *b, struct err *err)
         rc = meta_users(r->store->meta, &users, &count, err);
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
-        if (strchr(users[i].name, ':') == NULL) { /* roles have no keys */
+        if (strchr(users[i].name, ':') == NULL || /* roles have no keys */
+            person_keys_is_row(users[i].name)) {
             rc = put_keys(r, users[i].name, b, err);
             rc = rc == ERR_NOT_FOUND ? 0 : rc; /* it was removed meanwhile */
         }
@@ -148,7 +150,8 @@ static int put_all_keys(struct request *r, struct buf *b, struct err *err)
     return rc;
 }
 
-/* Of ?user=NAME, or with ?all of everybody; never the secrets. */
+/* Lists the keys of ?user=NAME, of everybody with ?all, or of the caller with
+ * ?own; never the secrets. */
 void admin_keys(struct request *r)
 {
     const char *user = request_param(r, "user");
@@ -160,7 +163,9 @@ void admin_keys(struct request *r)
     if (!admin_is_ready(r)) {
         return;
     }
-    if (user != NULL) {
+    if (own_keys_are_asked(r)) {
+        rc = put_keys(r, user_keys_caller(r, row), &keys, &err);
+    } else if (user != NULL) {
         rc = identities_find_user(r, user, row, &err);
         rc = rc == 0 ? put_keys(r, row, &keys, &err) : rc;
     } else if (request_param(r, "all") != NULL) {
@@ -187,7 +192,7 @@ static void reply_new_key(struct request *r, const struct user_key *key,
 
     reply_json(r);
     buf_char(b, '{');
-    put_names(r, key->row.user, b);
+    put_names(r, key->shown, b);
     if (key->terms.expires_ms != 0) {
         put_json_u64(b, "expires_ms", key->terms.expires_ms, false);
     }
@@ -516,6 +521,20 @@ void admin_user_remove(struct request *r)
 
 /* ---- keys ---- */
 
+/* With ?own, another user's key gets the same answer as one that does not
+ * exist.
+ * @rc is the result of reading @key. */
+static int hide_others(const struct request *r, const char *access_key,
+                       const struct user_key *key, int rc, struct err *err)
+{
+    return own_keys_are_asked(r) &&
+                   (rc == 0 || rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) &&
+                   !user_keys_is_caller(r, key->row.user)
+               ? err_set(err, ERR_NOT_FOUND,
+                         "%.128s: you have no such access key", access_key)
+               : rc;
+}
+
 /* Parses a lifetime such as "90d", or a time such as "2027-06-01T00:00:00Z". */
 static int read_end(const struct request *r, const char *field,
                     const char *text, uint64_t *end_ms, struct err *err)
@@ -582,6 +601,7 @@ static int rotate_key(struct request *r, const struct asked *a,
 
     if (rc == 0) {
         rc = user_keys_get_any(r, a->rotate, old, err);
+        rc = hide_others(r, a->rotate, old, rc, err);
     }
     if (rc == 0 && old->inactive) {
         rc = err_set(err, ERR_PRECONDITION, "%s: is disabled", a->rotate);
@@ -608,6 +628,23 @@ static int rotate_key(struct request *r, const struct asked *a,
     return rc;
 }
 
+static int find_key_user(struct request *r, const char *name,
+                         char row[META_USER_MAX + 1], struct err *err)
+{
+    int rc = 0;
+
+    if (own_keys_are_asked(r)) {
+        user_keys_caller(r, row);
+        return name[0] == '\0' ? 0
+                               : err_set(err, ERR_BAD_INPUT,
+                                         "name: cannot be combined with own");
+    }
+    if (strcmp(name, META_ROOT_USER) != 0) {
+        rc = check_name(r, name, true, err);
+    }
+    return rc == 0 ? identities_find_user(r, name, row, err) : rc;
+}
+
 void admin_key_put(struct request *r)
 {
     struct user_key key = {.inactive = false}, old = {.inactive = false};
@@ -624,10 +661,7 @@ void admin_key_put(struct request *r)
         rc = rotate_key(r, &a, &key, &old, &err);
     } else {
         key_terms_set(&key.terms.policy, a.key_policy);
-        rc = strcmp(a.name, META_ROOT_USER) == 0
-                 ? 0
-                 : check_name(r, a.name, true, &err);
-        rc = rc == 0 ? identities_find_user(r, a.name, row, &err) : rc;
+        rc = find_key_user(r, a.name, row, &err);
         rc = rc == 0 ? add_key(r, &a, row, &key, &err) : rc;
     }
     if (rc == 0) {
@@ -653,6 +687,7 @@ void admin_key_remove(struct request *r)
         return;
     }
     rc = user_keys_get(r, access_key, &key, &err);
+    rc = hide_others(r, access_key, &key, rc, &err);
     if (rc == 0 || rc == ERR_CORRUPT) { /* unreadable terms do not keep it */
         rc = user_keys_remove(r, &key, &err);
     }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "gateway/access/own_keys.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
@@ -45,6 +46,9 @@ void console_show_permissions(struct request *r)
             buf_printf(b, "%s\"%s\"", comma, name);
             comma = ",";
         }
+    }
+    if (own_keys_check(r, NULL) == 0) {
+        buf_printf(b, "%s\"OwnKeys\"", comma);
     }
     buf_str(b, "]}\n");
     request_done(r);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/sealed_body.h"
+#include "gateway/access/own_keys.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/admin/admin.h"
@@ -86,6 +87,8 @@ static const struct route {
 
     {"PUT", "add-service-account", "CreateServiceAccount", S3_OP_AdminKeyPut,
      SEALED | RIGHTS | OWN, minio_add_key},
+    {"PUT", "idp/ldap/add-service-account", "CreateServiceAccount",
+     S3_OP_AdminKeyPut, SEALED | RIGHTS | OWN, minio_add_key},
     {"POST", "update-service-account", "UpdateServiceAccount",
      S3_OP_AdminKeyPut, SEALED_IN | NO_CONTENT | RIGHTS | OWN,
      minio_update_key},
@@ -198,7 +201,8 @@ static bool authorize(struct request *r, const struct route *route,
     snprintf(theirs, sizeof theirs, "admin:%s", route->action);
     snprintf(ours, sizeof ours, "godwit:%s", s3_operation(route->op)->name);
     *only_own = !s3_may_administer(r, theirs) && !s3_may_administer(r, ours);
-    good = !*only_own || ((route->flags & OWN) != 0 && is_user_itself(r));
+    good = !*only_own || ((route->flags & OWN) != 0 &&
+                          (is_user_itself(r) || own_keys_check(r, NULL) == 0));
     if (good && *only_own) {
         r->rule = AUDIT_BY_OWNER;
     }

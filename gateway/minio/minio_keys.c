@@ -12,6 +12,7 @@
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "store/identity/minio_policy.h"
+#include "store/identity/person.h"
 #include "store/store.h"
 
 #define LABEL_MAX 256 /* of a name or description, as in MinIO */
@@ -36,12 +37,11 @@ static int deny(struct err *err)
 static int find_user(struct minio_call *c, const char *name,
                      char row[META_USER_MAX + 1], struct err *err)
 {
-    const char *caller = user_keys_caller(c->r);
     struct meta_user found = {.policy = NULL};
     int rc;
 
     if (name[0] == '\0' || strcmp(name, c->r->auth.access_key) == 0) {
-        snprintf(row, META_USER_MAX + 1, "%s", caller);
+        user_keys_caller(c->r, row);
         return 0;
     }
     if (c->only_own) {
@@ -77,7 +77,7 @@ static int find_key(struct minio_call *c, struct user_key *key, struct err *err)
 
     if (rc == 0 &&
         (!is_service_account(key) ||
-         (c->only_own && strcmp(key->row.user, user_keys_caller(c->r)) != 0))) {
+         (c->only_own && !user_keys_is_caller(c->r, key->row.user)))) {
         rc = ERR_NOT_FOUND;
     }
     if (rc == ERR_NOT_FOUND) {
@@ -223,18 +223,11 @@ int minio_add_key(struct minio_call *c, struct err *err)
                                          "name", "description"};
     struct user_key key = {.inactive = false};
     char row[META_USER_MAX + 1];
-    size_t count = 0;
-    struct meta_key *others = NULL;
     int rc = find_user(c, minio_text(c, "targetUser"), row, err);
 
     rc = rc == 0 ? take_terms(c, &fields, &key.terms, err) : rc;
-    if (rc == 0 && c->only_own) { /* no user may fill the catalogue */
-        rc = meta_keys(c->r->store->meta, row, &others, &count, err);
-        meta_keys_free(others, count);
-    }
-    if (rc == 0 && count >= IAM_LIST_MAX) {
-        rc = err_set(err, ERR_LIMIT, "a user can give itself only %d keys",
-                     IAM_LIST_MAX);
+    if (rc == 0 && c->only_own) {
+        rc = user_keys_check_room(c->r, row, err);
     }
     if (rc == 0) {
         rc = user_keys_add(c->r, row, minio_text(c, "accessKey"),
@@ -291,7 +284,7 @@ static void open_key(struct minio_call *c, const struct user_key *key)
     minio_put_comma(b);
     buf_char(b, '{');
     minio_put_text(b, "accessKey", key->row.access_key);
-    minio_put_text(b, "parentUser", name_of(c, key->row.user));
+    minio_put_text(b, "parentUser", name_of(c, key->shown));
     minio_put_text(b, "accountStatus", key->inactive ? "off" : "on");
     minio_put_text(b, "name", t->name != NULL ? t->name : "");
     minio_put_text(b, "description",
@@ -354,7 +347,9 @@ int minio_list_keys(struct minio_call *c, struct err *err)
 
 static int put_user(struct minio_call *c, const char *user, struct err *err)
 {
-    minio_put_name(&c->out, name_of(c, user));
+    bool is_person = person_is(c->r->user) && user_keys_is_caller(c->r, user);
+
+    minio_put_name(&c->out, name_of(c, is_person ? c->r->user->name : user));
     return put_keys(c, "serviceAccounts", user, err);
 }
 
@@ -381,7 +376,7 @@ int minio_list_keys_bulk(struct minio_call *c, struct err *err)
     if (minio_param_has(c, "all", "true")) {
         rc = c->only_own ? deny(err) : put_all_users(c, err);
     } else if (request_param(c->r, "users") == NULL) {
-        rc = put_user(c, user_keys_caller(c->r), err);
+        rc = put_user(c, user_keys_caller(c->r, row), err);
     } else {
         for (size_t i = 0; i < c->r->param_count && rc == 0; i++) {
             if (strcmp(c->r->params[i].name, "users") == 0) {

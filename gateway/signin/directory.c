@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "gateway/signin/dn.h"
 #include "gateway/signin/ldap_link.h"
 #include "store/identity/provider.h"
@@ -40,6 +41,14 @@ void directory_person_free(struct directory_person *who)
     free(who->entry);
     free(who->name);
     *who = (struct directory_person){.dn = NULL};
+}
+
+void directory_context(const struct directory_person *who, struct buf *out)
+{
+    put_text(out, "ldap:user");
+    put_text(out, who->dn);
+    put_text(out, "ldap:username");
+    put_text(out, who->name);
 }
 
 /* ---- filters ---- */

@@ -59,6 +59,9 @@ void directory_close(struct directory *d); /* accepts NULL */
 int directory_find(struct directory *d, const char *login, const char *password,
                    struct directory_person *out, struct err *err);
 
+/* Appends the person's condition keys, as a session's context has them. */
+void directory_context(const struct directory_person *who, struct buf *out);
+
 /* Appends the rules of @p that fit the person to @grant (provider.h). Returns
  * ERR_DENIED if a rule names a group, and not all groups could be read. */
 int directory_fit(const struct record_row *p,

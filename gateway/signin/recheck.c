@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "gateway/signin/directory.h"
 #include "store/identity/person.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/sign_out.h"
 #include "store/jobs/job.h"
 #include "store/store.h"
@@ -45,39 +46,97 @@ static void propose(struct recheck *c, struct buf *command)
 
 /* ---- asking ---- */
 
+static void remove_row(struct recheck *c, const struct record_row *row)
+{
+    struct buf command = {0};
+
+    record_row_removal(row, &command);
+    propose(c, &command);
+}
+
+static void store_row(struct recheck *c, const struct record_row *row)
+{
+    struct buf command = {0};
+
+    if (record_row_command(row, clock_real_ms(), &command, NULL) == 0) {
+        propose(c, &command);
+    }
+}
+
+static void log_end(const char *what, const struct record_row *p,
+                    const struct record_row *person, const char *reason)
+{
+    log_line(LOG_INFO, what, "provider", provider_label(p), "subject",
+             record_row_text(person, PERSON_DN), "reason", reason, NULL);
+}
+
+/* Gives the person's keys the rights that a sign-in would now get. */
+static void confirm_keys(struct recheck *c, const struct record_row *p,
+                         struct record_row *row,
+                         const struct directory_person *who, const char *grant)
+{
+    struct session_claims claims = {.made_ms = 0};
+    struct buf context = {0};
+    bool fits;
+
+    directory_context(who, &context);
+    fits = context.len <= sizeof claims.context &&
+           person_claims(p, who->dn, who->name, grant, &claims, NULL) == 0;
+    if (fits) {
+        memcpy(claims.context, context.data, context.len);
+        claims.context_len = context.len;
+    }
+    if (person_keys_revise(row, fits ? &claims : NULL, clock_real_ms())) {
+        store_row(c, row);
+    }
+    buf_free(&context);
+}
+
+/* @person is the row of a person's sessions, or of a person's keys. */
 static int check_person(struct recheck *c, struct directory *d,
                         const struct record_row *p, struct record_row *person,
                         struct err *err)
 {
     struct directory_person who;
-    struct buf grant = {0}, command = {0};
+    struct buf grant = {0};
+    bool keys = person_keys_is_row(person->stored.name);
     int rc = directory_find(d, record_row_text(person, PERSON_LOGIN), NULL,
                             &who, err);
 
-    if (rc == 0 && strcmp(who.dn, record_row_text(person, PERSON_DN)) == 0 &&
-        directory_fit(p, &who, &grant, NULL) != 0) {
+    if (rc == 0 && strcmp(who.dn, record_row_text(person, PERSON_DN)) != 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "another entry has the login name");
+    }
+    if (rc == 0 && directory_fit(p, &who, &grant, NULL) != 0) {
         buf_free(&grant);
     }
-    if ((rc == 0 || rc == ERR_NOT_FOUND) &&
-        person_revise(p, person, (const char *)grant.data) &&
-        record_row_command(person, clock_real_ms(), &command, NULL) == 0) {
-        log_line(LOG_INFO, "ending the sessions of a person", "provider",
-                 provider_label(p), "subject",
-                 record_row_text(person, PERSON_DN), "reason",
-                 rc == 0 ? "a rule no longer matches" : err->text, NULL);
-        propose(c, &command);
+    if (keys && rc == 0) {
+        confirm_keys(c, p, person, &who, (const char *)grant.data);
+    } else if (keys && rc == ERR_NOT_FOUND) {
+        /* For good, because a later entry with this DN may be somebody else. */
+        log_end("removing the access keys of a person", p, person, err->text);
+        remove_row(c, person);
+    } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
+               person_revise(p, person, (const char *)grant.data)) {
+        log_end("ending the sessions of a person", p, person,
+                rc == 0 ? "a rule no longer matches" : err->text);
+        store_row(c, person);
     }
     buf_free(&grant);
     directory_person_free(&who);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static bool has_sessions(const struct record_row *person,
-                         const struct record_row *p)
+static bool is_of(const struct record_row *person, const struct record_row *p)
 {
-    return text_starts(person->stored.name, PERSON_ROWS) &&
-           record_row_has(person, PERSON_GRANT) &&
-           strcmp(record_row_text(person, PERSON_DIRECTORY), p->record.id) == 0;
+    return strcmp(record_row_text(person, PERSON_DIRECTORY), p->record.id) == 0;
+}
+
+static bool needs_check(const struct record_row *row,
+                        const struct record_row *p)
+{
+    return is_of(row, p) && (person_keys_is_row(row->stored.name) ||
+                             (text_starts(row->stored.name, PERSON_ROWS) &&
+                              record_row_has(row, PERSON_GRANT)));
 }
 
 static void note_failure(struct recheck *c, const struct record_row *p,
@@ -96,7 +155,7 @@ static void check_directory(struct recheck *c, const struct record_row *p,
     struct err err = {{0}};
 
     for (size_t i = 0; i < rows->count && job_goes_on(c->job); i++) {
-        if (!has_sessions(&rows->list[i], p)) {
+        if (!needs_check(&rows->list[i], p)) {
             continue;
         }
         if (d == NULL && directory_open(c->store, p, &c->stop, &d, &err) != 0) {
@@ -114,8 +173,24 @@ static void check_directory(struct recheck *c, const struct record_row *p,
 
 /* ---- rounds ---- */
 
-static bool is_over(const struct record_row *row, uint64_t now_ms)
+static bool has_provider(const struct record_row *person,
+                         const struct rows *rows)
 {
+    for (size_t i = 0; i < rows->count; i++) {
+        if (is_of(person, &rows->list[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_over(const struct record_row *row, const struct rows *rows,
+                    uint64_t now_ms)
+{
+    if (person_keys_is_row(row->stored.name)) {
+        return person_keys_are_abandoned(row, now_ms) ||
+               !has_provider(row, rows);
+    }
     return text_starts(row->stored.name, PERSON_ROWS)
                ? record_row_u64(row, PERSON_UNTIL) + SLACK_MS < now_ms
                : sign_out_is_over(row->stored.name, now_ms);
@@ -126,11 +201,9 @@ static void run_pass(struct recheck *c, const struct rows *rows)
     c->began_ms = clock_elapsed_ms() + 1;
     c->failed = false;
     for (size_t i = 0; i < rows->count && job_goes_on(c->job); i++) {
-        if (is_over(&rows->list[i], clock_vouch_ms())) {
-            struct buf command = {0};
-            record_row_removal(&rows->list[i], &command);
-            propose(c, &command);
-            record_row_set(&rows->list[i], PERSON_GRANT, "");
+        if (is_over(&rows->list[i], rows, clock_vouch_ms())) {
+            remove_row(c, &rows->list[i]);
+            record_row_set(&rows->list[i], PERSON_DIRECTORY, "");
         }
     }
     for (size_t i = 0; i < rows->count; i++) {
@@ -202,7 +275,8 @@ static bool leads(void *arg)
 
 static const struct job_kind recheck_job = {
     JOB_NAME("recheck"),
-    .purpose = "ends the sessions of people whom their directory has dropped",
+    .purpose =
+        "ends the sessions and keys of people whom their directory has dropped",
     .place = JOB_LEADER,
     .always = true,
     .open = recheck_open,

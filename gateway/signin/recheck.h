@@ -3,8 +3,11 @@
  *
  * It asks each directory about everybody who has a session (person.h). Sessions
  * end if the entry is gone or disabled, or no longer fits a rule that it did.
- * While a directory does not answer, its sessions go on until they expire. The
- * job also removes the rows of people and of sign-outs that have expired.
+ * While a directory does not answer, its sessions go on until they expire.
+ *
+ * It also asks about everybody who has access keys (person_keys.h). These
+ * follow the rules that fit, and are removed if the entry is gone or disabled.
+ * Finally, it removes the rows of people and of sign-outs that have expired.
  *
  * Threads: start and stop from one thread.
  */

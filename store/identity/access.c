@@ -28,6 +28,7 @@
 #include "store/documents/s3_website.h"
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/user_policy.h"
 #include "store/store.h"
 
@@ -516,7 +517,10 @@ static int take_terms(const struct meta_key *key, bool configured,
                       &u->key_policy, err);
     }
     u->key_is_stored = true;
-    u->key_expires_ms = terms.expires_ms;
+    if (u->key_expires_ms == 0 ||
+        key_has_expired(terms.expires_ms, u->key_expires_ms)) {
+        u->key_expires_ms = terms.expires_ms; /* the earlier of the two */
+    }
     atomic_store(&u->key_used_ms, key->used_ms);
     key_terms_free(&terms);
     return rc;
@@ -535,6 +539,13 @@ static int user_of_key(struct store *store, const struct meta_key *key,
         u = root_new(access_root_name(store), configured != NULL
                                                   ? configured->secret_key
                                                   : key->secret_key);
+    } else if (person_keys_is_row(key->user)) {
+        rc = person_keys_user(store, key->user, &u, err);
+        if (rc != 0) {
+            return rc;
+        }
+        free(u->secret_key);
+        u->secret_key = mem_strdup(key->secret_key);
     } else {
         u = user_new(row->name, key->secret_key, false);
         rc = strchr(row->name, '/') != NULL

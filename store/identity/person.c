@@ -96,6 +96,11 @@ static int compile(const struct store *store, const char *names,
 
 /* ---- who it is ---- */
 
+bool person_is(const struct access_user *u)
+{
+    return text_starts(u->name, NAME_PREFIX);
+}
+
 /* A name that is too long or has a control character is cut, and ends in a part
  * of the person's hash. */
 static void write_name(const char *label, const char *login,

@@ -3,7 +3,7 @@
  * A person is not a user: the session's token says who it is and which of the
  * provider's rules matched (struct session_grant), and the rules and their
  * policies are looked up for each request. A person acts in root's account
- * under the name /person:PROVIDER:LOGIN, and cannot have access keys.
+ * under the name /person:PROVIDER:LOGIN. person_keys.h describes access keys.
  *
  * While a person from an LDAP directory has sessions, the row
  * /provider:person:ID lets the leader check that person in the directory again.
@@ -38,6 +38,9 @@ struct store;
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
 #define PERSON_UNTIL "until_ms" /* no session expires after this time */
+
+/* Returns true if @u is a person, who signed with a session or a key. */
+bool person_is(const struct access_user *u);
 
 /* Returns the document of a policy, which the caller frees. @name is that of a
  * managed policy of root's account or of AWS, or of a ready-made policy. Can

@@ -52,6 +52,7 @@ struct web_token;
 #define PROVIDER_SECRET "secret" /* client secret or bind password, sealed */
 #define PROVIDER_CA "ca"         /* PEM; trusted instead of the system's */
 #define PROVIDER_TIMEOUT "timeout_ms"
+#define PROVIDER_KEYS "keys" /* its people may have access keys */
 #define PROVIDER_RULE "rule:"
 /* Settings of OpenID Connect providers; web_token.h has more. */
 #define PROVIDER_JWKS "jwks"       /* the key set, or its URL */

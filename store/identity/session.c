@@ -67,9 +67,8 @@ static int no_root(struct err *err)
         "this server has no root key, which temporary credentials require");
 }
 
-/* Each name with its value. */
-static int read_context(const struct session_claims *c, struct iam_list *out,
-                        struct err *err)
+int session_read_context(const struct session_claims *c, struct iam_list *out,
+                         struct err *err)
 {
     struct wire_reader r;
 
@@ -100,7 +99,7 @@ static int open_token(const uint8_t root[ROOT_KEY], const char *token,
                       s->claims.policy_len, &s->policy, err);
     }
     if (rc == 0) {
-        rc = read_context(&s->claims, &s->context, err);
+        rc = session_read_context(&s->claims, &s->context, err);
     }
     if (rc != 0) { /* never as if it had no policy */
         session_free(s);

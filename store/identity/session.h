@@ -54,6 +54,10 @@ void session_free(struct session *s); /* accepts NULL */
 bool session_is_of(const struct store *store, const struct session *s,
                    const struct access_user *u);
 
+/* Adds the condition keys of @c to @out, or returns ERR_BAD_INPUT. */
+int session_read_context(const struct session_claims *c, struct iam_list *out,
+                         struct err *err);
+
 /* Computes a session's ARN and id. @u is the role or user that it acts as. */
 void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);

@@ -78,11 +78,11 @@ class Session:
         self.arn = reply.xml.findtext(".//Arn")
         self.id = reply.xml.findtext(".//AssumedRoleId")
 
-    def request(self, method, path, at=None):
+    def request(self, method, path, at=None, **more):
         at = at or self.raw
         return S3(at.host, at.port, self.keys.access_key,
                   self.keys.secret_key).request(
-            method, path=path, headers=[("x-amz-security-token", self.keys.token)])
+            method, path=path, headers=[("x-amz-security-token", self.keys.token)], **more)
 
     def may(self):
         """What it may do with the object photos/x, and to the store."""

@@ -1086,3 +1086,21 @@ def test_the_directory_signs_in_and_an_ended_session_shows_the_page(store, brows
     browser.driver.refresh()
     browser.sees("Your session has expired or was ended.")
     browser.sees("Sign in with office")
+
+
+def test_a_person_makes_and_deletes_a_key(store, browser, issuer):
+    store.cli("provider", "map", "corp", "--claim", "sub=keeper", "--attach", "readonly")
+    store.cli("provider", "set", "corp", "--keys")
+    issuer.person = {"sub": "keeper"}
+    open_console(browser, "#/keys")
+    browser.press("Sign in with corp")
+    browser.press("Create a key for yourself")
+    browser.press("Create")
+    browser.sees("Copy the secret key now.")
+    key, = (k["access_key"] for k in json.loads(store.cli("key", "ls", "--json").stdout)["keys"]
+            if k["user"] == "/person:corp:keeper")
+    browser.driver.refresh()
+    browser.press(f"Delete {key}")
+    browser.press("Delete")
+    eventually(lambda: key.encode() not in store.cli("key", "ls").stdout, 120)
+    store.cli("provider", "set", "corp", "--no-keys")

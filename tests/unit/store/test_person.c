@@ -1,6 +1,7 @@
 /* test_person.c: the rows of people who sign in.
  *
- * Goal: removing an expired row never ends a new session.
+ * Goal: removing an expired row never ends a new session. A person's keys stop
+ * when the provider has not confirmed the person for too long (M6).
  * Method: a catalogue of its own, and sign-ins at times that the test chooses.
  */
 #include <setjmp.h>
@@ -12,9 +13,11 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "client/credentials.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
+#include "store/identity/person_keys.h"
 #include "store/store.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
@@ -72,6 +75,7 @@ static void add_provider(struct world *w, const char *row)
     record_row_init(&w->provider, row);
     strcpy(w->provider.record.id, "1");
     record_row_set(&w->provider, PROVIDER_NAME, "office");
+    record_row_set(&w->provider, PROVIDER_KEYS, "true");
     record_row_set(&w->provider, PROVIDER_RULE "user=" DN, RULE ",readonly");
     assert_int_equal(record_row_command(&w->provider, 1, &command, NULL), 0);
     assert_int_equal(tell(w, &command), 0);
@@ -124,11 +128,71 @@ static void a_sign_in_overtakes_the_removal_of_its_row(void **state)
     access_user_free(u);
 }
 
+static int use_key(struct world *w)
+{
+    struct access_user *u = NULL;
+    struct err err;
+    int rc = access_user(&w->store, "KEY", &u, &err);
+
+    access_user_free(u);
+    return rc;
+}
+
+static void confirm(struct world *w, struct session_claims *c, uint64_t ms)
+{
+    assert_int_equal(
+        person_keys_confirm(&w->store, &w->provider, DN, c, ms, NULL), 0);
+}
+
+/* Confirmations are dated back, so the test never waits. */
+static void expect_keys_to_last(struct world *w, uint64_t lasts_ms)
+{
+    uint64_t now_ms = clock_real_ms();
+    struct session_claims c;
+    struct record_row row;
+    struct buf command = {0}, terms = {0};
+
+    sign_in(w, now_ms - lasts_ms, &c);
+    assert_int_equal(person_keys_begin(&w->store, &c, NULL), 0);
+    read_only_row(w, PERSON_KEY_ROWS, &row);
+    buf_printf(&terms, "{\"expires_ms\":%llu}",
+               (unsigned long long)(now_ms + DAY_MS));
+    command_key_create(&command, row.stored.name, "KEY", "secret-key", &terms,
+                       1);
+    assert_int_equal(tell(w, &command), 0);
+    assert_int_equal(use_key(w), ERR_NOT_FOUND);
+    confirm(w, &c, now_ms - lasts_ms + HOUR_MS);
+    assert_int_equal(use_key(w), 0);
+    confirm(w, NULL, now_ms);
+    assert_int_equal(person_keys_begin(&w->store, &c, NULL), 0);
+    assert_int_equal(use_key(w), ERR_NOT_FOUND);
+    confirm(w, &c, now_ms);
+    assert_int_equal(use_key(w), 0);
+    assert_false(person_keys_are_abandoned(&row, now_ms));
+    assert_true(person_keys_are_abandoned(&row, now_ms + 365 * DAY_MS));
+    record_row_free(&row);
+    buf_free(&terms);
+}
+
+static void keys_stop_a_day_after_the_directory_last_answered(void **state)
+{
+    add_provider(*state, PROVIDER_DIRECTORY_ROWS "office");
+    expect_keys_to_last(*state, DAY_MS);
+}
+
+static void keys_stop_30_days_after_the_last_token(void **state)
+{
+    add_provider(*state, PROVIDER_ROWS "0");
+    expect_keys_to_last(*state, 30 * DAY_MS);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_sign_in_overtakes_the_removal_of_its_row),
+        TEST(keys_stop_a_day_after_the_directory_last_answered),
+        TEST(keys_stop_30_days_after_the_last_token),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
