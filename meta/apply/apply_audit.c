@@ -128,6 +128,7 @@ static bool is_change(const struct command *c)
         case COMMAND_EVENT_SENT:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:
+        case COMMAND_MOVE_WATCH:
         case COMMAND_USAGE_COUNT:
         case COMMAND_ALLOWANCE_LOWER:
         case COMMAND_ALLOWANCE_SET:

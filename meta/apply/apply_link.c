@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_record.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 
@@ -351,8 +352,8 @@ int apply_remote_put(struct step *s)
     return step_run(s, STMT_REMOTE_PUT, q);
 }
 
-/* Is a bucket linked to the command's remote? */
-static int is_used(struct step *s, bool *used)
+/* Does a bucket's link or move, as @kind says, use the command's remote? */
+static int is_used(struct step *s, unsigned kind, bool *used)
 {
     const struct command_bytes *name = &s->c->name;
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_CONFIGS);
@@ -361,7 +362,7 @@ static int is_used(struct step *s, bool *used)
     int rc = 0;
 
     *used = false;
-    bind_u64(q, 1, META_CONFIG_REPLICATION);
+    bind_u64(q, 1, kind);
     while (rc == 0 && !*used && found) {
         rc = step_find(s, q, &found);
         *used = rc == 0 && found &&
@@ -382,7 +383,10 @@ int apply_remote_remove(struct step *s)
     int rc = step_has(s, STMT_REMOTE_GET, &s->c->name, &found);
 
     if (rc == 0 && found) {
-        rc = is_used(s, &used);
+        rc = is_used(s, META_CONFIG_REPLICATION, &used);
+    }
+    if (rc == 0 && found && !used) {
+        rc = is_used(s, META_RECORD_MOVE, &used);
     }
     if (rc == 0 && found && !used) {
         rc = step_has(s, STMT_CLASS_OF_REMOTE, &s->c->name, &used);

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/apply/apply_away.h"
+#include "meta/apply/apply_move.h"
 
 /* ---- buckets ---- */
 
@@ -152,7 +153,7 @@ static int delete_one(struct step *s, uint64_t bucket,
     }
     s->version = which;
     if (!v.there) {
-        return 0;
+        return move_note_gone(s, bucket, key, which, 0);
     }
     if ((v.flags & VERSION_IS_MARKER) != 0) {
         s->version |= META_VERSION_MARKER;

@@ -11,7 +11,7 @@
 
 #include "base/err.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_move.h"
 
 #define KIND 0u
 
@@ -87,6 +87,9 @@ int bucket_remove(struct step *s, uint64_t id)
     }
     if (rc == 0) {
         rc = usage_remove(s, id);
+    }
+    if (rc == 0) {
+        rc = move_forget(s, id);
     }
     if (rc != 0) {
         return rc;

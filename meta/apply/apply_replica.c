@@ -11,7 +11,7 @@
  */
 #include "base/err.h"
 #include "crypto/digest.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_move.h"
 
 #define REMEMBER_MS ((uint64_t)7 * 86400000)
 
@@ -151,7 +151,8 @@ bool replica_is_foreign(const struct step *s)
 }
 
 /* Returns true if @v, which has the replica's name, makes the replica needless:
- * it is the same version by another route, or a later null version. Only
+ * it is the same version by another route, or a later null version. A move
+ * replaces no null version that was written here, whatever the clocks say. Only
  * numbers and "null" can be the ids of two different versions. */
 static bool stands_for_replica(const struct step *s,
                                const struct version_row *v)
@@ -163,7 +164,9 @@ static bool stands_for_replica(const struct step *s,
         return unique && v->modified_ms == c->modified_ms;
     }
     return unique || v->modified_ms == c->modified_ms ||
-           (c->name == META_VERSION_NULL && v->modified_ms > c->modified_ms);
+           (c->name == META_VERSION_NULL &&
+            (v->modified_ms > c->modified_ms ||
+             (c->moved && (v->flags & VERSION_IS_REPLICA) == 0)));
 }
 
 /* Names the replica at s->place.number. */
@@ -322,6 +325,9 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
     bool newer;
     int rc = read_named(s, bucket, &r);
 
+    if (rc == 0) {
+        rc = move_is_gone(s, bucket, &r.there);
+    }
     if (!bucket_takes_replica(s)) {
         s->status = ERR_BUCKET_STATE;
     } else if (r.there || c->site == c->here) {

@@ -10,7 +10,7 @@
  */
 #include "base/err.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_move.h"
 #include "meta/command/partition.h"
 
 /* A command makes at most META_DELETE_MAX versions; those of a later command
@@ -436,7 +436,8 @@ int version_delete_newest(struct step *s, uint64_t bucket,
         return rc;
     }
     if (!has_history(s)) {
-        return v->there ? version_remove(s, bucket, key, v) : 0;
+        return v->there ? version_remove(s, bucket, key, v)
+                        : move_note_gone(s, bucket, key, META_VERSION_NULL, 0);
     }
     if (!v->there && bucket_is(s, BUCKET_RULED)) {
         rc = judge_marker(s, bucket, key);
@@ -490,6 +491,9 @@ int version_remove(struct step *s, uint64_t bucket,
     }
     if (rc == 0) {
         rc = replica_note_removed(s, bucket, key, v);
+    }
+    if (rc == 0) {
+        rc = move_note_gone(s, bucket, key, v->name, v->modified_ms);
     }
     return rc == 0 ? event_note_removed(s, bucket, key, name_of(s, v), false)
                    : rc;
@@ -574,7 +578,8 @@ int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
     *lock = s->made.given ? s->made.lock : (uint8_t)s->c->lock;
     *retain_ms = s->made.given ? s->made.retain_ms : s->c->retain_ms;
     *governed_ms = 0;
-    if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED)) {
+    if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED) &&
+        !s->c->replica.moved) {
         rc = default_retention(s, bucket, now, lock, retain_ms);
     }
     return rc == 0

@@ -129,6 +129,10 @@ void decode_replica(struct decoder *d, struct command *c,
 /* An item of OWED_WALK. */
 void decode_walked(struct decoder *d, struct command_item *out);
 
+/* ---- command_move.c ---- */
+
+void decode_move(struct decoder *d, struct command *c);
+
 /* ---- command_record.c ---- */
 
 void decode_record(struct decoder *d, struct command *c);

@@ -84,6 +84,7 @@
     X(CLOCK_FOLLOW, 81, 3, cluster, clock_follow)             \
     X(CLOCK_SET_BACK, 82, 3, cluster, clock_set_back)         \
     X(BUCKET_RECORD, 83, 8, record, bucket_record)            \
+    X(MOVE_WATCH, 84, 8, move, move_watch)                    \
     X(BUCKET_SHADOW, 90, 1, partition, bucket_shadow)         \
     X(BUCKET_CLOSE, 91, 1, partition, bucket_close)           \
     X(EVENT_TARGET, 95, 1, event, event_target)               \

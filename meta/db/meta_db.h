@@ -76,6 +76,10 @@ struct err;
     X(CONFIG_CLEAR)           \
     X(CONFIG_ALL)             \
     X(RECORD_LIST)            \
+    X(GONE_WATCH)             \
+    X(GONE_PUT)               \
+    X(GONE_GET)               \
+    X(GONE_CLEAR)             \
     X(BUCKET_FLAGS)           \
     X(BUCKET_HAS_HISTORY)     \
     X(CONFIG_GET)             \

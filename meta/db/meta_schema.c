@@ -394,6 +394,13 @@ static const char *const site_items =
     " number INTEGER NOT NULL, seen INTEGER NOT NULL, trouble TEXT NOT NULL)"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 12. What was deleted while a bucket is moved in (apply_move.c). */
+static const char *const moves =
+    "CREATE TABLE gone ("
+    " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"
+    " time INTEGER NOT NULL, PRIMARY KEY (bucket, key, version))"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -407,7 +414,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&usage},
     {&fleets, &replicas},
     {&key_terms},
-    {&classes, &version_names, &site_items}};
+    {&classes, &version_names, &site_items, &moves}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -238,6 +238,16 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_RECORD_LIST] =
         "SELECT name, value FROM bucket JOIN bucket_config"
         " ON bucket_config.bucket = id AND kind = ?1 ORDER BY name",
+    [STMT_GONE_WATCH] = "INSERT OR IGNORE INTO gone VALUES (?1, 0, 0, 0)",
+    [STMT_GONE_PUT] =
+        "INSERT INTO gone VALUES (?1, ?2, ?3, ?4)"
+        " ON CONFLICT DO UPDATE SET time = max(time, ?4)",
+    [STMT_GONE_GET] =
+        "SELECT 1 FROM gone WHERE bucket = ?1 AND key = ?2 AND version = ?3"
+        " AND (version <> 1 OR time >= ?4)", /* 1 is the null version */
+    [STMT_GONE_CLEAR] =
+        "DELETE FROM gone WHERE (bucket, key, version) IN"
+        " (SELECT bucket, key, version FROM gone WHERE bucket = ?1 LIMIT ?2)",
     [STMT_BUCKETS_TOLD] =
         "SELECT name, owner, created FROM bucket"
         " WHERE name > ?1 AND id IN (SELECT bucket FROM bucket_config"
