@@ -1,167 +1,425 @@
-/* godwit move: buckets of another store, with all that is in them. */
+/* godwit move: has the server move buckets in from another store. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/json.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "cli/cli.h"
+#include "cli/move_report.h"
 #include "cli/move_settings.h"
 #include "cli/move_users.h"
-#include "cli/move_versions.h"
-#include "cli/stores.h"
-#include "cli/upload.h"
+#include "cli/whole_file.h"
 #include "client/s3_client.h"
 
-#define MIB ((uint64_t)1 << 20)
+#define NAMED_MAX 1000               /* buckets on one command line */
+#define PROOF_MAX ((size_t)64 << 10) /* one has about 4 KiB at most */
+#define POLL_FIRST_MS 20
+#define POLL_MAX_MS 1000
+#define USAGE                                                            \
+    "start|status|switch|prove|end REMOTE [BUCKET ...] | verify FILE | " \
+    "--users DIR"
 
 struct options {
     struct cli_options common;
-    char *from_profile, *from_endpoint, *users;
-    uint64_t parallel, part_bytes;
-    bool check;
+    char *data, *users, *key, *proofs;
+    bool force, bytes, json, check;
 };
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
-            "NAME",
-            "The other store, as a profile in the credentials file that has an "
-            "endpoint_url."),
-    CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
-            "URL", "The address of the other store."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "switch: even if versions have failed. end: without a last look at "
+            "the old store."),
+    CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
+            "prove: also read and compare all bytes of both stores."),
+    CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
+            "prove: write the files BUCKET.proof into this folder."),
+    CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
+            "verify: require a signature by this key, which `godwit audit "
+            "level` shows."),
+    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+            "status: print all details, as a line of JSON for each bucket."),
     CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
             "Create MinIO's users, groups and access keys here. DIR is what "
             "`mc admin cluster iam export` wrote, unzipped."),
-    CLI_ROW(struct options, "parallel", UINT, parallel, "16", 1,
-            UPLOAD_PARALLEL_MAX, "N", "Number of objects to copy in parallel."),
-    CLI_ROW(struct options, "part-size", SIZE, part_bytes, "16MiB", 5 * MIB,
-            5120 * MIB, "BYTES", "Size of the parts of large objects."),
     CLI_ROW(struct options, "check", BOOL, check, NULL, 0, 0, NULL,
-            "Only count what is missing in this store, and exit with 1 if "
-            "anything is."),
+            "With --users: only list what is missing in this store, and exit "
+            "with 1 if anything is."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-/* "godwit move: photos/2026/a.jpg: why" */
-static void tell(const char *bucket, const char *what, int rc,
-                 const struct err *why)
-{
-    struct err err = *why;
+/* One command on its buckets. */
+struct run {
+    const struct options *o;
+    struct s3_client *client;
+    const char *action, *remote;
+    struct buf before; /* /-/moves when the command began */
+    bool whole;        /* nothing has failed */
+};
 
-    err_wrap(&err, rc, "%s/%s", bucket, what);
-    cli_fail(&cli_move, ERR_IO, &err);
+static bool has_text(const char *json, const char *path, const char *wanted)
+{
+    char *text = json_text(json, path);
+    bool has = strcmp(text, wanted) == 0;
+
+    free(text);
+    return has;
 }
 
-static void print_counts(const char *bucket, const struct move_counts *c)
+static int read_moves(const struct run *r, struct buf *out, struct err *err)
 {
-    char bytes[24];
-
-    printf("%-24s %12llu %12llu %10s %12llu %8llu\n", bucket,
-           (unsigned long long)c->same, (unsigned long long)c->copied,
-           cli_size(c->bytes, true, bytes), (unsigned long long)c->changed_here,
-           (unsigned long long)c->failed);
-    fflush(stdout);
+    buf_clear(out);
+    return s3_client_ask(r->client, "GET", "/-/moves", NULL, out, err);
 }
 
-/* Gives whether all of it is here afterwards. */
-static int move_one(const struct options *o, const struct cli_store *from,
-                    const struct cli_store *to, const char *bucket, bool *whole,
-                    struct err *err)
+/* Returns the item of @bucket in @moves, or NULL. */
+static const char *find_move(const struct buf *moves, const char *bucket)
 {
-    struct move_source source = {.client = from->client,
-                                 .bucket = bucket,
-                                 .check = o->check,
-                                 .tell = tell};
-    const struct upload_options upload = {.client = to->client,
-                                          .endpoint = to->endpoint,
-                                          .parallel = (unsigned)o->parallel,
-                                          .part_bytes = o->part_bytes,
-                                          .multipart_min = 2 * o->part_bytes};
-    struct move_counts counts = {0};
-    int rc = move_bucket(from->client, to->client, bucket, !o->check,
-                         &source.versioned, &source.locked, err);
+    const char *item = json_item((const char *)moves->data, "moves", 0);
 
+    while (item != NULL && !has_text(item, "bucket", bucket)) {
+        item = json_next(item);
+    }
+    return item;
+}
+
+static int request(struct run *r, const char *bucket, struct err *err)
+{
+    const char *const pairs[] = {"action", r->action,
+                                 "remote", r->remote,
+                                 "bucket", bucket,
+                                 "force",  r->o->force ? "true" : NULL,
+                                 "bytes",  r->o->bytes ? "true" : NULL,
+                                 NULL};
+    struct buf answer = {0};
+    int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &answer, err);
+
+    buf_free(&answer);
+    return rc;
+}
+
+/* Polls until the server has carried out the request. *@move is then the
+ * bucket's item in @moves, or NULL if its move has ended. */
+static int await(const struct run *r, const char *bucket, struct buf *moves,
+                 const char **move, struct err *err)
+{
+    bool proof = strcmp(r->action, "prove") == 0;
+
+    for (uint64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
+        char *trouble;
+        int rc = read_moves(r, moves, err);
+        if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
+            (proof ? json_u64(*move, "proof.done_ms") != 0
+                   : has_text(*move, "order", ""))) {
+            return rc;
+        }
+        trouble = json_text(*move, proof ? "proof.trouble" : "pass.trouble");
+        if (trouble[0] != '\0') {
+            rc = err_set(err, ERR_UNAVAILABLE,
+                         "the server keeps trying, but for now: %s", trouble);
+        }
+        free(trouble);
+        if (rc != 0) {
+            return rc;
+        }
+        clock_sleep_ms(ms);
+    }
+}
+
+/* ---- the actions: each begins on all buckets before it waits for one ---- */
+
+/* Settings are copied once, so that later changes here stay. */
+static int begin_start(struct run *r, const char *bucket, struct err *err)
+{
+    const struct move_bucket b = {r->client, r->remote, bucket};
+    bool is_new = find_move(&r->before, bucket) == NULL;
+    int rc = is_new ? move_bucket(&b, err) : 0;
+
+    if (rc == 0 && is_new && !move_settings(&b)) {
+        r->whole = false;
+    }
     if (rc == 0) {
-        rc = move_versions(&source, &upload, &counts, err);
-        print_counts(bucket, &counts);
+        rc = request(r, bucket, err);
     }
-    /* Last, as its rules count for what is put. */
-    if (rc == 0 && !o->check &&
-        move_settings(from->client, to->client, bucket, tell) > 0) {
-        *whole = false;
+    if (rc == 0) {
+        printf("%s: %s\n", bucket, is_new ? "started" : "looking again");
     }
-    if (counts.failed + counts.changed_here > 0 ||
-        (o->check && counts.copied > 0)) {
-        *whole = false;
-    }
-    return rc != 0 ? err_wrap(err, rc, "%s", bucket) : 0;
+    return rc;
 }
 
-static int move_all(const struct options *o, const struct cli_store *from,
-                    const struct cli_store *to, bool *whole, struct err *err)
+static int show_status(struct run *r, const char *bucket, struct err *err)
 {
-    struct s3_buckets buckets;
-    int rc = s3_client_list_buckets(from->client, &buckets, err);
+    const char *move = find_move(&r->before, bucket);
+    size_t len;
+
+    if (move == NULL) {
+        return err_set(err, ERR_NOT_FOUND, "it is not being moved in");
+    }
+    if (!r->o->json) {
+        move_report_row(move);
+    } else if (json_find(move, "", &len) != NULL) {
+        printf("%.*s\n", (int)len, move);
+    }
+    return 0;
+}
+
+static int refuse_failures(const char *move, struct err *err)
+{
+    move_report_lines(move, "last.problems");
+    return err_set(err, ERR_IO,
+                   "%llu versions have failed; try again, or use --force",
+                   (unsigned long long)json_u64(move, "last.failed"));
+}
+
+static int finish_switch(const struct run *r, const char *bucket,
+                         const char *move, struct err *err)
+{
+    const struct move_bucket b = {r->client, r->remote, bucket};
+    const char *before = find_move(&r->before, bucket);
+
+    if (json_u64(move, "switched_ms") == 0 ||
+        (json_u64(move, "last.failed") > 0 && !r->o->force)) {
+        return refuse_failures(move, err);
+    }
+    printf("%s: switched, with %llu late versions and %llu late deletions\n",
+           bucket, (unsigned long long)json_u64(move, "last.taken"),
+           (unsigned long long)json_u64(move, "last.removed"));
+    move_report_lines(move, "last.problems");
+    return move_lifecycle(
+        &b, before != NULL && json_u64(before, "switched_ms") == 0, err);
+}
+
+static int write_proof(const char *path, const struct buf *token,
+                       struct err *err)
+{
+    struct whole_file file;
+    int rc = whole_file_open(path, &file, err);
 
     if (rc != 0) {
-        return err_wrap(err, rc, "%s", from->endpoint);
+        return rc;
     }
-    for (size_t i = 0; i < buckets.count && rc == 0; i++) {
-        rc = move_one(o, from, to, buckets.items[i].name, whole, err);
+    rc = whole_file_write(&file, token->data, token->len, err);
+    if (rc != 0) {
+        whole_file_abort(&file);
+        return rc;
     }
-    s3_buckets_free(&buckets);
+    return whole_file_commit(&file, err);
+}
+
+static int finish_prove(const struct run *r, const char *bucket,
+                        const char *move, struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, NULL};
+    char *path = mem_printf("%s/%s.proof", r->o->proofs, bucket);
+    struct buf token = {0};
+    int rc =
+        s3_client_ask(r->client, "GET", "/-/moves/proof", pairs, &token, err);
+
+    (void)move;
+    if (rc == 0) {
+        rc = write_proof(path, &token, err);
+    }
+    if (rc == 0) {
+        rc = move_report_proof(&token, NULL, err);
+        printf("Written to: %s\n", path);
+    }
+    buf_free(&token);
+    free(path);
     return rc;
 }
 
-/* The @count buckets of @names; all if there is none. */
-static int move_buckets(const struct options *o, const struct cli_store *to,
-                        char **names, int count, bool *whole, struct err *err)
+/* It is called only if the move is still there. */
+static int finish_end(const struct run *r, const char *bucket, const char *move,
+                      struct err *err)
 {
-    struct cli_store from = {0};
-    int rc = cli_store_open(&o->common, o->from_profile, o->from_endpoint,
-                            &from, err);
+    (void)bucket;
+    return json_u64(move, "last.failed") > 0 && !r->o->force
+               ? refuse_failures(move, err)
+               : err_set(
+                     err, ERR_IO,
+                     "the old store had new versions; stop its clients, and "
+                     "try again when their bytes are here");
+}
 
-    if (rc == 0 && strcmp(from.endpoint, to->endpoint) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: source and target are the same store", from.endpoint);
+static const struct action {
+    const char *name;
+    int (*begin)(struct run *r, const char *bucket, struct err *err);
+    int (*finish)(const struct run *r, const char *bucket, const char *move,
+                  struct err *err);
+} actions[] = {
+    {"start", begin_start, NULL},       {"status", show_status, NULL},
+    {"switch", request, finish_switch}, {"prove", request, finish_prove},
+    {"end", request, finish_end},
+};
+
+static int finish(const struct run *r, const struct action *a,
+                  const char *bucket, struct err *err)
+{
+    struct buf moves = {0};
+    const char *move = NULL;
+    int rc = await(r, bucket, &moves, &move, err);
+
+    if (rc == 0 && move != NULL) {
+        rc = a->finish(r, bucket, move, err);
+    } else if (rc == 0 && a->finish == finish_end) {
+        printf("%s: ended\n", bucket);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "its move has ended");
+    }
+    buf_free(&moves);
+    return rc;
+}
+
+/* Prints the error, if there is one, and returns false then. */
+static bool went_well(struct run *r, const char *bucket, int rc,
+                      struct err *err)
+{
+    fflush(stdout);
+    if (rc != 0) {
+        err_wrap(err, rc, "%s", bucket);
+        cli_fail(&cli_move, ERR_IO, err);
+        r->whole = false;
+    }
+    return rc == 0;
+}
+
+/* Each of the @names is followed by a NUL. */
+static void act_on_all(struct run *r, const struct action *a,
+                       const struct buf *names)
+{
+    struct buf begun = {0};
+    struct err err = {{0}};
+
+    for (size_t at = 0; at < names->len;) {
+        const char *name = (const char *)names->data + at;
+        at += strlen(name) + 1;
+        if (went_well(r, name, a->begin(r, name, &err), &err)) {
+            buf_append(&begun, name, strlen(name) + 1);
+        }
+    }
+    for (size_t at = 0; a->finish != NULL && at < begun.len;) {
+        const char *name = (const char *)begun.data + at;
+        at += strlen(name) + 1;
+        went_well(r, name, finish(r, a, name, &err), &err);
+    }
+    buf_free(&begun);
+}
+
+/* Finds all buckets of the old store for start, and otherwise those that are
+ * being moved in from it. */
+static int find_names(const struct run *r, bool starts, struct buf *out,
+                      struct err *err)
+{
+    const char *const pairs[] = {"remote", r->remote, NULL};
+    struct buf source = {0};
+    const char *item = json_item((const char *)r->before.data, "moves", 0);
+    int rc = 0;
+
+    if (starts) {
+        rc = s3_client_ask(r->client, "GET", "/-/moves/source", pairs, &source,
+                           err);
+        item = rc == 0 ? json_item((char *)source.data, "buckets", 0) : NULL;
+    }
+    for (; item != NULL; item = json_next(item)) {
+        char *name = json_text(item, starts ? "name" : "bucket");
+        if (starts || r->remote == NULL ||
+            has_text(item, "remote", r->remote)) {
+            buf_append(out, name, strlen(name) + 1);
+        }
+        free(name);
+    }
+    buf_free(&source);
+    if (rc == 0 && out->len == 0 && r->remote != NULL) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
+                     starts ? "it has no buckets"
+                            : "no bucket is being moved in from it");
+    }
+    return rc;
+}
+
+static int run_action(struct run *r, const struct action *a, char **buckets,
+                      int count, struct err *err)
+{
+    struct buf names = {0};
+    int rc = read_moves(r, &r->before, err);
+
+    for (int i = 0; i < count; i++) {
+        const char *name = buckets[i] + (cli_is_remote(buckets[i]) ? 5 : 0);
+        buf_append(&names, name, strlen(name) + 1);
+    }
+    if (rc == 0 && count == 0) {
+        rc = find_names(r, a->begin == begin_start, &names, err);
+    }
+    if (rc == 0 && a->begin == show_status && !r->o->json) {
+        move_report_head();
     }
     if (rc == 0) {
-        printf("%-24s %12s %12s %10s %12s %8s\n", "BUCKET", "HERE BEFORE",
-               o->check ? "MISSING" : "COPIED", "BYTES", "CHANGED HERE",
-               "FAILED");
-        if (count == 0) {
-            rc = move_all(o, &from, to, whole, err);
-        }
-        for (int i = 0; i < count && rc == 0; i++) {
-            rc = move_one(o, &from, to, names[i], whole, err);
+        act_on_all(r, a, &names);
+    }
+    buf_free(&names);
+    buf_free(&r->before);
+    return rc;
+}
+
+static int verify(const struct options *o, const char *path, struct err *err)
+{
+    struct buf token = {0};
+    int rc = text_file_value(path, PROOF_MAX, &token, err);
+
+    if (rc == 0 && (rc = move_report_proof(&token, o->key, err)) != 0) {
+        err_wrap(err, rc, "%s", path);
+    }
+    if (rc == 0 && o->key == NULL) {
+        fprintf(stderr,
+                "godwit move: the signature is good; use --key to check who "
+                "made it\n");
+    }
+    buf_free(&token);
+    return rc;
+}
+
+static const struct action *find_action(int rest, char **argv)
+{
+    for (size_t i = 0; rest > 0 && i < sizeof actions / sizeof *actions; i++) {
+        if (strcmp(argv[1], actions[i].name) == 0 &&
+            (rest > 1 || actions[i].begin == show_status)) {
+            return &actions[i];
         }
     }
-    cli_store_close(&from);
-    return rc;
+    return NULL;
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
-    bool has_store = o->from_profile != NULL || o->from_endpoint != NULL;
-    struct cli_store to = {0};
-    bool whole = true;
+    const struct action *a = find_action(rest, argv);
+    struct run r = {.o = o, .whole = true};
     int rc;
 
-    if (!has_store && (o->users == NULL || rest > 0)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--from-profile or --from-endpoint is required");
+    if (o->users == NULL && rest == 2 && strcmp(argv[1], "verify") == 0) {
+        return verify(o, argv[2], err);
     }
-    rc = cli_store_open(&o->common, NULL, NULL, &to, err);
-    if (rc == 0 && o->users != NULL) {
-        rc = move_users(o->users, to.client, o->check, &whole, err);
+    if (o->users != NULL ? rest > 0 : a == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "expected " USAGE);
     }
-    if (rc == 0 && has_store) {
-        rc = move_buckets(o, &to, argv + 1, rest, &whole, err);
+    if (o->check && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--check requires --users");
     }
-    cli_store_close(&to);
-    return rc == 0 && !whole
+    rc = cli_open_admin(&o->common, o->data, &r.client, err);
+    if (rc == 0 && a == NULL) {
+        rc = move_users(o->users, r.client, o->check, &r.whole, err);
+    } else if (rc == 0) {
+        r.action = a->name;
+        r.remote = rest > 1 ? argv[2] : NULL;
+        rc = run_action(&r, a, argv + 3, rest > 2 ? rest - 2 : 0, err);
+    }
+    s3_client_free(r.client);
+    return rc == 0 && !r.whole
                ? err_set(err, ERR_IO, "the move is incomplete: see above")
                : rc;
 }
@@ -170,21 +428,31 @@ static int run(int argc, char **argv)
 {
     struct options o;
 
-    return cli_do(&cli_move, &o, argc, argv, 0, 1000, act);
+    return cli_do(&cli_move, &o, argc, argv, 0, NAMED_MAX + 2, act);
 }
 
 const struct cli_command cli_move = {
     "move",
-    "--from-profile NAME [BUCKET ...] | --users DIR",
-    "import buckets and users from another store",
-    "Copy the named buckets, or all buckets, from another S3 store to this "
-    "one. This includes bucket settings, and all versions and delete markers "
-    "in their order, with metadata, tags, retention and legal holds. The other "
-    "store is not changed.\n\n"
-    "Each run copies only what is missing. So run it while clients still use "
-    "the other store, switch them over, and run it again for the last changes. "
-    "Objects that were changed in this store are reported and not overwritten. "
-    "--check compares without copying.",
+    USAGE,
+    "move buckets and users in from another store",
+    "The server moves the named buckets, or all, from REMOTE (see godwit "
+    "remote). Versions keep their ids, times, ETags, metadata, tags and locks. "
+    "The old store is never changed.\n\n"
+    "start creates the buckets, copies their settings, and returns. The server "
+    "first takes over all names, and serves their bytes from the old store "
+    "until it has fetched them. It keeps following writes and deletions there; "
+    "run start again to make it look at once.\n\n"
+    "status shows the progress, and when clients may be switched to this "
+    "store.\n\n"
+    "switch is for after that. It looks once more for late changes, and copies "
+    "the lifecycle rules. From then on, deletions in the old store are not "
+    "followed.\n\n"
+    "prove compares both stores, and writes the result to BUCKET.proof, signed "
+    "with the audit log's key. verify checks such a file without a server. "
+    "Both "
+    "exit with 1 if a version is missing or different.\n\n"
+    "end stops following the old store. It refuses while bytes remain to be "
+    "fetched.",
     table,
     run,
 };

@@ -1,58 +1,72 @@
 #include "cli/move_settings.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json.h"
+#include "cli/cli.h"
 #include "client/s3_client.h"
 
-/* The document that a bucket has as @sub; *@out is NULL when it has none, or
- * its store does not know of such. */
-static int read_setting(struct s3_client *c, const char *bucket,
-                        const char *sub, char **out, struct err *err)
-{
-    int rc;
+#define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
-    *out = NULL;
-    rc = s3_client_get_document(c, bucket, sub, out, err);
-    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+/* Gets the old store's document @sub, or "" if it has none. The caller frees
+ * it, even after a failure. */
+static int read_setting(const struct move_bucket *b, const char *sub,
+                        char **out, struct err *err)
+{
+    const char *const pairs[] = {"remote",  b->remote, "bucket", b->name,
+                                 "setting", sub,       NULL};
+    struct buf json = {0};
+    int rc =
+        s3_client_ask(b->client, "GET", "/-/moves/source", pairs, &json, err);
+
+    *out = json_text(json.len > 0 ? (char *)json.data : "{}", "document");
+    buf_free(&json);
+    return rc;
+}
+
+static int put_setting(const struct move_bucket *b, const char *sub,
+                       const char *document, struct err *err)
+{
+    return s3_client_put_document(b->client, b->name, NULL, NULL, sub, document,
+                                  err);
 }
 
 /* ---- the bucket ---- */
 
-static int make_bucket(struct s3_client *c, const char *bucket, bool locked,
-                       struct err *err)
+static int set_versioning(const struct move_bucket *b, const char *status,
+                          struct err *err)
 {
-    int rc = s3_client_head_bucket(c, bucket, err);
+    char document[128];
 
-    if (rc != ERR_NO_BUCKET) {
-        return rc;
-    }
-    return locked ? s3_client_create_locked_bucket(c, bucket, err)
-                  : s3_client_create_bucket(c, bucket, err);
+    snprintf(document, sizeof document,
+             "<VersioningConfiguration><Status>%s</Status>"
+             "</VersioningConfiguration>",
+             status);
+    return put_setting(b, "versioning", document, err);
 }
 
-int move_bucket(struct s3_client *from, struct s3_client *to,
-                const char *bucket, bool make, bool *versioned, bool *locked,
-                struct err *err)
+int move_bucket(const struct move_bucket *b, struct err *err)
 {
-    char *versioning = NULL, *lock = NULL;
-    int rc = read_setting(from, bucket, "versioning", &versioning, err);
+    char *versioning, *lock = NULL;
+    bool locked = false;
+    int rc = read_setting(b, "versioning", &versioning, err);
 
     if (rc == 0) {
-        rc = read_setting(from, bucket, "object-lock", &lock, err);
+        rc = read_setting(b, "object-lock", &lock, err);
+        locked = strstr(lock, ">Enabled<") != NULL;
     }
-    *versioned = versioning != NULL && strstr(versioning, "<Status>") != NULL;
-    *locked = lock != NULL && strstr(lock, "Enabled") != NULL;
-    if (rc == 0 && make) {
-        rc = make_bucket(to, bucket, *locked, err);
+    if (rc == 0 && (rc = s3_client_head_bucket(b->client, b->name, err)) ==
+                       ERR_NO_BUCKET) {
+        rc = locked ? s3_client_create_locked_bucket(b->client, b->name, err)
+                    : s3_client_create_bucket(b->client, b->name, err);
     }
-    if (rc == 0 && make && *versioned && !*locked) {
-        rc = s3_client_put_document(
-            to, bucket, NULL, NULL, "versioning",
-            "<VersioningConfiguration><Status>Enabled</Status>"
-            "</VersioningConfiguration>",
-            err);
+    if (rc == 0 && strstr(versioning, "<Status>Enabled<") != NULL) {
+        rc = set_versioning(b, "Enabled", err);
+    } else if (rc == 0 && strstr(versioning, "<Status>Suspended<") != NULL) {
+        rc = set_versioning(b, "Suspended", err);
     }
     free(versioning);
     free(lock);
@@ -61,67 +75,58 @@ int move_bucket(struct s3_client *from, struct s3_client *to,
 
 /* ---- the rest ---- */
 
-static int bring(struct s3_client *from, struct s3_client *to,
-                 const char *bucket, const char *sub, struct err *err)
+bool move_settings(const struct move_bucket *b)
 {
-    char *document;
-    int rc = read_setting(from, bucket, sub, &document, err);
-
-    if (rc == 0 && document != NULL) {
-        rc = s3_client_put_document(to, bucket, NULL, NULL, sub, document, err);
-    }
-    free(document);
-    return rc;
-}
-
-/* What names things that only the other store has. */
-static int find_left(struct s3_client *from, const char *bucket,
-                     const char *sub, const char *mark, const char *how,
-                     struct err *err)
-{
-    char *document;
-    int rc = read_setting(from, bucket, sub, &document, err);
-
-    if (rc == 0 && document != NULL && strstr(document, mark) != NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED,
-                     "not copied; configure it in this store: %s", how);
-    }
-    free(document);
-    return rc;
-}
-
-unsigned move_settings(struct s3_client *from, struct s3_client *to,
-                       const char *bucket,
-                       void (*tell)(const char *bucket, const char *what,
-                                    int rc, const struct err *why))
-{
-    static const char *const taken[] = {"object-lock", "policy",  "lifecycle",
-                                        "cors",        "tagging", "website",
-                                        "encryption"};
+    /* Those with a @mark name things that only the old store has. */
     static const struct {
         const char *sub, *mark, *how;
-    } left[] = {
+    } rows[] = {
+        {"object-lock", NULL, NULL},
+        {"policy", NULL, NULL},
+        {"cors", NULL, NULL},
+        {"tagging", NULL, NULL},
+        {"website", NULL, NULL},
+        {"encryption", NULL, NULL},
         {"notification", "<Event>", "godwit event"},
-        {"replication", "<Rule>", "godwit remote, PutBucketReplication"},
+        {"replication", "<Rule>", "godwit link"},
     };
-    unsigned missed = 0;
+    bool whole = true;
 
-    for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++) {
+    for (size_t i = 0; i < COUNT(rows); i++) {
         struct err err = {{0}};
-        int rc = bring(from, to, bucket, taken[i], &err);
+        char *document;
+        int rc = read_setting(b, rows[i].sub, &document, &err);
+        if (rc == 0 && rows[i].mark == NULL && document[0] != '\0') {
+            rc = put_setting(b, rows[i].sub, document, &err);
+        } else if (rc == 0 && rows[i].mark != NULL &&
+                   strstr(document, rows[i].mark) != NULL) {
+            rc = err_set(&err, ERR_UNSUPPORTED, "configure it with %s",
+                         rows[i].how);
+        }
         if (rc != 0) {
-            tell(bucket, taken[i], rc, &err);
-            missed++;
+            err_wrap(&err, rc, "%s: %s was not copied", b->name, rows[i].sub);
+            cli_fail(&cli_move, ERR_IO, &err);
+            whole = false;
+        }
+        free(document);
+    }
+    return whole;
+}
+
+int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err)
+{
+    char *document = NULL;
+    int rc =
+        s3_client_get_document(b->client, b->name, "lifecycle", &document, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        rc = read_setting(b, "lifecycle", &document, err);
+        if (rc == 0 && document[0] != '\0' && bring) {
+            rc = put_setting(b, "lifecycle", document, err);
+        } else if (rc == 0 && document[0] != '\0') {
+            printf("%s: only %s has lifecycle rules\n", b->name, b->remote);
         }
     }
-    for (size_t i = 0; i < sizeof left / sizeof left[0]; i++) {
-        struct err err = {{0}};
-        int rc = find_left(from, bucket, left[i].sub, left[i].mark, left[i].how,
-                           &err);
-        if (rc != 0) {
-            tell(bucket, left[i].sub, rc, &err);
-            missed++;
-        }
-    }
-    return missed;
+    free(document);
+    return rc != 0 ? err_wrap(err, rc, "lifecycle was not copied") : 0;
 }

@@ -1,4 +1,7 @@
-/* move_settings.h: a bucket and its settings, brought from another store.
+/* move_settings.h: a bucket and its settings, brought from the old store.
+ *
+ * Only the server has the old store's key, so it reads the settings there. They
+ * are stored here by S3 requests, which check them like any others.
  *
  * Threads: one.
  */
@@ -10,17 +13,22 @@
 struct err;
 struct s3_client;
 
-/* Learn whether @bucket of the store @from has versions and Object Lock. With
- * @make the bucket is created in @to like this unless it is there. */
-int move_bucket(struct s3_client *from, struct s3_client *to,
-                const char *bucket, bool make, bool *versioned, bool *locked,
-                struct err *err);
+struct move_bucket {
+    struct s3_client *client; /* of this store */
+    const char *remote, *name;
+};
 
-/* Bring its policy, rules and tags; @tell hears of each that is not taken.
- * Gives how many these are. */
-unsigned move_settings(struct s3_client *from, struct s3_client *to,
-                       const char *bucket,
-                       void (*tell)(const char *bucket, const char *what,
-                                    int rc, const struct err *why));
+/* Creates the bucket unless it exists, with the versioning and Object Lock that
+ * it has in the old store. */
+int move_bucket(const struct move_bucket *b, struct err *err);
+
+/* Brings all settings but the lifecycle rules. It prints each that it could not
+ * bring, and returns false if there was one. */
+bool move_settings(const struct move_bucket *b);
+
+/* Brings the lifecycle rules, unless the bucket has its own. Before the switch
+ * they could expire a version whose successor has not arrived. Without @bring
+ * it only says that rules are missing. */
+int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err);
 
 #endif

@@ -53,12 +53,6 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     }
     s->tagged = tags != NULL && strcmp(tags, "0") != 0;
     s3_about_take(r, &s->about);
-    if (s->of.with_lock) {
-        s3_about_take_lock(r, &s->about);
-    }
-    if (s->of.mark != NULL) {
-        s3_about_add(&s->about, TRANSFER_MARK, s->of.mark);
-    }
     if (s->size >= s->whole_max) {
         return ERR_LARGE;
     }

@@ -23,10 +23,7 @@ struct transfer_source {
     const char *bucket;
     const char *key;
     const char *version; /* NULL: the current one */
-    bool with_lock;      /* its retention and legal hold, too */
-    const char *mark;    /* NULL, or the value of TRANSFER_MARK in the copy */
 };
-#define TRANSFER_MARK "x-amz-meta-godwit-moved"
 
 /* Copy it to the store of @o. An error of the other store that says that the
  * key is there is ERR_PRECONDITION, and none of the first is. */

@@ -22,7 +22,7 @@ static void add(struct s3_about *a, const char *name, char *value)
     a->headers[a->count++] = (struct http_header){lower, value};
 }
 
-static bool is_taken(const char *name)
+bool s3_about_is_header(const char *name)
 {
     static const char *const names[] = {
         "cache-control",    "content-disposition",
@@ -41,29 +41,10 @@ static bool is_taken(const char *name)
 void s3_about_take(const struct http_response *r, struct s3_about *out)
 {
     for (size_t i = 0; i < r->header_count; i++) {
-        if (is_taken(r->headers[i].name)) {
+        if (s3_about_is_header(r->headers[i].name)) {
             add(out, r->headers[i].name, mem_strdup(r->headers[i].value));
         }
     }
-}
-
-void s3_about_take_lock(const struct http_response *r, struct s3_about *out)
-{
-    static const char *const names[] = {"x-amz-object-lock-mode",
-                                        "x-amz-object-lock-retain-until-date",
-                                        "x-amz-object-lock-legal-hold"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const char *value = http_response_header(r, names[i]);
-        if (value != NULL) {
-            add(out, names[i], mem_strdup(value));
-        }
-    }
-}
-
-void s3_about_add(struct s3_about *a, const char *name, const char *value)
-{
-    add(a, name, mem_strdup(value));
 }
 
 void s3_about_free(struct s3_about *a)

@@ -13,22 +13,16 @@
 
 #include "client/s3_client.h"
 
-#define S3_ABOUT_MORE 8
-
 struct s3_about {
-    /* Tags and the headers from s3_about_add come last. */
-    struct http_header headers[HTTP_HEADERS_MAX + S3_ABOUT_MORE];
+    struct http_header headers[HTTP_HEADERS_MAX + 1]; /* the tags come last */
     size_t count;
 };
 
 /* Collects the metadata from the headers of a GET or HEAD response. These do
  * not include tags. */
 void s3_about_take(const struct http_response *r, struct s3_about *out);
-/* Also collects retention and legal hold, for a target bucket with Object Lock.
- */
-void s3_about_take_lock(const struct http_response *r, struct s3_about *out);
-/* Adds a header. Call it at most S3_ABOUT_MORE - 4 times. */
-void s3_about_add(struct s3_about *a, const char *name, const char *value);
+/* Returns true if s3_about_take collects the header @name. */
+bool s3_about_is_header(const char *name);
 void s3_about_free(struct s3_about *a);
 
 /* Fetches the tags of an object, or of @version if that is not NULL, and adds

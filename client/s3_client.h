@@ -106,6 +106,7 @@ struct s3_list {
     const char *delimiter; /* or NULL */
     const char *token;     /* or NULL: the first page */
     unsigned max_keys;     /* 0: the server's 1,000 */
+    const char *after;     /* or NULL; the first page begins after this key */
 };
 
 int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
@@ -122,6 +123,9 @@ struct s3_version {
     uint64_t time_ms;
     bool is_marker;
     bool is_latest;
+    /* Only from MinIO, with_metadata: most of its headers, as names and values
+     * that each end in a NUL. Its tags are the header x-amz-tagging. */
+    struct buf headers;
 };
 struct s3_versions {
     struct s3_version *items;
@@ -134,12 +138,16 @@ struct s3_list_versions {
     const char *prefix;        /* or NULL */
     const char *after_key;     /* or NULL: the first page */
     const char *after_version; /* or NULL */
+    bool with_metadata;        /* MinIO's extension; other stores ignore it */
 };
 
 int s3_client_list_versions(struct s3_client *c,
                             const struct s3_list_versions *l,
                             struct s3_versions *out, struct err *err);
 void s3_versions_free(struct s3_versions *v);
+/* Puts the delete markers in their places among the versions. Some stores list
+ * them after all versions of a page. */
+void s3_versions_interleave(struct s3_versions *v);
 
 /* ---- objects ---- */
 
@@ -197,6 +205,13 @@ int s3_client_head_object(struct s3_client *c, const char *bucket,
 int s3_client_head_version(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            struct s3_info *out, struct err *err);
+
+/* Sets *@size to the size of part @number of a multipart object. Returns
+ * ERR_UNSUPPORTED if the store does not say that the object has @parts parts.
+ */
+int s3_client_part_size(struct s3_client *c, const char *bucket,
+                        const char *key, const char *version, unsigned number,
+                        unsigned parts, uint64_t *size, struct err *err);
 
 struct s3_get {
     const char *bucket;

@@ -282,6 +282,9 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
         s3_query(&k, by_name ? "marker" : "continuation-token",
                  l->token + by_name);
     }
+    if (l->token == NULL && l->after != NULL) {
+        s3_query(&k, "start-after", l->after);
+    }
     if (l->max_keys != 0) {
         s3_query_u64(&k, "max-keys", l->max_keys);
     }
@@ -318,11 +321,18 @@ void s3_versions_free(struct s3_versions *v)
         free(v->items[i].key);
         free(v->items[i].version);
         free(v->items[i].etag);
+        buf_free(&v->items[i].headers);
     }
     free(v->items);
     free(v->next_key);
     free(v->next_version);
     memset(v, 0, sizeof *v);
+}
+
+static void add_header(struct s3_version *v, const char *name, const char *text)
+{
+    buf_append(&v->headers, name, strlen(name) + 1);
+    buf_append(&v->headers, text, strlen(text) + 1);
 }
 
 static int take_version(struct s3_version *v, const char *leaf,
@@ -341,6 +351,10 @@ static int take_version(struct s3_version *v, const char *leaf,
         v->is_latest = strcmp(text, "true") == 0;
     } else if (strcmp(leaf, "/LastModified") == 0) {
         text_parse_iso8601(text, &v->time_ms);
+    } else if (text_starts(leaf, "/UserMetadata/")) {
+        add_header(v, leaf + strlen("/UserMetadata/"), text);
+    } else if (strcmp(leaf, "/UserTags") == 0) {
+        add_header(v, "x-amz-tagging", text);
     }
     return 0;
 }
@@ -429,6 +443,9 @@ int s3_client_list_versions(struct s3_client *c,
     if (l->after_version != NULL) {
         s3_query(&k, "version-id-marker", l->after_version);
     }
+    if (l->with_metadata) {
+        s3_query(&k, "metadata", "true");
+    }
     rc = call_and_walk(c, &k, take_versions, &listing, err);
     if (rc == 0) {
         rc = end_versions(&v, &listing, err);
@@ -439,6 +456,50 @@ int s3_client_list_versions(struct s3_client *c,
     }
     *out = v;
     return 0;
+}
+
+/* Returns true if @a certainly belongs before @b in a listing. */
+static bool precedes(const struct s3_version *a, const struct s3_version *b)
+{
+    int order = strcmp(a->key, b->key);
+
+    if (order != 0) {
+        return order < 0;
+    }
+    return a->is_latest != b->is_latest ? a->is_latest
+                                        : a->time_ms > b->time_ms;
+}
+
+static size_t next_of_kind(const struct s3_versions *v, size_t at, bool marker)
+{
+    while (at < v->count && v->items[at].is_marker != marker) {
+        at++;
+    }
+    return at;
+}
+
+void s3_versions_interleave(struct s3_versions *v)
+{
+    size_t version = next_of_kind(v, 0, false);
+    size_t marker = next_of_kind(v, 0, true);
+    struct s3_version *merged;
+
+    if (marker == v->count || next_of_kind(v, marker, false) < v->count) {
+        return; /* there are no markers, or the store has placed them */
+    }
+    merged = mem_calloc(v->count, sizeof *merged);
+    for (size_t i = 0; i < v->count; i++) {
+        if (version == v->count ||
+            (marker < v->count &&
+             precedes(&v->items[marker], &v->items[version]))) {
+            merged[i] = v->items[marker++];
+        } else {
+            merged[i] = v->items[version];
+            version = next_of_kind(v, version + 1, false);
+        }
+    }
+    free(v->items);
+    v->items = merged;
 }
 
 /* ---- multipart uploads ---- */

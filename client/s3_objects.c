@@ -156,6 +156,34 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
     return rc;
 }
 
+int s3_client_part_size(struct s3_client *c, const char *bucket,
+                        const char *key, const char *version, unsigned number,
+                        unsigned parts, uint64_t *size, struct err *err)
+{
+    struct s3_call k = {.method = "HEAD", .bucket = bucket, .key = key};
+    struct http_response r = {0};
+    uint64_t count;
+    int rc;
+
+    s3_query_u64(&k, "partNumber", number);
+    if (version != NULL) {
+        s3_query(&k, "versionId", version);
+    }
+    rc = s3_call(c, &k, &r, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (r.has_length &&
+        text_u64(header_or_empty(&r, "x-amz-mp-parts-count"), &count) &&
+        count == parts) {
+        *size = r.length;
+    } else {
+        rc = err_set(err, ERR_UNSUPPORTED, "the store does not show parts");
+    }
+    http_response_free(&r);
+    return rc;
+}
+
 /* A read that may take several requests. */
 struct reading {
     const struct s3_get *g;

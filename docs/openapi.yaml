@@ -723,6 +723,76 @@ paths:
                 required: [links]
                 properties:
                   links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+  /-/moves:
+    get:
+      operationId: AdminMoves
+      tags: [buckets]
+      summary: Buckets that are being moved in from other stores
+      responses:
+        "200":
+          description: "docs/MOVE.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [moves]
+                properties:
+                  moves: {type: array, items: {$ref: "#/components/schemas/Move"}}
+    post:
+      operationId: AdminMove
+      tags: [buckets]
+      summary: Start, switch, prove or end the move of a bucket
+      description: >-
+        It only records the request, which the leader's jobs carry out. The bucket must exist
+        in both stores. It copies no bucket settings; godwit move does that by S3 requests.
+      parameters:
+        - {name: action, in: query, required: true, schema: {type: string, enum: [start, switch, prove, end]}}
+        - {name: remote, in: query, required: true, schema: {type: string}}
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: force, in: query, description: "switch: even if versions fail; end: without a last pass", schema: {type: boolean}}
+        - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/moves/proof:
+    get:
+      operationId: AdminMoveProof
+      tags: [buckets]
+      summary: The last finished proof of a move, signed with the audit log's key
+      parameters:
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: >-
+            A JSON Web Signature (Ed25519). Its payload has godwit ("move proof"), cluster, bucket,
+            old_store, began, done, bytes_compared, complete, and the members of MoveTally.
+          content:
+            application/jose: {schema: {type: string}}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/moves/source:
+    get:
+      operationId: AdminMoveSource
+      tags: [buckets]
+      summary: The buckets of a remote, or one setting of one of them
+      parameters:
+        - {name: remote, in: query, required: true, schema: {type: string}}
+        - {name: bucket, in: query, schema: {type: string}}
+        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication]}}
+      responses:
+        "200":
+          description: Without bucket it has buckets, and otherwise document
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
+                  document: {type: string, description: "As S3 gives it; empty if there is none"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
   /-/usage:
     get:
       operationId: AdminUsage
@@ -1557,6 +1627,53 @@ components:
         failed: {$ref: "#/components/schemas/Count"}
         trouble: {type: string, description: "Why one of those failed"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
+    MoveTally:
+      type: object
+      description: Counts of versions and delete markers
+      required: [versions, bytes, equal, taken, removed, changed_here, deleted_here, only_here, away, missing, different, failed, problems]
+      properties:
+        versions: {type: integer, description: "All that the old store has listed"}
+        bytes: {type: integer, description: "Their size"}
+        equal: {type: integer}
+        taken: {type: integer, description: "Taken over by this pass"}
+        removed: {type: integer, description: "Removed by this pass, as the old store has deleted them"}
+        changed_here: {type: integer, description: "Overwritten, tagged or locked by a client of this store"}
+        deleted_here: {type: integer}
+        only_here: {type: integer, description: "Not in the old store"}
+        away: {type: integer, description: "Of a proof: their bytes are still in the old store"}
+        missing: {type: integer, description: "Of a proof"}
+        different: {type: integer, description: "Of a proof"}
+        failed: {type: integer, description: "Versions or whole keys that could not be read or stored"}
+        problems: {type: string, description: "A line for each of the first few"}
+    MoveWalk:
+      description: A pass or a proof
+      allOf: [{$ref: "#/components/schemas/MoveTally"}]
+      required: [number, began_ms, done_ms, due_ms, reached, trouble]
+      properties:
+        number: {type: integer, description: "Grows whenever it begins anew; 0: it never began"}
+        began_ms: {$ref: "#/components/schemas/Ms"}
+        done_ms: {$ref: "#/components/schemas/Ms"}
+        due_ms: {type: integer, description: "It rests until this time"}
+        reached: {type: string, description: "The last key that is counted"}
+        trouble: {type: string, description: "Why it does not get on"}
+    Move:
+      type: object
+      required: [bucket, state, away_bytes, remote, started_ms, switched_ms, mirrors, order, force, pass, last, proof, proof_bytes, fetched]
+      properties:
+        bucket: {type: string}
+        state: {type: string, enum: [listing, incomplete, ready, switching, switched, ending]}
+        away_bytes: {type: integer, description: "Still to be fetched from the old store"}
+        remote: {type: string}
+        started_ms: {$ref: "#/components/schemas/Ms"}
+        switched_ms: {$ref: "#/components/schemas/Ms"}
+        mirrors: {type: boolean, description: "The bucket was empty at the start, so deletions are followed until the switch"}
+        order: {type: string, enum: ["", switch, end, ending], description: "What is not yet carried out"}
+        force: {type: boolean}
+        pass: {$ref: "#/components/schemas/MoveWalk", description: "The running or next pass"}
+        last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
+        proof: {$ref: "#/components/schemas/MoveWalk"}
+        proof_bytes: {type: boolean}
+        fetched: {$ref: "#/components/schemas/MoveTally", description: "Failures to fetch bytes"}
     Survival:
       type: object
       description: >-

@@ -174,8 +174,10 @@ void admin_remote_remove(struct request *r)
     command_remote_remove(&r->command, name);
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed, "%s: a bucket is linked to it",
-                    name);
+        reply_error(
+            r, S3_PreconditionFailed,
+            "%s: a bucket is linked to it, or a move or storage class uses it",
+            name);
     } else if (rc == ERR_NOT_FOUND) {
         reply_error(r, S3_NotFound, "%s: there is no such remote", name);
     } else if (rc != 0) {

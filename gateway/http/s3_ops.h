@@ -74,6 +74,13 @@
     X(AdminRemoteRemove, NONE, admin_remote_remove) \
     X(AdminLinks, NONE, admin_links)
 
+/* Buckets that are moved in: admin_moves.c. */
+#define ADMIN_MOVE_OPS(X)                     \
+    X(AdminMoves, NONE, admin_moves)          \
+    X(AdminMove, NONE, admin_move)            \
+    X(AdminMoveProof, NONE, admin_move_proof) \
+    X(AdminMoveSource, NONE, admin_move_source)
+
 /* Usage and limits: admin_usage.c. */
 #define ADMIN_USAGE_OPS(X)           \
     X(AdminUsage, NONE, admin_usage) \
@@ -254,6 +261,7 @@
     ADMIN_EVENT_OPS(X)                                      \
     ADMIN_LINK_OPS(X)                                       \
     ADMIN_USAGE_OPS(X)                                      \
+    ADMIN_MOVE_OPS(X)                                       \
     ADMIN_PROVIDER_OPS(X)                                   \
     ADMIN_POLICY_OPS(X)                                     \
     S3_CONTROL_OPS(X)                                       \

@@ -14,6 +14,7 @@
 #include "base/metrics.h"
 #include "base/wire.h"
 #include "cluster/cluster.h"
+#include "crypto/jws.h"
 #include "crypto/prim.h"
 #include "crypto/root_key.h"
 #include "crypto/sign.h"
@@ -263,6 +264,20 @@ bool audit_public(struct store *store, uint8_t key[AUDIT_KEY])
     sign_public(secret, key);
     mem_wipe(secret, sizeof secret);
     return true;
+}
+
+int audit_sign_document(struct store *store, const void *payload, size_t len,
+                        struct buf *out, struct err *err)
+{
+    uint8_t secret[SIGN_PRIVATE];
+
+    if (!private_key(store, secret)) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "this server has no root key to sign with");
+    }
+    jws_sign(secret, payload, len, out);
+    mem_wipe(secret, sizeof secret);
+    return 0;
 }
 
 static int sign(struct store *store, const struct meta_audit_state *state,

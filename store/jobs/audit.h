@@ -24,6 +24,7 @@
 #include "meta/command/audit_entry.h"
 
 struct audit;
+struct buf;
 struct err;
 struct store;
 
@@ -47,6 +48,10 @@ void audit_obey(struct audit *a, const struct audit_settings *set);
  * ERR_UNAVAILABLE if this server has no root key, and ERR_NOT_FOUND if the log
  * is empty. */
 int audit_sign(struct store *store, uint64_t *number, struct err *err);
+/* Appends @payload as a JSON Web Signature (crypto/jws.h) by the log's key.
+ * Returns ERR_UNAVAILABLE if this server has no root key. */
+int audit_sign_document(struct store *store, const void *payload, size_t len,
+                        struct buf *out, struct err *err);
 /* Gets the public signing key. Returns false if this server has no root key. */
 bool audit_public(struct store *store, uint8_t key[AUDIT_KEY]);
 /* Returns the number of decisions that this server has dropped since it

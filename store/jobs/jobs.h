@@ -28,6 +28,9 @@ struct jobs;
     X(links)      \
     X(inventory)  \
     X(usage)      \
+    X(move_names) \
+    X(move_bytes) \
+    X(move_proof) \
     X(rates)      \
     X(access_log) \
     X(audit)      \

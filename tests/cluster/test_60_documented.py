@@ -527,15 +527,18 @@ def test_links(machines):
     m.run("LINKS.md", "godwit link ls")
     m.until(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 "
             "s3 ls s3://photos/before")
-    m.sh("(cat D/credentials; sed 's/default/old/' there/credentials; "
-         "echo endpoint_url = http://127.0.0.1:9300) > both")
-    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "both"
-    m.sh("godwit mb s3://notes --profile old --endpoint http://127.0.0.1:9300")
-    m.run("LINKS.md", "godwit move --from-profile old", ok=None)
-    m.sh("godwit ls s3://notes")
-    m.run("LINKS.md", "godwit move --from-profile old --check", ok=None)
+    m.sh(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 s3 cp before s3://photos/old")
+    m.run("MOVE.md", "godwit remote add old", {
+        "https://minio.example.org:9000": "http://127.0.0.1:9300",
+        "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
+    m.sh("godwit link rm photos")
+    m.run("MOVE.md", "godwit move start")
+    m.until(m.text("MOVE.md", "godwit move status", {}) + " | grep '0 B .*may be switched'")
+    for step in "switch", "prove", "verify", "end":
+        m.run("MOVE.md", f"godwit move {step}")
+    m.sh("godwit cat s3://photos/old | grep before")
     m.sh(f"cp -r {ROOT}/tests/e2e/minio-export iam-assets")
-    m.run("LINKS.md", "godwit move --users", ok=None)
+    m.run("MOVE.md", "godwit move --users", ok=None)
     m.sh("godwit user show alice")
 
 

@@ -99,6 +99,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "jobs", "name=recode&paused=false", None),
     ("POST", "limits", "bucket=sensors&bytes=9999999&warn_at=1", None),
     ("GET", "usage", "", None),
+    ("GET", "moves", "", None),
     ("GET", "clock", "", None),
     ("POST", "clock", "", None),
     ("POST", "buckets", "bucket=sensors&compression=zstd", None),

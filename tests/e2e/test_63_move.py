@@ -1,163 +1,433 @@
-"""Goal: godwit move brings buckets with all that S3 keeps in them, can be stopped and
-run again while they are in use, and takes nothing back that was done here since.
+"""Goal: once a move says that clients may be switched, this store shows all that the old
+one has, whatever happens to either. What is deleted here never returns, a kill costs one
+page, and a proof notices every difference.
 
-Method: two servers; boto3 fills one and reads the other.
+Method: a second Godwit as the old store, and old_store.py for one that misbehaves.
 """
+import base64
+import json
 import os
-import signal
-import subprocess
+import random
+import threading
 from datetime import datetime, timedelta, timezone
 
+import jsonschema
 import pytest
-from botocore.exceptions import ClientError
+import yaml
 
-from server import GODWIT, environment
-from util import profiles
+from moving import Move, contents, listing
+from old_store import OldStore
+from util import blob, refused
+
+PHOTOS = {"Bucket": "photos"}
 
 
 @pytest.fixture
-def stores(server, make_server, tmp):
-    """Clients of the old and of the new store, and `godwit move` from one to the
-    other."""
-    old, new = make_server(), make_server()
-    env = environment(HOME=tmp, GODWIT_ENDPOINT=new.endpoint,
-                      AWS_SHARED_CREDENTIALS_FILE=profiles(tmp, old=old, default=new))
-
-    def start(*words):
-        return subprocess.Popen(
-            [GODWIT, "move", "--from-profile", "old", *words], env=env, text=True,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-
-    def move(*words, ok=True):
-        process = start(*words)
-        out, told = process.communicate(timeout=120)
-        assert (process.returncode == 0) == ok, out + told
-        return out, told
-    move.start = start
-    return old.client(), new.client(), move
+def from_godwit(make_server, tmp):
+    """A client of the old store, and the move from it."""
+    old = make_server("--part-min", "1")
+    return old.client(), Move(make_server(), old.endpoint, old.credentials, tmp)
 
 
-def history(s3, bucket):
-    """By key, the oldest first: the bytes of versions, None for a delete marker."""
-    answer = s3.list_object_versions(Bucket=bucket)
-    out = {}
-    for v in sorted(answer.get("Versions", []) + answer.get("DeleteMarkers", []),
-                    key=lambda v: (v["LastModified"], v["VersionId"])):
-        body = s3.get_object(Bucket=bucket, Key=v["Key"], VersionId=v["VersionId"])[
-            "Body"].read() if "Size" in v else None
-        out.setdefault(v["Key"], []).append(body)
-    return out
+@pytest.fixture
+def from_fake(make_server, tmp):
+    made = []
+
+    def make(*flags, **how):
+        made.append(OldStore(**how))
+        return made[-1], Move(make_server(*flags), made[-1].endpoint, OldStore.credentials, tmp)
+    yield make
+    for old in made:
+        old.close()
 
 
-def counts(out, bucket):
-    """HERE BEFORE, COPIED or MISSING, CHANGED HERE, FAILED."""
-    line, = [line.split() for line in out.splitlines() if line.startswith(bucket)]
-    return [int(line[i]) for i in (1, 2, -2, -1)]
+def versioning(s3, status):
+    s3.put_bucket_versioning(**PHOTOS, VersioningConfiguration={"Status": status})
 
 
-def versioned(s3, bucket, **more):
-    s3.create_bucket(Bucket=bucket, **more)
-    s3.put_bucket_versioning(Bucket=bucket,
-                             VersioningConfiguration={"Status": "Enabled"})
+def read(s3, key, **more):
+    return s3.get_object(**PHOTOS, Key=key, **more)["Body"].read()
 
 
-def test_all_of_a_bucket_comes_and_later_changes_too(stores):
-    old, new, move = stores
-    versioned(old, "photos")
-    large = os.urandom(33 << 20)  # goes in parts
-    for key, bodies in {"a": [b"1", b"2", None, b"3"], "b c/ü&": [b"", None],
-                        "large": [b"small", large]}.items():
+def keys(s3):
+    return [o["Key"] for o in s3.list_objects_v2(**PHOTOS).get("Contents", [])]
+
+
+def tag(s3, key, value):
+    s3.put_object_tagging(**PHOTOS, Key=key, Tagging={"TagSet": [{"Key": "by", "Value": value}]})
+
+
+def tags(s3, key):
+    return [t["Value"] for t in s3.get_object_tagging(**PHOTOS, Key=key)["TagSet"]]
+
+
+def upload(s3, key, sizes, **more):
+    at = {**PHOTOS, "Key": key}
+    at["UploadId"] = s3.create_multipart_upload(**at, **more)["UploadId"]
+    s3.complete_multipart_upload(**at, MultipartUpload={"Parts": [
+        {"PartNumber": n, "ETag": s3.upload_part(**at, PartNumber=n, Body=blob(size, n))["ETag"]}
+        for n, size in enumerate(sizes, 1)]})
+
+
+def assert_mirrors(move, old):
+    """This store has the versions of the fake one, in their order."""
+    rows = [(v, v is old.versions[key][-1]) for key in sorted(old.versions)
+            for v in reversed(old.versions[key])]
+    rows.sort(key=lambda row: row[0].body is None)
+    assert [(*row[:3], row[3].timestamp(), *row[6:7]) for row in contents(move.s3)] == [
+        (v.key, v.id, latest, v.ms // 1000, *([] if v.body is None else [v.body]))
+        for v, latest in rows]
+
+
+def test_a_bucket_is_whole_before_its_bytes_are_here(from_godwit):
+    old, move = from_godwit
+    new = move.s3
+    old.create_bucket(**PHOTOS)
+    old.put_object(**PHOTOS, Key="a", Body=b"from before versioning")
+    versioning(old, "Enabled")
+    for key, bodies in {"a": [b"1", b"2", None, b"3"], "b c/ü&+": [b"", None],
+                        "large": [blob(3 << 20)]}.items():
         for body in bodies:
             if body is None:
-                old.delete_object(Bucket="photos", Key=key)
+                old.delete_object(**PHOTOS, Key=key)
             else:
-                old.put_object(Bucket="photos", Key=key, Body=body, Tagging="bird=godwit",
-                               ContentType="image/x-odd", Metadata={"by": "Ada"})
-    old.put_bucket_tagging(Bucket="photos", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
-    old.put_bucket_lifecycle_configuration(Bucket="photos", LifecycleConfiguration={
-        "Rules": [{"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"},
-                   "Expiration": {"Days": 9}}]})
-    assert counts(move("--check", ok=False)[0], "photos") == [0, 8, 0, 0]
-    assert new.list_buckets()["Buckets"] == []
-    assert counts(move()[0], "photos") == [0, 8, 0, 0]
-    assert history(new, "photos") == history(old, "photos")
-    head = new.head_object(Bucket="photos", Key="a")
-    assert (head["ContentType"], head["Metadata"]["by"]) == ("image/x-odd", "Ada")
-    version = old.head_object(Bucket="photos", Key="a")["VersionId"]
-    assert head["Metadata"]["godwit-moved"].startswith(version + "/")
-    tags = new.get_object_tagging(Bucket="photos", Key="a")["TagSet"]
-    assert tags == [{"Key": "bird", "Value": "godwit"}]
-    assert new.get_bucket_tagging(Bucket="photos")["TagSet"] == [{"Key": "a", "Value": "b"}]
-    rule, = new.get_bucket_lifecycle_configuration(Bucket="photos")["Rules"]
-    assert rule["ID"] == "old"
-    # Clients go on there, and one is here already.
-    old.put_object(Bucket="photos", Key="a", Body=b"4")
-    old.put_object(Bucket="photos", Key="large", Body=b"there")
-    new.put_object(Bucket="photos", Key="large", Body=b"here")
-    out, told = move("photos", ok=False)
-    assert counts(out, "photos") == [8, 1, 1, 0]
-    assert "photos/large: was changed in this store" in told
-    assert history(new, "photos")["a"][-1] == b"4"
-    assert history(new, "photos")["large"][-1] == b"here"
+                old.put_object(**PHOTOS, Key=key, Body=body, Tagging="z=1%202&bird=godwit",
+                               ContentType="image/x-odd", Metadata={"by": "Ada", "none": ""},
+                               CacheControl="no-store", ChecksumAlgorithm="SHA256")
+    old.put_object(**PHOTOS, Key="sealed", Body=blob(70000), ServerSideEncryption="AES256")
+    upload(old, "parts", [70000, 100, 90000, 5], Tagging="a=b")
+    upload(old, "sealed parts", [70000, 70000, 9], ServerSideEncryption="AES256")
+    versioning(old, "Suspended")
+    old.delete_object(**PHOTOS, Key="large")
+    old.put_bucket_tagging(**PHOTOS, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    old.put_bucket_lifecycle_configuration(**PHOTOS, LifecycleConfiguration={"Rules": [
+        {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 9}}]})
+    wanted = contents(old)
+
+    move.hold_bytes()
+    assert move.new.cli("move", "start", "old").stdout == b"photos: started\n"
+    state = move.wait(lambda s: s["state"] == "ready")
+    assert state["away_bytes"] == state["last"]["bytes"] == sum(row[5] or 0 for row in wanted)
+    assert "clients may be switched" in move("status")
+    assert contents(new) == wanted
+    assert read(new, "parts", PartNumber=3) == blob(90000, 3)
+    assert read(new, "sealed parts", Range="bytes=69999-70001") == (
+        blob(70000, 1)[-1:] + blob(70000, 2)[:2])
+    assert new.get_bucket_versioning(**PHOTOS)["Status"] == "Suspended"
+    assert new.get_bucket_tagging(**PHOTOS)["TagSet"] == [{"Key": "a", "Value": "b"}]
+    with refused(404, "NoSuchLifecycleConfiguration"):
+        new.get_bucket_lifecycle_configuration(**PHOTOS)
+    assert move.prove() == {"equal": len(wanted), "away": 8}
+    move("switch")
+    assert new.get_bucket_lifecycle_configuration(**PHOTOS)["Rules"][0]["ID"] == "old"
+    assert "still holds" in move("end", ok=False) and "still holds" in move("end", "--force", ok=False)
+    assert "must wait" in move("prove", "--bytes", ok=False)
+    assert move.new.cli("remote", "rm", "old", check=False).returncode == 1
+
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": len(wanted)}
+    metrics = move.new.metrics()
+    assert metrics["godwit_move_versions_total"] == len(wanted)
+    assert metrics["godwit_move_bytes_total"] == state["away_bytes"]
+    assert move("end") == "photos: ended\n" and move.state() is None
+    move.new.cli("remote", "rm", "old")
+    assert contents(new) == wanted == contents(old)
+    assert (new.head_object(**PHOTOS, Key="a", ChecksumMode="ENABLED")["ChecksumSHA256"] ==
+            old.head_object(**PHOTOS, Key="a", ChecksumMode="ENABLED")["ChecksumSHA256"])
+    move.new.stop()
+    move.new.verify()
 
 
-def test_without_versions_only_copies_are_replaced(stores):
-    old, new, move = stores
-    old.create_bucket(Bucket="plain")
-    for key in "abc":
-        old.put_object(Bucket="plain", Key=key, Body=b"1")
-    assert counts(move()[0], "plain") == [0, 3, 0, 0]
-    old.put_object(Bucket="plain", Key="a", Body=b"2")  # of the same size
-    old.put_object(Bucket="plain", Key="b", Body=b"2")
-    new.put_object(Bucket="plain", Key="b", Body=b"here")
-    out, _ = move(ok=False)
-    assert counts(out, "plain") == [1, 1, 1, 0]
-    assert history(new, "plain") == {"a": [b"2"], "b": [b"here"], "c": [b"1"]}
+def test_late_changes_come_and_changes_here_stay(from_godwit):
+    old, move = from_godwit
+    new = move.s3
+    old.create_bucket(**PHOTOS)
+    for key in ("rewritten", "retyped", "removed", "removed later", "retagged", "tagged here",
+                "written here", "deleted here", "both"):
+        old.put_object(**PHOTOS, Key=key, Body=b"1")
+    move.look()
+    old.put_object(**PHOTOS, Key="rewritten", Body=b"2")  # often within the same second
+    old.put_object(**PHOTOS, Key="retyped", Body=b"1", ContentType="text/x")
+    old.delete_object(**PHOTOS, Key="removed")
+    for key in "new", "unseen", "both", "written here":
+        old.put_object(**PHOTOS, Key=key, Body=b"2")
+    for key in "retagged", "tagged here":
+        tag(old, key, "there")
+    tag(new, "tagged here", "here")
+    new.put_object(**PHOTOS, Key="written here", Body=b"here")
+    new.put_object(**PHOTOS, Key="only here", Body=b"here")
+    new.delete_object(**PHOTOS, Key="deleted here")
+    new.delete_objects(**PHOTOS, Delete={"Objects": [{"Key": "unseen"}, {"Key": "both"}]})
+    move("switch")
+    move.fetch()
+    old.delete_object(**PHOTOS, Key="removed later")
+    old.put_object(**PHOTOS, Key="straggler", Body=b"3")
+    move.look()
+    assert {key: read(new, key) for key in keys(new)} == {
+        "rewritten": b"2", "retyped": b"1", "removed later": b"1", "retagged": b"1", "new": b"2",
+        "tagged here": b"1", "written here": b"here", "only here": b"here", "straggler": b"3"}
+    assert new.head_object(**PHOTOS, Key="retyped")["ContentType"] == "text/x"
+    assert (tags(new, "retagged"), tags(new, "tagged here")) == (["there"], ["here"])
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 5, "changed_here": 2, "deleted_here": 3,
+                                     "only_here": 2}
 
 
-def test_retention_and_holds_come(stores):
-    old, new, move = stores
-    versioned(old, "ledger", ObjectLockEnabledForBucket=True)
+def test_locks_come_as_they_are(from_godwit):
+    old, move = from_godwit
+    new = move.s3
+    old.create_bucket(**PHOTOS, ObjectLockEnabledForBucket=True)
     until = datetime.now(timezone.utc).replace(microsecond=0) + timedelta(days=2)
-    old.put_object(Bucket="ledger", Key="kept", Body=b"1", ObjectLockMode="COMPLIANCE",
-                   ObjectLockRetainUntilDate=until)
-    old.put_object(Bucket="ledger", Key="held", Body=b"1", ObjectLockLegalHoldStatus="ON")
-    move()
-    kept = new.head_object(Bucket="ledger", Key="kept")
-    assert (kept["ObjectLockMode"], kept["ObjectLockRetainUntilDate"]) == ("COMPLIANCE",
-                                                                           until)
-    with pytest.raises(ClientError, match="AccessDenied"):
-        new.delete_object(Bucket="ledger", Key="kept", VersionId=kept["VersionId"])
-    assert new.head_object(Bucket="ledger", Key="held")["ObjectLockLegalHoldStatus"] == "ON"
+    old.put_object(**PHOTOS, Key="free", Body=b"1")
+    old.put_object(**PHOTOS, Key="held", Body=b"1", ObjectLockLegalHoldStatus="ON")
+    upload(old, "kept", [10, 10], ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
+    rule = {"ObjectLockEnabled": "Enabled",
+            "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 30}}}
+    old.put_object_lock_configuration(**PHOTOS, ObjectLockConfiguration=rule)
+    move.look()
+    assert contents(new) == contents(old)  # the default has not locked "free"
+    assert new.get_object_lock_configuration(**PHOTOS)["ObjectLockConfiguration"] == rule
+    with refused(403, "AccessDenied"):
+        new.delete_object(**PHOTOS, Key="kept", VersionId=listing(new)[2][1])
+    old.put_object_retention(**PHOTOS, Key="kept", Retention={
+        "Mode": "COMPLIANCE", "RetainUntilDate": until + timedelta(days=1)})
+    old.put_object_legal_hold(**PHOTOS, Key="free", LegalHold={"Status": "ON"})
+    assert move.prove(ok=False)["different"] == 2
+    move("switch")
+    assert contents(new) == contents(old)
 
 
-def test_it_goes_on_where_it_was_killed(stores):
-    old, new, move = stores
-    versioned(old, "many")
-    for i in range(400):
-        for body in b"x", b"y":
-            old.put_object(Bucket="many", Key=f"k{i:03}", Body=body * (i + 1))
-    process = move.start("--parallel", "2")
-    while True:  # until some are there
-        try:
-            if "Versions" in new.list_object_versions(Bucket="many"):
-                break
-        except ClientError:
-            pass
-    process.send_signal(signal.SIGKILL)
-    process.communicate()
-    before, copied, *rest = counts(move()[0], "many")
-    assert before + copied == 800 and rest == [0, 0]
-    assert history(new, "many") == history(old, "many")
+def test_a_bucket_that_was_in_use_loses_nothing(from_fake):
+    old, move = from_fake()
+    first = old.put("first", b"1")
+    move.look()
+    move.fetch()
+    assert "switch first" in move("end", ok=False)
+    move("end", "--force")
+    old.remove(first)
+    own = move.s3.put_object(**PHOTOS, Key="a", Body=b"here")["VersionId"]
+    old.put("a", b"there").id = "an id that S3 clients could not send"
+    move.look()
+    move("switch")
+    assert [(row[0], row[6]) for row in contents(move.s3)] == [
+        ("a", b"here"), ("a", b"there"), ("first", b"1")]
+    assert listing(move.s3)[0][1] == own
 
 
-def test_what_cannot_come_is_told(stores):
-    old, new, move = stores
-    old.create_bucket(Bucket="loud")
-    old.put_bucket_cors(Bucket="loud", CORSConfiguration={"CORSRules": [
-        {"AllowedOrigins": ["*"], "AllowedMethods": ["GET"]}]})
-    out, told = move("loud", "no-such-bucket", ok=False)
-    assert "no-such-bucket" in told
-    assert new.get_bucket_cors(Bucket="loud")["CORSRules"]
-    _, told = move("--from-endpoint", new.meta.endpoint_url, ok=False)
-    assert "are the same store" in told
+@pytest.mark.parametrize("like, versioned", [("minio", True), ("moto", True), ("minio", False),
+                                             ("garage", False)])
+def test_random_histories_are_mirrored(from_fake, like, versioned):
+    old, move = from_fake("--partitions", "2", like=like, versioned=versioned)
+    old.page = 5
+    chance = random.Random(f"{like} {versioned}")
+    for _ in range(3):
+        for _ in range(20):
+            key = chance.choice(["a", "a", "a/b", "a-b", "c +é", "d", "e", "f", "g"])
+            what = chance.random()
+            if what < 0.25 and old.versions.get(key):
+                old.remove(chance.choice(old.versions[key]))
+            else:
+                old.put(key, None if what > 0.8 and versioned else chance.randbytes(9),
+                        tags={"by": "Ada"}, headers={"expires": "Tue, 01 Jan 2030 00:00:00 GMT"})
+        assert move.look()["failed"] == 0
+        assert_mirrors(move, old)
+    newest = next(v[-1] for v in old.versions.values() if v and v[-1].body)
+    newest.tags = {"by": "Bob"}
+    move("switch")
+    assert tags(move.s3, newest.key) == ["Bob"]
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": sum(map(len, old.versions.values()))}
+    assert {method for method, _, _ in old.asked} == {"GET", "HEAD"}
+
+
+@pytest.mark.parametrize("versioned", [True, False])
+def test_what_is_deleted_during_its_arrival_never_returns(from_fake, versioned):
+    old, move = from_fake(versioned=versioned)
+    old.ahead_ms = 600_000
+    ahead = old.put("ahead", b"1")
+    move.look()
+    old.ahead_ms = old.last_ms = -1000
+    racing = old.put("racing", b"1")
+
+    def delete(v):
+        move.s3.delete_object(**PHOTOS, Key=v.key, **({"VersionId": v.id} if versioned else {}))
+
+    def before(method, key, query):
+        if (method, key) == ("HEAD", "racing"):
+            delete(racing)
+    old.before = before
+    delete(ahead)
+    move.look()
+    move.new.restart(kill=True)
+    move.s3 = move.new.client()
+    move("switch")
+    assert listing(move.s3) == []
+    assert move.prove() == {"deleted_here": 2}
+
+
+def test_a_write_here_is_not_overwritten_by_a_clock_that_is_ahead(from_fake):
+    old, move = from_fake(versioned=False)
+    old.ahead_ms = 600_000
+    old.put("racing", b"there")
+
+    def before(method, key, query):
+        if (method, key) == ("HEAD", "racing"):
+            move.s3.put_object(**PHOTOS, Key=key, Body=b"here")
+    old.before = before
+    assert move.look()["changed_here"] == 1
+    assert read(move.s3, "racing") == b"here"
+
+
+def test_a_kill_costs_one_page(from_fake):
+    old, move = from_fake()
+    for i in range(2100):  # delete markers need no request of their own
+        old.put(f"k{i:04}", b"%d" % i if i % 100 == 0 else None)
+    asked, killed = threading.Event(), threading.Event()
+
+    def before(method, key, query):
+        if (method, key) == ("HEAD", "k1500"):
+            asked.set()
+            killed.wait(300)
+    old.before = before
+    move("start")
+    assert asked.wait(300)
+    assert move.state()["state"] == "listing" and "not all names" in move("switch", ok=False)
+    move.new.kill9()
+    killed.set()
+    del old.asked[:]
+    move.new.start()
+    move.s3 = move.new.client()
+    assert move.wait(lambda s: s["state"] == "ready")["last"]["versions"] == 2100
+    assert next(q for _, _, q in old.asked if "versions" in q)["key-marker"] == "k0998"
+    assert_mirrors(move, old)
+
+
+def test_failures_are_shown_and_stop_nothing_else(from_fake):
+    old, move = from_fake()
+    for key in "broken", "good", "phantom", "secret", "wrong":
+        old.put(key, b"123")
+    secret = old.versions["secret"][0]
+    old.put("secret", b"readable")
+    old.versions["wrong"][0].body = b"321"
+    old.before = lambda method, key, query: (
+        500 if key == "broken" else 404 if key == "phantom" else
+        400 if query.get("versionId") == secret.id else None)
+    assert move.look()["failed"] == 3
+    move.wait(lambda s: s["fetched"]["failed"] == 1 and s["away_bytes"] == 3)
+    status = move("status")
+    assert "incomplete" in status and "clients may" not in status
+    for line in "broken: ", "phantom: the old store lists it", "secret: cannot be read", "MD5":
+        assert line in status
+    assert (read(move.s3, "good"), read(move.s3, "secret")) == (b"123", b"readable")
+    with refused(503):
+        read(move.s3, "wrong")
+    move.wait(lambda s: move.new.metrics()["godwit_move_failed"] == 4)
+    assert "3 versions have failed" in move("switch", ok=False)
+    assert move.prove(ok=False)["missing"] == 3
+
+    old.before = lambda *_: 503
+    assert "keeps trying" in move("switch", ok=False)
+    old.before = lambda *_: None
+    old.versions["wrong"][0].body = b"123"
+    move("switch")
+    move.fetch()
+    assert_mirrors(move, old)
+    old.put("late", b"1")
+    move.hold_bytes()
+    move("end", ok=False)  # its last pass finds the late write
+    move.fetch()
+    old.before = lambda *_: 503
+    move("end", "--force")
+    assert read(move.s3, "late") == b"1"
+
+
+def test_what_clients_read_is_fetched_first(from_fake):
+    old, move = from_fake()
+    for i in range(40):
+        old.put(f"k{i:02}", b"1")
+    move.hold_bytes()
+    move.look()
+    assert read(move.s3, "k39") == b"1"
+    done = threading.Event()
+
+    def before(method, key, query):
+        if method == "GET" and key not in ("", "k39"):
+            done.wait(300)
+            return 503
+    old.before = before
+    move.new.cli("job", "resume", "move-bytes")
+    move.wait(lambda s: s["away_bytes"] == 39)
+    assert read(move.s3, "k39") == b"1"
+    move.new.stop()  # while all other requests hang
+    done.set()
+
+
+def test_an_incomplete_listing_deletes_nothing(from_fake):
+    old, move = from_fake()
+    versions = [old.put("a", b"1"), old.put("a", None), old.put("b", b"2")]
+    move.look()
+    for v in versions:
+        v.listed = False
+    assert move.look()["removed"] == 0
+    assert_mirrors(move, old)
+
+
+def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
+    old, move = from_fake()
+    made = {key: old.put(key, b"123") for key in ("bytes", "metadata", "tags", "time", "same")}
+    move.look()
+    move("switch")
+    move.fetch()
+    move.new.cli("job", "pause", "move-names")
+    assert move.prove("--bytes") == {"equal": 5}
+    path = os.path.join(tmp, "photos.proof")
+    key = json.loads(move.new.raw().request("GET", path="/-/audit", query=[("state", "")]).body)["key"]
+
+    def verify(key):
+        return move.new.cli("move", "verify", path, "--key", key, check=False, text=True)
+    assert verify(key).returncode == 0 and "5 versions equal" in verify(key).stdout
+    assert "not the key" in verify("0" * 64).stderr
+
+    made["bytes"].body = b"321"
+    made["metadata"].headers["x-amz-meta-by"] = "Ada"
+    made["tags"].tags["by"] = "Ada"
+    made["time"].ms -= 5000
+    old.put("missing", None)
+    assert move.prove(ok=False) == {"equal": 2, "different": 3, "missing": 1}
+    assert move.prove("--bytes", ok=False) == {"equal": 1, "different": 4, "missing": 1}
+    assert verify(key).returncode == 1 and "bytes: its bytes differ" in verify(key).stdout
+    with open(path) as file:
+        head, payload, signature = file.read().split(".")
+    forged = base64.urlsafe_b64decode(payload + "==").replace(b'"complete":false', b'"complete":true')
+    with open(path, "w") as file:
+        file.write(f"{head}.{base64.urlsafe_b64encode(forged).decode().rstrip('=')}.{signature}")
+    assert (verify(key).returncode, verify(key).stdout) == (1, "")
+
+    with open(os.path.join(os.path.dirname(__file__), "../../docs/openapi.yaml")) as file:
+        components = yaml.load(file, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["components"]
+    jsonschema.validate(move.state(), {"$ref": "#/components/schemas/Move", "components": components})
+
+
+def test_bad_requests_change_nothing(from_godwit):
+    old, move = from_godwit
+    old.create_bucket(**PHOTOS)
+
+    def refusal(*words, **more):
+        done = move.new.cli("move", *words, check=False, text=True, **more)
+        assert done.returncode != 0
+        return done.stderr
+    assert "expected start" in refusal("start")
+    assert 'no remote "other"' in refusal("start", "other")
+    assert "NoSuchBucket" in refusal("start", "old", "no-such-bucket")
+    assert "bucket: " in refusal("start", "old", "../up")
+    assert "no bucket is being moved" in refusal("switch", "old")
+    move.new.cli("user", "add", "ada", "--access-key", "ADAKEY", "--secret-key", "ada-secret")
+    assert "AccessDenied" in refusal("start", "old", "photos", env={
+        "AWS_ACCESS_KEY_ID": "ADAKEY", "AWS_SECRET_ACCESS_KEY": "ada-secret"})
+    assert move.s3.list_buckets()["Buckets"] == []
+    move("start")
+    assert "from old" in refusal("prove", "other", "photos")
+    assert move.new.cli("remote", "rm", "old", check=False).returncode == 1
+    move.s3.delete_bucket(**PHOTOS)
+    assert move.state() is None
+    move.new.cli("remote", "rm", "old")

@@ -1,0 +1,123 @@
+#include "cli/move_report.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "cli/cli.h"
+#include "crypto/jws.h"
+
+static unsigned long long number(const char *json, const char *path)
+{
+    return json_u64(json, path);
+}
+
+void move_report_lines(const char *json, const char *path)
+{
+    char *text = json_text(json, path), *rest = text;
+
+    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) {
+        printf("    ");
+        cli_print_name(line);
+        printf("\n");
+    }
+    free(text);
+}
+
+void move_report_head(void)
+{
+    printf("%-24s %-12s %12s %10s %10s %8s  %s\n", "BUCKET", "FROM", "VERSIONS",
+           "SIZE", "TO FETCH", "FAILED", "STATE");
+}
+
+void move_report_row(const char *move)
+{
+    size_t len;
+    const char *pass = json_find(
+        move, json_u64(move, "last.done_ms") != 0 ? "last" : "pass", &len);
+    char *bucket = json_text(move, "bucket");
+    char *remote = json_text(move, "remote");
+    char *state = json_text(move, "state");
+    char size[24], away[24];
+
+    pass = pass != NULL ? pass : "{}";
+    printf("%-24s %-12s %12llu %10s %10s %8llu  %s%s\n", bucket, remote,
+           number(pass, "versions"),
+           cli_size(json_u64(pass, "bytes"), true, size),
+           cli_size(json_u64(move, "away_bytes"), true, away),
+           number(pass, "failed") + number(move, "fetched.failed"), state,
+           strcmp(state, "ready") == 0 ? ": clients may be switched" : "");
+    move_report_lines(move, "pass.trouble");
+    move_report_lines(pass, "problems");
+    move_report_lines(move, "fetched.problems");
+    free(bucket);
+    free(remote);
+    free(state);
+}
+
+static void print_text(const char *json, const char *path, const char *after)
+{
+    char *text = json_text(json, path);
+
+    cli_print_name(text);
+    fputs(after, stdout);
+    free(text);
+}
+
+static void print_proof(const char *json, const char *key)
+{
+    print_text(json, "bucket", " and ");
+    print_text(json, "old_store", ", compared at ");
+    print_text(json, "done",
+               json_true(json, "bytes_compared") ? ", with all bytes:\n"
+                                                 : ", without their bytes:\n");
+    printf("%llu versions equal, %llu missing, %llu different, %llu failed\n",
+           number(json, "equal"), number(json, "missing"),
+           number(json, "different"), number(json, "failed"));
+    printf("%llu changed here, %llu deleted here, %llu only here\n",
+           number(json, "changed_here"), number(json, "deleted_here"),
+           number(json, "only_here"));
+    if (json_u64(json, "away") > 0) {
+        printf("The bytes of %llu versions were still in the old store.\n",
+               number(json, "away"));
+    }
+    move_report_lines(json, "problems");
+    printf("Signed by: %s\n", key);
+}
+
+int move_report_proof(const struct buf *token, const char *key, struct err *err)
+{
+    const char *text = (const char *)token->data;
+    char hex[2 * JWS_KEY + 1], *kind;
+    struct buf payload = {0};
+    uint8_t signer[JWS_KEY];
+    int rc = jws_open(text, strcspn(text, "\n"), &payload, signer, err);
+
+    if (rc != 0) {
+        buf_free(&payload);
+        return rc;
+    }
+    buf_char(&payload, '\0');
+    text = (const char *)payload.data;
+    kind = json_text(text, "godwit");
+    text_hex(signer, sizeof signer, hex);
+    if (strcmp(kind, "move proof") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "is not the proof of a move");
+    } else if (key != NULL && !text_ieq(key, hex)) {
+        rc = err_set(
+            err, ERR_MISMATCH,
+            "it is signed by %s, which is not the key given with --key", hex);
+    } else {
+        print_proof(text, hex);
+        if (!json_true(text, "complete")) {
+            rc = err_set(err, ERR_PRECONDITION, "the two stores differ");
+        }
+    }
+    free(kind);
+    buf_free(&payload);
+    return rc;
+}

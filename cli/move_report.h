@@ -1,0 +1,24 @@
+/* move_report.h: prints the state of moves, and checks their proofs.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_CLI_MOVE_REPORT_H
+#define GODWIT_CLI_MOVE_REPORT_H
+
+struct buf;
+struct err;
+
+/* Print the table of `godwit move status`. @move is an item of /-/moves. */
+void move_report_head(void);
+void move_report_row(const char *move);
+/* Prints the lines of the text at @path in @json, indented. */
+void move_report_lines(const char *json, const char *path);
+
+/* Checks the signature of the proof @token, and prints what it says. If @key is
+ * not NULL, it is the hex key that must have signed. Returns ERR_MISMATCH for
+ * another key or a wrong signature, and ERR_PRECONDITION if the proof says that
+ * the move is not complete. */
+int move_report_proof(const struct buf *token, const char *key,
+                      struct err *err);
+
+#endif

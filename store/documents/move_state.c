@@ -1,0 +1,265 @@
+#include "store/documents/move_state.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+#define KEY_SHOWN 200 /* bytes, so that several problems fit */
+/* Between passes a move rests some times as long as the last one took. */
+#define REST_FACTOR 4
+#define REST_MIN_MS ((uint64_t)30000)
+
+static const char *const count_names[MOVE_COUNT_KINDS] = {
+#define X(name, text) text,
+    MOVE_COUNTS(X)
+#undef X
+};
+static const char *const order_names[] = {"", "switch", "end", "ending"};
+
+/* ---- tallies ---- */
+
+/* Makes @line printable. It may have been cut within a character. */
+static void clean(char *line)
+{
+    bool valid = text_utf8(line, strlen(line));
+
+    for (unsigned char *p = (unsigned char *)line; *p != '\0'; p++) {
+        if (*p < ' ' || *p == 0x7f || (*p > 0x7f && !valid)) {
+            *p = '?';
+        }
+    }
+}
+
+/* Appends as many whole lines as fit. */
+static void add_lines(struct move_tally *t, const char *lines)
+{
+    size_t used = strlen(t->problems), len = strlen(lines);
+
+    while (len > 0 &&
+           (used + len >= sizeof t->problems || lines[len - 1] != '\n')) {
+        len--;
+    }
+    memcpy(t->problems + used, lines, len);
+    t->problems[used + len] = '\0';
+}
+
+void move_tally_problem(struct move_tally *t, enum move_count kind,
+                        const char *key, const char *why)
+{
+    char *line = mem_printf("%.*s: %s ", KEY_SHOWN, key, why);
+
+    clean(line);
+    line[strlen(line) - 1] = '\n';
+    add_lines(t, line);
+    free(line);
+    t->count[kind]++;
+}
+
+void move_tally_add(struct move_tally *sum, const struct move_tally *t)
+{
+    for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
+        sum->count[i] += t->count[i];
+    }
+    add_lines(sum, t->problems);
+}
+
+/* ---- JSON ---- */
+
+void move_tally_members(const struct move_tally *t, struct buf *out)
+{
+    for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
+        put_json_u64(out, count_names[i], t->count[i], false);
+    }
+    put_json_member(out, "problems", t->problems, true);
+}
+
+static void put_walk(const char *name, const struct move_walk *w,
+                     struct buf *out)
+{
+    char trouble[sizeof w->trouble];
+
+    strcpy(trouble, w->trouble);
+    clean(trouble);
+    buf_printf(out, "\"%s\":{", name);
+    put_json_u64(out, "number", w->number, false);
+    put_json_u64(out, "began_ms", w->began_ms, false);
+    put_json_u64(out, "done_ms", w->done_ms, false);
+    put_json_u64(out, "due_ms", w->due_ms, false);
+    put_json_member(out, "reached", w->reached, false);
+    put_json_member(out, "trouble", trouble, false);
+    move_tally_members(&w->tally, out);
+    buf_str(out, "},");
+}
+
+void move_state_members(const struct move_state *s, struct buf *out)
+{
+    put_json_member(out, "remote", s->remote, false);
+    put_json_u64(out, "started_ms", s->started_ms, false);
+    put_json_u64(out, "switched_ms", s->switched_ms, false);
+    put_json_bool(out, "mirrors", s->mirrors, false);
+    put_json_member(out, "order", order_names[s->order], false);
+    put_json_bool(out, "force", s->force, false);
+    put_walk("pass", &s->pass, out);
+    put_walk("last", &s->last, out);
+    put_walk("proof", &s->proof, out);
+    put_json_bool(out, "proof_bytes", s->proof_bytes, false);
+    buf_str(out, "\"fetched\":{");
+    move_tally_members(&s->fetched, out);
+    buf_char(out, '}');
+}
+
+/* The record begins like a link's, so that apply finds the remote in it. */
+void move_state_write(const struct move_state *s, struct buf *out)
+{
+    command_link_begin(out, s->remote);
+    buf_char(out, '{');
+    move_state_members(s, out);
+    buf_char(out, '}');
+}
+
+static void take_text(const char *json, const char *path, char *out,
+                      size_t size)
+{
+    char *text = json_text(json, path);
+
+    snprintf(out, size, "%s", text);
+    free(text);
+}
+
+static const char *member(const char *json, const char *name)
+{
+    size_t len;
+    const char *found = json_find(json, name, &len);
+
+    return found != NULL ? found : "{}";
+}
+
+static void take_tally(const char *json, struct move_tally *out)
+{
+    for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
+        out->count[i] = json_u64(json, count_names[i]);
+    }
+    take_text(json, "problems", out->problems, sizeof out->problems);
+}
+
+static void take_walk(const char *json, struct move_walk *out)
+{
+    out->number = json_u64(json, "number");
+    out->began_ms = json_u64(json, "began_ms");
+    out->done_ms = json_u64(json, "done_ms");
+    out->due_ms = json_u64(json, "due_ms");
+    take_text(json, "reached", out->reached, sizeof out->reached);
+    take_text(json, "trouble", out->trouble, sizeof out->trouble);
+    take_tally(json, &out->tally);
+}
+
+bool move_state_read(const void *record, size_t len, struct move_state *out)
+{
+    struct command_bytes remote;
+    size_t at = command_link_remote(record, len, &remote);
+    char order[16], *json;
+
+    memset(out, 0, sizeof *out);
+    if (at == 0) {
+        return false;
+    }
+    json = mem_strndup((const char *)record + at, len - at);
+    memcpy(out->remote, remote.p, remote.len);
+    out->started_ms = json_u64(json, "started_ms");
+    out->switched_ms = json_u64(json, "switched_ms");
+    out->mirrors = json_true(json, "mirrors");
+    take_text(json, "order", order, sizeof order);
+    for (unsigned i = MOVE_SWITCH; i <= MOVE_ENDING; i++) {
+        if (strcmp(order, order_names[i]) == 0) {
+            out->order = (enum move_order)i;
+        }
+    }
+    out->force = json_true(json, "force");
+    take_walk(member(json, "pass"), &out->pass);
+    take_walk(member(json, "last"), &out->last);
+    take_walk(member(json, "proof"), &out->proof);
+    out->proof_bytes = json_true(json, "proof_bytes");
+    take_tally(member(json, "fetched"), &out->fetched);
+    free(json);
+    return out->started_ms != 0;
+}
+
+/* ---- transitions ---- */
+
+const char *move_state_name(const struct move_state *s)
+{
+    return s->order >= MOVE_END                   ? "ending"
+           : s->order == MOVE_SWITCH              ? "switching"
+           : s->switched_ms != 0                  ? "switched"
+           : s->last.done_ms == 0                 ? "listing"
+           : s->last.tally.count[MOVE_FAILED] > 0 ? "incomplete"
+                                                  : "ready";
+}
+
+void move_walk_restart(struct move_walk *w)
+{
+    *w = (struct move_walk){.number = w->number + 1};
+}
+
+bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms)
+{
+    /* A time that is too far ahead comes from a wrong clock. */
+    return w->number != 0 && w->done_ms == 0 &&
+           (w->due_ms <= now_ms || w->due_ms > now_ms + 2 * MOVE_REST_MAX_MS);
+}
+
+int move_state_order(struct move_state *s, enum move_order order, bool force,
+                     uint64_t away, struct err *err)
+{
+    char size[TEXT_SIZE_MAX];
+
+    if (s->order == MOVE_ENDING) {
+        return order == MOVE_END
+                   ? 0
+                   : err_set(err, ERR_PRECONDITION, "its move is ending");
+    }
+    if (order == MOVE_SWITCH && s->last.done_ms == 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "not all names are here yet; see godwit move status");
+    }
+    if (order == MOVE_END && away > 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the old store still holds %s that this store lacks",
+                       text_size_human(away, size));
+    }
+    if (order == MOVE_END && s->switched_ms == 0 && !force) {
+        return err_set(err, ERR_PRECONDITION,
+                       "run godwit move switch first, or use --force");
+    }
+    s->order = order;
+    s->force = force;
+    move_walk_restart(&s->pass);
+    return 0;
+}
+
+void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms)
+{
+    bool good = s->force || s->pass.tally.count[MOVE_FAILED] == 0;
+    uint64_t began_ms = s->pass.began_ms;
+    uint64_t rest_ms =
+        now_ms > began_ms ? (now_ms - began_ms) * REST_FACTOR : 0;
+
+    s->last = s->pass;
+    s->last.done_ms = now_ms;
+    s->last.reached[0] = '\0';
+    move_walk_restart(&s->pass);
+    rest_ms = rest_ms < REST_MIN_MS ? REST_MIN_MS : rest_ms;
+    s->pass.due_ms =
+        now_ms + (rest_ms < MOVE_REST_MAX_MS ? rest_ms : MOVE_REST_MAX_MS);
+    if (s->order == MOVE_SWITCH && good && s->switched_ms == 0) {
+        s->switched_ms = now_ms;
+    }
+    s->order =
+        s->order == MOVE_END && good && away == 0 ? MOVE_ENDING : MOVE_NO_ORDER;
+    s->force = false;
+}

@@ -1,0 +1,105 @@
+/* move_state.h: how far the move of one bucket from an old store has come.
+ *
+ * A *pass* compares all versions of the old store with those here, and takes
+ * over what is new. The bytes of those versions are *away* until another job
+ * has fetched them. Passes repeat until the move ends:
+ *
+ *     listing -> ready -> switched -> (no record)
+ *
+ * A move is ready, so that clients may be switched, once a pass had no failure.
+ * Until it is switched, passes also remove what the old store has deleted. The
+ * state is stored as JSON in the bucket's record META_RECORD_MOVE.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_MOVE_STATE_H
+#define GODWIT_STORE_MOVE_STATE_H
+
+#include "base/err.h"
+#include "meta/command/command_link.h"
+
+/* What a pass or a proof counts. docs/openapi.yaml explains each. */
+#define MOVE_COUNTS(X)         \
+    X(VERSIONS, "versions")    \
+    X(BYTES, "bytes")          \
+    X(EQUAL, "equal")          \
+    X(TAKEN, "taken")          \
+    X(REMOVED, "removed")      \
+    X(CHANGED, "changed_here") \
+    X(DELETED, "deleted_here") \
+    X(ONLY_HERE, "only_here")  \
+    X(AWAY, "away")            \
+    X(MISSING, "missing")      \
+    X(DIFFERENT, "different")  \
+    X(FAILED, "failed")
+
+enum move_count {
+#define X(name, text) MOVE_##name,
+    MOVE_COUNTS(X)
+#undef X
+        MOVE_COUNT_KINDS
+};
+
+#define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
+#define MOVE_PROBLEMS_SIZE 2048 /* the record is written for each page */
+
+struct move_tally {
+    uint64_t count[MOVE_COUNT_KINDS];
+    char problems[MOVE_PROBLEMS_SIZE]; /* the first few, a line for each */
+};
+
+/* Counts a problem with @key as @kind, and describes it if there is room. */
+void move_tally_problem(struct move_tally *t, enum move_count kind,
+                        const char *key, const char *why);
+void move_tally_add(struct move_tally *sum, const struct move_tally *t);
+
+/* A pass or a proof. */
+struct move_walk {
+    uint64_t number;            /* grows whenever it begins anew; 0: never */
+    uint64_t began_ms, done_ms; /* 0: not yet */
+    uint64_t due_ms;            /* it rests until then */
+    char reached[META_KEY_MAX + 1]; /* the last key that is counted */
+    char trouble[ERR_TEXT_SIZE];    /* why it does not get on, or "" */
+    struct move_tally tally;
+};
+
+/* What an operator has asked for, and the next complete pass decides. */
+enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
+
+struct move_state {
+    char remote[META_REMOTE_NAME_MAX + 1];
+    uint64_t started_ms, switched_ms;
+    /* The bucket was empty at the start, so all its moved versions are of this
+     * move. Otherwise no pass removes anything. */
+    bool mirrors;
+    enum move_order order;
+    bool force;
+    struct move_walk pass, last; /* the running one, and the last complete */
+    struct move_walk proof;
+    bool proof_bytes;          /* the proof reads all bytes */
+    struct move_tally fetched; /* the last complete attempt to fetch bytes */
+};
+
+/* Returns false if @record is empty or damaged. */
+bool move_state_read(const void *record, size_t len, struct move_state *out);
+void move_state_write(const struct move_state *s, struct buf *out);
+/* These append members of a JSON object, without its braces. */
+void move_state_members(const struct move_state *s, struct buf *out);
+void move_tally_members(const struct move_tally *t, struct buf *out);
+/* Returns listing, incomplete, ready, switching, switched or ending. */
+const char *move_state_name(const struct move_state *s);
+
+/* Makes @w begin anew, so that what its running page finds is discarded. */
+void move_walk_restart(struct move_walk *w);
+/* Returns true if @w has begun, is not done, and does not rest. */
+bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
+/* Notes an order, which a pass that begins after it will carry out. @away is
+ * the number of bytes that are away. Returns ERR_PRECONDITION, with the reason,
+ * if the move is not ready for it. */
+int move_state_order(struct move_state *s, enum move_order order, bool force,
+                     uint64_t away, struct err *err);
+/* Completes the running pass, and carries out the order if the pass allows it.
+ */
+void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,67 @@
+/* move.h: moves buckets in from an old store, names first.
+ *
+ * store/documents/move_state.h explains the steps. Three jobs on the leader
+ * carry them out, so that none waits for another:
+ *
+ *     move-names   runs the passes (move_names.c, move_take.c)
+ *     move-bytes   fetches the bytes that are away (move_bytes.c)
+ *     move-proof   compares both stores on request (move_proof.c)
+ *
+ * A pass or proof saves its position after each page of 1,000 versions, so a
+ * crash or a new leader costs one page. Requests only change the state.
+ *
+ * Threads: any that may block.
+ */
+#ifndef GODWIT_STORE_MOVE_H
+#define GODWIT_STORE_MOVE_H
+
+#include "meta/read/meta_away.h"
+#include "store/documents/move_state.h"
+
+struct store;
+
+/* Gets the state of a bucket's move. Returns ERR_NO_BUCKET, or ERR_NOT_FOUND if
+ * it has none. */
+int move_get(struct store *store, const char *bucket, struct move_state *out,
+             struct err *err);
+/* Counts the bytes of @bucket that are still in the old store. */
+int move_away(struct store *store, const char *bucket,
+              struct meta_away_count *out, struct err *err);
+
+/* Asks a remote for the document @setting of @bucket, or for its buckets if
+ * that is NULL, and appends the answer as /-/moves/source gives it. Returns
+ * ERR_NOT_FOUND if there is no such remote, and ERR_PRECONDITION if it refuses
+ * or does not answer. */
+int move_ask_remote(struct store *store, const char *remote, const char *bucket,
+                    const char *setting, struct buf *json, struct err *err);
+
+enum move_verb {
+    MOVE_DO_START,
+    MOVE_DO_SWITCH,
+    MOVE_DO_PROVE,
+    MOVE_DO_END,
+    MOVE_VERBS
+};
+extern const char *const move_verbs[MOVE_VERBS]; /* their names */
+
+struct move_request {
+    enum move_verb verb;
+    const char *bucket, *remote;
+    bool force; /* SWITCH, END: even if versions have failed */
+    bool bytes; /* PROVE: read all bytes */
+    const struct command_actor *actor;
+};
+/* Records a request, which the jobs then carry out. Starting a running move
+ * makes its next pass begin now. Returns ERR_NO_BUCKET; ERR_NOT_FOUND if the
+ * bucket has no move; ERR_PRECONDITION if it is not ready or is from another
+ * remote; or, for a start, an error of move_ask_remote. */
+int move_request(struct store *store, const struct move_request *r,
+                 struct err *err);
+
+/* Appends the last proof of @bucket as a JSON Web Signature by the audit log's
+ * key. Returns ERR_PRECONDITION if it has no finished proof, and
+ * ERR_UNAVAILABLE if this server has no root key. */
+int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
+                      struct err *err);
+
+#endif

@@ -1,0 +1,51 @@
+/* move_facts.h: the metadata, tags and locks of a version, in a form that is
+ * the same whether they come from another store's headers or the catalogue.
+ *
+ * Pure functions. Threads: any; facts belong to their caller.
+ */
+#ifndef GODWIT_STORE_MOVE_FACTS_H
+#define GODWIT_STORE_MOVE_FACTS_H
+
+#include "meta/meta.h"
+
+/* Zero it, add the headers, and finish it. */
+struct move_facts {
+    struct move_header {
+        char *name, *value;
+    } * headers; /* those that S3 stores with an object, ordered by name */
+    size_t header_count;
+    struct buf tags; /* as the catalogue stores them, ordered by key */
+    enum meta_lock_mode lock;
+    uint64_t retain_ms;
+    bool hold;
+    bool encrypted;   /* by the store's own keys */
+    bool etag_is_odd; /* the encryption makes the ETag differ from the MD5 */
+    char *checksum_name, *checksum; /* of all bytes, or NULL */
+};
+
+/* Takes a response header, whose name may be in any case, or x-amz-tagging. It
+ * ignores those that are not about the object. */
+void move_facts_add(struct move_facts *f, const char *name, const char *value);
+/* Orders the headers and tags. Returns ERR_BAD_INPUT if this store cannot keep
+ * the facts. */
+int move_facts_finish(struct move_facts *f, struct err *err);
+/* Fills the zeroed @out from a version of this store. */
+int move_facts_of(const struct meta_object *o, struct move_facts *out,
+                  struct err *err);
+void move_facts_free(struct move_facts *f); /* and zeroes it */
+
+/* Appends the attrs of the version (s3_attrs.h), without encryption. */
+void move_facts_attrs(const struct move_facts *f, struct buf *out);
+
+enum move_difference {
+    MOVE_OTHER_HEADERS = 1,
+    MOVE_OTHER_TAGS = 2,
+    MOVE_OTHER_HOLD = 4,
+    MOVE_WEAKER_LOCK = 8, /* the retention here ends earlier, or is milder */
+    MOVE_STRICTER_LOCK = 16,
+};
+/* Returns a set of enum move_difference. */
+unsigned move_facts_differ(const struct move_facts *there,
+                           const struct move_facts *here);
+
+#endif

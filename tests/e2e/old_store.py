@@ -1,0 +1,168 @@
+"""A small S3 store in memory to move in from, which misbehaves as it is told.
+
+It has the one bucket "photos", checks no signature, and answers only what a move asks.
+Like MinIO, it has UUIDs as version ids and times in milliseconds.
+"""
+import hashlib
+import threading
+import time
+import uuid
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from email.utils import formatdate
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl, quote, unquote, urlsplit
+from xml.sax.saxutils import escape
+
+
+@dataclass
+class Version:
+    key: str
+    id: str
+    ms: int
+    body: bytes | None  # None for a delete marker
+    etag: str = ""
+    headers: dict = field(default_factory=dict)
+    tags: dict = field(default_factory=dict)
+    listed: bool = True
+
+
+class OldStore:
+    """versions: by key, the oldest first
+    asked: (method, key, query) of each request
+    before: called with the same before each answer; it may wait, or return a status
+    ahead_ms: by how much its clock is wrong
+    page: the most entries in a listing
+    like: "minio" lists tags if asked, "moto" lists delete markers last, and "garage"
+          cannot list versions
+    """
+
+    credentials = "old-key", "old-secret"
+
+    def __init__(self, versioned=True, like="minio"):
+        self.versioned, self.like = versioned, like
+        self.versions, self.asked = {}, []
+        self.before = lambda method, key, query: None
+        self.ahead_ms, self.last_ms, self.page = -86_400_000, 0, 1000
+        self.lock = threading.RLock()
+        self.http = Listener(("127.0.0.1", 0), Handler)
+        self.http.store = self
+        self.endpoint = f"http://127.0.0.1:{self.http.server_port}"
+        threading.Thread(target=self.http.serve_forever, args=(0.05,), daemon=True).start()
+
+    def close(self):
+        self.http.shutdown()
+        self.http.server_close()
+
+    def put(self, key, body, **more):
+        with self.lock:
+            self.last_ms = max(self.last_ms + 1, int(time.time() * 1000) + self.ahead_ms)
+            v = Version(key, str(uuid.uuid4()) if self.versioned else "null", self.last_ms,
+                        body, hashlib.md5(body or b"").hexdigest(), **more)
+            self.versions[key] = (self.versions.get(key, []) if self.versioned else []) + [v]
+            return v
+
+    def remove(self, v):
+        with self.lock:
+            self.versions[v.key].remove(v)
+
+    def entry(self, v, query):
+        kind = "Version" if v.body is not None else "DeleteMarker"
+        kind = "Contents" if "list-type" in query else kind
+        when = datetime.fromtimestamp(v.ms // 1000, timezone.utc).strftime("%Y-%m-%dT%H:%M:%S")
+        text = (f"<Key>{quote(v.key)}</Key><VersionId>{escape(v.id)}</VersionId>"
+                f"<IsLatest>{str(v is self.versions[v.key][-1]).lower()}</IsLatest>"
+                f"<LastModified>{when}.{v.ms % 1000:03}Z</LastModified>")
+        if v.body is not None:
+            text += f'<ETag>"{v.etag}"</ETag><Size>{len(v.body)}</Size>'
+        if v.body is not None and self.like == "minio" and "metadata" in query:
+            names = {"content-type": "binary/octet-stream", **v.headers}
+            text += "<UserMetadata>" + "".join(
+                f"<{n}>{escape(t)}</{n}>" for n, t in names.items() if n != "expires")
+            text += "</UserMetadata><UserTags>" + "&amp;".join(
+                f"{k}={t}" for k, t in v.tags.items()) + "</UserTags>"
+        return f"<{kind}>{text}</{kind}>"
+
+    def listing(self, query):
+        after = query.get("key-marker", query.get("start-after", ""))
+        rows = [v for key in sorted(self.versions) for v in reversed(self.versions[key])
+                if v.listed and key >= after and key.startswith(query.get("prefix", ""))]
+        if "version-id-marker" in query:
+            rows = rows[[v.id for v in rows].index(query["version-id-marker"]) + 1:]
+        else:
+            rows = [v for v in rows if v.key != after]
+        page, more = rows[:self.page], len(rows) > self.page
+        text = f"<EncodingType>url</EncodingType><IsTruncated>{str(more).lower()}</IsTruncated>"
+        if more:
+            text += (f"<NextKeyMarker>{quote(page[-1].key)}</NextKeyMarker>"
+                     f"<NextVersionIdMarker>{page[-1].id}</NextVersionIdMarker>")
+        if self.like == "moto":
+            page.sort(key=lambda v: v.body is None)
+        root = "ListBucketResult" if "list-type" in query else "ListVersionsResult"
+        return f"<{root}>{text}{''.join(self.entry(v, query) for v in page)}</{root}>"
+
+    def of_bucket(self, query):
+        if "versioning" in query:
+            status = "<Status>Enabled</Status>" if self.versioned else ""
+            return 200, {}, f"<VersioningConfiguration>{status}</VersioningConfiguration>"
+        if "versions" in query and self.like == "garage":
+            return 501, {}, ""
+        if "versions" in query or "list-type" in query:
+            return 200, {}, self.listing(query)
+        return 404 if query else 200, {}, ""
+
+    def of_object(self, key, query, headers):
+        found = [v for v in self.versions.get(key, []) if v.id == query.get("versionId", v.id)]
+        if not found or found[-1].body is None:
+            return 405 if found else 404, {}, ""
+        v = found[-1]
+        if "tagging" in query:
+            return 200, {}, "<Tagging><TagSet>" + "".join(
+                f"<Tag><Key>{k}</Key><Value>{t}</Value></Tag>"
+                for k, t in v.tags.items()) + "</TagSet></Tagging>"
+        about = {"ETag": f'"{v.etag}"', "Last-Modified": formatdate(v.ms // 1000, usegmt=True),
+                 **v.headers}
+        if self.like == "minio":
+            about["x-amz-tagging-count"] = len(v.tags)
+        if "Range" not in headers:
+            return 200, about, v.body
+        first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))
+        about["Content-Range"] = f"bytes {first}-{last}/{len(v.body)}"
+        return 206, about, v.body[first:last + 1]
+
+    def answer(self, method, target, headers):
+        url = urlsplit(target)
+        bucket, _, key = unquote(url.path[1:]).partition("/")
+        query = dict(parse_qsl(url.query, keep_blank_values=True))
+        self.asked.append((method, key, query))
+        if status := self.before(method, key, query):
+            return status, {}, ""
+        with self.lock:
+            if not bucket:
+                return 200, {}, ("<ListAllMyBucketsResult><Buckets><Bucket><Name>photos</Name>"
+                                 "</Bucket></Buckets></ListAllMyBucketsResult>")
+            return self.of_object(key, query, headers) if key else self.of_bucket(query)
+
+
+class Listener(ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def handle_error(self, request, client_address):
+        """Servers are killed while they ask."""
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self):
+        status, headers, body = self.server.store.answer(self.command, self.path, self.headers)
+        body = body.encode() if isinstance(body, str) else body
+        self.send_response_only(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
+            self.send_header(name, str(value))
+        self.end_headers()
+        if self.command == "GET":
+            self.wfile.write(body)
+
+    do_HEAD = do_GET
