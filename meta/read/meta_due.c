@@ -18,9 +18,10 @@ int meta_due_changes(struct meta *one, const char *bucket, size_t count,
     uint64_t id;
     int rc = meta_read_begin(one, &db, err);
 
-    if (rc == 0) {
-        rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc != 0) {
+        return rc;
     }
+    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         s = meta_db_stmt(db, STMT_CHANGED_NEXT);
         bind_u64(s, 1, id);

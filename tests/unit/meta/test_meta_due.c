@@ -148,11 +148,28 @@ static void keys_come_by_their_time(void **state)
     temp_dir_free(dir);
 }
 
+/* A call that got no connection must not give one back. */
+static void a_closing_catalogue_refuses_to_list_changes(void **state)
+{
+    char *dir = temp_dir_new();
+    struct meta *m = open_bucket(dir);
+    uint64_t number = 0;
+    int rc = meta_due_changes(m, "b", 1, &number, NULL);
+
+    (void)state;
+    meta_leave(m);
+    assert_int_equal(meta_due_changes(m, "b", 1, &number, NULL), ERR_CLOSED);
+    assert_int_equal(rc, 0);
+    meta_close(m);
+    temp_dir_free(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_changed_key_comes_once_with_all_its_versions),
         cmocka_unit_test(keys_come_by_their_time),
+        cmocka_unit_test(a_closing_catalogue_refuses_to_list_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
