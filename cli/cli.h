@@ -77,6 +77,7 @@ extern const struct cli_command cli_audit;
 extern const struct cli_command cli_policy;
 extern const struct cli_command cli_catalogue;
 extern const struct cli_command cli_bucket;
+extern const struct cli_command cli_class;
 extern const struct cli_command cli_clock;
 extern const struct cli_command cli_cluster;
 extern const struct cli_command cli_job;

@@ -52,7 +52,7 @@ static const struct cli_command *const commands[] = {
     &cli_job,           &cli_identity, &cli_seal,     &cli_open_command,
     &verify_command,    &cli_bench,    &cli_simulate, &cli_policy,
     &cli_remote,        &cli_link,     &cli_move,     &cli_provider,
-    &cli_usage_command, &cli_limit,
+    &cli_usage_command, &cli_limit,    &cli_class,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])

@@ -793,6 +793,82 @@ paths:
                   document: {type: string, description: "As S3 gives it; empty if there is none"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/classes:
+    get:
+      operationId: AdminClasses
+      tags: [buckets]
+      summary: List the storage classes
+      responses:
+        "200":
+          description: "docs/CLASSES.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [classes]
+                properties:
+                  classes:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, state, trouble]
+                      properties:
+                        state: {enum: [open, emptying, empty]}
+                        trouble: {type: string, description: "Why moves are failing, or empty"}
+                      oneOf:
+                        - required: [ec, drives]
+                        - required: [remote, bucket, prefix, piece_bytes, keep_ms, read_max, check_ms, checked_ms, runs, bytes, to_delete, missing]
+    post:
+      operationId: AdminClassPut
+      tags: [buckets]
+      summary: Add a class, or reopen it and change its settings
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: ec, in: query, schema: {type: string}, description: "An erasure code, K+M or K+L+G"}
+        - {name: drives, in: query, schema: {type: string}, description: "Zones, separated by commas"}
+        - {name: remote, in: query, schema: {type: string}, description: "Instead of ec and drives"}
+        - {name: bucket, in: query, schema: {type: string}, description: "The remote's bucket"}
+        - {name: keep, in: query, schema: {type: string}, description: "How long unused data stays at the remote; default 7d"}
+        - {name: read-max, in: query, schema: {type: string}, description: "The size that each server may read in a day; default 0, no limit"}
+        - {name: check-every, in: query, schema: {type: string}, description: "Time between comparisons with the remote; default 7d"}
+        - {name: piece-bytes, in: query, schema: {type: string}, description: "A power of two from 1MiB to 4GiB; default 128MiB"}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminClassRemove
+      tags: [buckets]
+      summary: Remove an empty class
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/classes/empty:
+    post:
+      operationId: AdminClassEmpty
+      tags: [buckets]
+      summary: Close a class and move its objects out in the background
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: keep, in: query, schema: {type: string}, description: "How long unused data stays at the remote; default 7d"}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+  /-/classes/check:
+    post:
+      operationId: AdminClassCheck
+      tags: [buckets]
+      summary: Compare a class's remote with the catalogue and delete its unknown data; checked_ms is 0 until that has ended
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
   /-/usage:
     get:
       operationId: AdminUsage

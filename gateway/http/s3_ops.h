@@ -81,6 +81,14 @@
     X(AdminMoveProof, NONE, admin_move_proof) \
     X(AdminMoveSource, NONE, admin_move_source)
 
+/* Storage classes: admin_classes.c. */
+#define ADMIN_CLASS_OPS(X)                      \
+    X(AdminClasses, NONE, admin_classes)        \
+    X(AdminClassPut, NONE, admin_class_put)     \
+    X(AdminClassEmpty, NONE, admin_class_empty) \
+    X(AdminClassCheck, NONE, admin_class_check) \
+    X(AdminClassRemove, NONE, admin_class_remove)
+
 /* Usage and limits: admin_usage.c. */
 #define ADMIN_USAGE_OPS(X)           \
     X(AdminUsage, NONE, admin_usage) \
@@ -260,6 +268,7 @@
     ADMIN_ERASE_OPS(X)                                      \
     ADMIN_EVENT_OPS(X)                                      \
     ADMIN_LINK_OPS(X)                                       \
+    ADMIN_CLASS_OPS(X)                                      \
     ADMIN_USAGE_OPS(X)                                      \
     ADMIN_MOVE_OPS(X)                                       \
     ADMIN_PROVIDER_OPS(X)                                   \

@@ -14,6 +14,7 @@
 #include "meta/command/command.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
+#include "store/objects/storage_class.h"
 
 /* Room that kept_headers_from leaves for the checksum and what sse_attrs
  * says, which are added later. */
@@ -91,7 +92,8 @@ static bool judge_header(struct request *r, const char *name, const char *value)
             return false;
         }
     }
-    if (text_ieq(name, CLASS) && !s3_attrs_is_class(value)) {
+    if (text_ieq(name, CLASS) && !s3_attrs_is_class(value) &&
+        !class_is_open(r->store, value, true)) {
         reply_error(r, S3_InvalidStorageClass, NULL);
         return false;
     }

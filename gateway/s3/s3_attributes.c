@@ -1,10 +1,9 @@
-/* GetObjectAttributes: what is known of an object, without its bytes; and
- * RestoreObject, which no object needs.
+/* GetObjectAttributes: what is known of an object, without its bytes.
  *
  * Parts are shown, as S3 does, only of objects whose checksum is composed of
  * those of the parts.
  *
- * Source: AWS S3 API Reference, GetObjectAttributes, RestoreObject.
+ * Source: AWS S3 API Reference, GetObjectAttributes.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -232,18 +231,4 @@ void s3_get_object_attributes(struct request *r)
     }
     mem_wipe(key, sizeof key);
     meta_object_free(&object);
-}
-
-void s3_restore_object(struct request *r)
-{
-    struct meta_object object = {0};
-    uint64_t which;
-
-    if (s3_version_param(r, &which) &&
-        s3_version_get(r, which, false, &object)) {
-        reply_error(r, S3_InvalidObjectState,
-                    "Restore is not allowed for the object's current storage "
-                    "class");
-        meta_object_free(&object);
-    }
 }

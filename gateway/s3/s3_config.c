@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_link.h"
 #include "meta/command/event.h"
 #include "store/documents/config_judge.h"
@@ -32,8 +33,8 @@
 #include "store/jobs/lifecycle.h"
 #include "store/store.h"
 
-/* Which objects go to another storage class: here, none. Some tools wait until
- * they are told what AWS says when nothing was asked for. */
+/* Says which objects go to another storage class (CLASS_BYTES_MIN). Some tools
+ * wait until they are told this. */
 #define SMALLEST "x-amz-transition-default-minimum-object-size"
 #define SMALLEST_ALL "all_storage_classes_128K"
 
@@ -204,6 +205,8 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
     switch (c->kind) {
         case META_CONFIG_LOGGING:
             return logging_target_exists(r, value);
+        case META_CONFIG_LIFECYCLE:
+            return s3_class_rules_fit(r, value);
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:

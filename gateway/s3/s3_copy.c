@@ -33,6 +33,7 @@
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
+#include "store/objects/class_plan.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
 
@@ -254,6 +255,16 @@ static bool is_zoned(const struct object_copy *c)
             policy_is_zoned(r->store, r->bucket));
 }
 
+/* A copy does not inherit its source's storage class, so it cannot share bytes
+ * that are stored in one, or at a remote. */
+static bool is_elsewhere(const struct source *s)
+{
+    struct class_marks marks;
+
+    class_marks_read(s->object.attrs, s->object.attrs_len, &marks);
+    return s->away || marks.placed[0] != '\0';
+}
+
 /* Tags that the copy keeps are for who may read and set them. False: a reply
  * was made. */
 static bool judge_tags(const struct object_copy *c)
@@ -283,7 +294,7 @@ static bool plan(struct object_copy *c)
         to = from;
     }
     c->anew = !may_share(&from, &to) || wants_other_checksum(c);
-    c->apart = !c->anew && (c->source.away || is_zoned(c) ||
+    c->apart = !c->anew && (is_elsewhere(&c->source) || is_zoned(c) ||
                             !meta_together(r->store->meta, c->source.bucket,
                                            c->source.key, r->bucket, r->key));
     c->anew = c->anew || c->apart;

@@ -18,6 +18,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/kept_headers.h"
+#include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_link.h"
@@ -138,6 +139,7 @@ static void reply_object_headers(struct request *r, const struct get *g,
     }
     s3_more_reply(r, &g->object);
     s3_link_reply(r, &g->object);
+    s3_class_reply(r, &g->object);
     if (request_param(r, "versionId") == NULL) { /* of the current one only */
         s3_expiry_reply(r, g->object.size_bytes, g->object.modified_ms,
                         g->object.tags, g->object.tags_len);
@@ -294,6 +296,8 @@ void s3_get_reply_err(struct request *r, int rc, const struct err *err)
 {
     if (rc == ERR_LOCKED) {
         reply_error(r, S3_InvalidObjectState, "%s", err->text);
+    } else if (rc == ERR_LIMIT) {
+        reply_error(r, S3_SlowDown, "%s", err->text);
     } else {
         reply_err(r, rc, err);
     }

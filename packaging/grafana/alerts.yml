@@ -137,6 +137,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} changes are refused by another store (godwit link ls)"
+      - alert: GodwitRemoteLostData
+        expr: max(godwit_away_missing) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "a remote has lost {{ $value }} objects or parts (godwit class ls)"
       - alert: GodwitLimitNear
         expr: max(godwit_limit_warnings) > 0
         for: 5m

@@ -211,8 +211,8 @@ void s3_attrs_copy_own(const void *attrs, size_t len, struct buf *out)
 
 /* ---- the storage class ---- */
 
-/* Those whose objects can be read at any time: all are stored alike, and
- * nothing that one promises is missing. */
+/* A put may name these even if they are not defined: their objects can be read
+ * at any time, so the bucket's own drives keep all that they promise. */
 static const char *const classes[] = {
     "STANDARD",   "REDUCED_REDUNDANCY",  "STANDARD_IA",
     "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"};

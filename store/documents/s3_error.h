@@ -178,6 +178,7 @@
     X(RequestTimeout, 400,                                                     \
       "Your socket connection to the server was not read from or written to "  \
       "within the timeout period.")                                            \
+    X(RestoreAlreadyInProgress, 409, "Object restore is already in progress.") \
     X(ServerSideEncryptionConfigurationNotFoundError, 404,                     \
       "The server side encryption configuration was not found.")               \
     X(ServiceUnavailable, 503, "Service is unable to handle request.")         \

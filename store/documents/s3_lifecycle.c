@@ -254,7 +254,7 @@ static bool fits(const struct s3_lifecycle_rule *r,
            s3_tags_include(o->tags, &r->tags);
 }
 
-static uint64_t days_after(uint64_t time_ms, uint32_t days)
+uint64_t s3_lifecycle_days_after(uint64_t time_ms, uint32_t days)
 {
     uint64_t day = time_ms / DAY_MS + days + 1;
 
@@ -286,7 +286,8 @@ uint64_t s3_lifecycle_current(const struct s3_lifecycle *l,
             continue;
         }
         choose(&due,
-               r->has_date ? r->date_ms : days_after(o->modified_ms, r->days),
+               r->has_date ? r->date_ms
+                           : s3_lifecycle_days_after(o->modified_ms, r->days),
                r, rule);
     }
     return due;
@@ -303,7 +304,8 @@ uint64_t s3_lifecycle_noncurrent(const struct s3_lifecycle *l,
         const struct s3_lifecycle_rule *r = &l->rules[i];
         if (r->noncurrent_days > 0 && newer >= r->newer_noncurrent &&
             fits(r, o)) {
-            choose(&due, days_after(since_ms, r->noncurrent_days), r, rule);
+            choose(&due, s3_lifecycle_days_after(since_ms, r->noncurrent_days),
+                   r, rule);
         }
     }
     return due;
@@ -327,7 +329,8 @@ uint64_t s3_lifecycle_marker(const struct s3_lifecycle *l, const char *key,
         } else if (r->has_date) {
             choose(&due, r->date_ms, r, rule);
         } else if (r->days > 0) {
-            choose(&due, days_after(modified_ms, r->days), r, rule);
+            choose(&due, s3_lifecycle_days_after(modified_ms, r->days), r,
+                   rule);
         }
     }
     return due;
@@ -342,8 +345,58 @@ uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
     for (size_t i = 0; i < l->count; i++) {
         const struct s3_lifecycle_rule *r = &l->rules[i];
         if (r->abort_days > 0 && key_fits(r, key)) {
-            choose(&due, days_after(begun_ms, r->abort_days), r, rule);
+            choose(&due, s3_lifecycle_days_after(begun_ms, r->abort_days), r,
+                   rule);
         }
     }
     return due;
+}
+
+/* ---- transitions ---- */
+
+static uint64_t transition_due(const struct s3_transition *t, uint64_t from_ms)
+{
+    if (t->has_date) {
+        return t->date_ms;
+    }
+    return t->days > 0 ? s3_lifecycle_days_after(from_ms, t->days) : 0;
+}
+
+void s3_lifecycle_transitions(
+    const struct s3_lifecycle *l, const struct s3_lifecycle_object *o,
+    bool noncurrent, uint64_t since_ms, size_t newer,
+    void (*fn)(void *arg, const char *class, uint64_t due_ms), void *arg)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const struct s3_lifecycle_rule *r = &l->rules[i];
+        for (size_t j = 0; j < r->transition_count && fits(r, o); j++) {
+            const struct s3_transition *t = &r->transitions[j];
+            if (t->noncurrent == noncurrent && newer >= t->newer) {
+                fn(arg, t->class,
+                   transition_due(t, noncurrent ? since_ms : o->modified_ms));
+            }
+        }
+    }
+}
+
+bool s3_lifecycle_is_class_name(const char *name)
+{
+    size_t len = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-");
+
+    return len > 0 && len <= S3_LIFECYCLE_CLASS_MAX && name[len] == '\0' &&
+           strcmp(name, "STANDARD") != 0;
+}
+
+bool s3_lifecycle_is_aws_class(const char *name)
+{
+    static const char *const names[] = {"STANDARD_IA",         "ONEZONE_IA",
+                                        "INTELLIGENT_TIERING", "GLACIER",
+                                        "DEEP_ARCHIVE",        "GLACIER_IR"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

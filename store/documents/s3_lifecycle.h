@@ -1,4 +1,4 @@
-/* s3_lifecycle.h: computes when lifecycle rules make objects expire.
+/* s3_lifecycle.h: computes when lifecycle rules expire or move objects.
  *
  * The rules come from the bucket's <LifecycleConfiguration>. Given the rules
  * and an object or upload, these pure functions return when it is due and by
@@ -27,16 +27,17 @@ struct err;
 
 #define S3_LIFECYCLE_RULES_MAX 1000
 #define S3_LIFECYCLE_ID_MAX 255
+#define S3_LIFECYCLE_CLASS_MAX 63
 #define S3_LIFECYCLE_NEVER UINT64_MAX
 
-/* A transition to another storage class. It is stored and returned, but has no
- * effect, because there is only one class. */
+/* A transition to another storage class. It has an effect only if that
+ * class is defined (store/objects/storage_class.h). */
 struct s3_transition {
     bool noncurrent;
     uint32_t days, newer; /* @newer is NewerNoncurrentVersions */
     uint64_t date_ms;
     bool has_date;
-    const char *class; /* static */
+    char class[S3_LIFECYCLE_CLASS_MAX + 1];
 };
 
 struct s3_lifecycle_rule {
@@ -100,6 +101,20 @@ uint64_t s3_lifecycle_marker(const struct s3_lifecycle *l, const char *key,
 uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
                              uint64_t begun_ms,
                              const struct s3_lifecycle_rule **rule);
+
+/* Calls @fn with the class and the due time of each transition that applies to
+ * a version. @since_ms and @newer are those of a @noncurrent one. */
+void s3_lifecycle_transitions(
+    const struct s3_lifecycle *l, const struct s3_lifecycle_object *o,
+    bool noncurrent, uint64_t since_ms, size_t newer,
+    void (*fn)(void *arg, const char *class, uint64_t due_ms), void *arg);
+/* Returns the first midnight that is more than @days after @time_ms. */
+uint64_t s3_lifecycle_days_after(uint64_t time_ms, uint32_t days);
+
+/* Returns true if a storage class can be called @name. */
+bool s3_lifecycle_is_class_name(const char *name);
+/* Returns true if AWS has transitions to a class called @name. */
+bool s3_lifecycle_is_aws_class(const char *name);
 
 /* Returns true if any rule makes versions expire. */
 bool s3_lifecycle_ends(const struct s3_lifecycle *l);

@@ -259,25 +259,18 @@ static enum s3_error take_abort(const struct s3_node *n,
                      &r->abort_days, err);
 }
 
-/* The name of a storage class as it stays; NULL: there is none of that name. */
-static const char *class_of(const struct s3_node *n)
+/* Returns false if no storage class can have this name. */
+static bool take_class(const struct s3_node *n, struct s3_transition *t)
 {
-    static const char *const names[] = {"STANDARD_IA",         "ONEZONE_IA",
-                                        "INTELLIGENT_TIERING", "GLACIER",
-                                        "DEEP_ARCHIVE",        "GLACIER_IR"};
-    const char *found = NULL;
     char *word = NULL;
+    bool good =
+        s3_node_word(n, &word, NULL) == 0 && s3_lifecycle_is_class_name(word);
 
-    if (s3_node_word(n, &word, NULL) != 0) {
-        return NULL;
-    }
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(word, names[i]) == 0) {
-            found = names[i];
-        }
+    if (good) {
+        memcpy(t->class, word, strlen(word) + 1);
     }
     free(word);
-    return found;
+    return good;
 }
 
 /* Days of a transition may be 0: at once. */
@@ -297,7 +290,7 @@ static enum s3_error take_transition(const struct s3_node *n,
     if (s3_node_check(n, t->noncurrent ? of_noncurrent : of_current, err) !=
             0 ||
         (date != NULL) == (days != NULL) ||
-        (t->class = class_of(s3_node_child(n, "StorageClass"))) == NULL) {
+        !take_class(s3_node_child(n, "StorageClass"), t)) {
         return s3_config_malformed(err);
     }
     if (date != NULL) {

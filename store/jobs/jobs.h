@@ -23,6 +23,8 @@ struct jobs;
     X(recode)     \
     X(bundles)    \
     X(lifecycle)  \
+    X(transition) \
+    X(away)       \
     X(eraser)     \
     X(events)     \
     X(links)      \

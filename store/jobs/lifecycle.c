@@ -18,6 +18,7 @@
 #include "store/jobs/lifecycle_walk.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
+#include "store/objects/storage_class.h"
 #include "store/store.h"
 
 #define BUCKETS_PAGE 1000
@@ -33,10 +34,12 @@ struct known {
 struct lifecycle {
     struct store *store;
     struct job *job;
-    pthread_mutex_t mutex; /* guards known and count */
+    pthread_mutex_t mutex; /* guards known, count and changes of job */
     struct known **known;  /* by name */
     size_t count;
-    bool failed;     /* some of the round; the thread's */
+    bool failed;            /* some of the round; the thread's */
+    struct classes classes; /* as the round began; the thread's */
+    atomic_bool moves;
     atomic_bool any; /* count is not 0: most stores have no rules at all */
     struct metric *looked, *expired, *aborted;
 };
@@ -77,6 +80,18 @@ void lifecycle_free(struct lifecycle *l)
     free(l->known);
     pthread_mutex_destroy(&l->mutex);
     free(l);
+}
+
+void lifecycle_wake(struct lifecycle *l)
+{
+    pthread_mutex_lock(&l->mutex);
+    job_wake(l->job);
+    pthread_mutex_unlock(&l->mutex);
+}
+
+bool lifecycle_take_moves(struct lifecycle *l)
+{
+    return atomic_exchange(&l->moves, false);
 }
 
 /* ---- what is known ---- */
@@ -296,6 +311,7 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
                                .bucket = bucket,
                                .rules = &rules,
                                .policy = policy,
+                               .classes = &l->classes,
                                .looked = l->looked,
                                .expired = l->expired,
                                .aborted = l->aborted,
@@ -313,6 +329,9 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
         s3_lifecycle_read(c->value, c->len, &rules, NULL);
     }
     rc = lifecycle_walk(&w, &err);
+    if (w.moves) {
+        atomic_store(&l->moves, true);
+    }
     if (rc == 0 && w.erases) {
         rc = eraser_ask_ended(l->store, bucket->name, &err);
     }
@@ -373,23 +392,33 @@ static uint64_t lifecycle_round(void *state)
     struct lifecycle *l = state;
     uint64_t interval = l->store->options->lifecycle_interval_ms;
 
-    l->failed = false;
-    walk_all(l);
+    l->failed = classes_read(l->store, false, &l->classes, NULL) != 0;
+    if (!l->failed) {
+        walk_all(l);
+    }
+    classes_free(&l->classes);
     return l->failed && interval > AGAIN_MS ? AGAIN_MS : interval;
+}
+
+static void set_job(struct lifecycle *l, struct job *job)
+{
+    pthread_mutex_lock(&l->mutex);
+    l->job = job;
+    pthread_mutex_unlock(&l->mutex);
 }
 
 static void *lifecycle_open(void *arg, struct job *job)
 {
     const struct store *store = arg;
 
-    store->lifecycle->job = job;
+    set_job(store->lifecycle, job);
     return store->lifecycle;
 }
 
 /* Its rules are asked for as long as there are requests. */
 static void lifecycle_close(void *state)
 {
-    (void)state;
+    set_job(state, NULL);
 }
 
 const struct job_kind lifecycle_job = {

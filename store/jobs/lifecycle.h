@@ -10,6 +10,7 @@
 #ifndef GODWIT_STORE_LIFECYCLE_H
 #define GODWIT_STORE_LIFECYCLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,6 +20,12 @@ struct s3_lifecycle_object;
 
 struct lifecycle *lifecycle_new(struct store *store);
 void lifecycle_free(struct lifecycle *l);
+
+/* Starts the job's next round at once, if the job is running. */
+void lifecycle_wake(struct lifecycle *l);
+/* Returns true if the job has found versions that are due for another storage
+ * class since the last call. */
+bool lifecycle_take_moves(struct lifecycle *l);
 
 /* Updates the cached rules after a change through this server. A @len of 0
  * removes them. */

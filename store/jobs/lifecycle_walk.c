@@ -13,6 +13,7 @@
 #include "meta/read/meta_due.h"
 #include "store/jobs/policy_walk.h"
 #include "store/jobs/version_end.h"
+#include "store/objects/class_plan.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -189,6 +190,24 @@ static int let_go(struct round *r, const struct policy_seen *seen,
                : rc;
 }
 
+/* Makes the key due when its version has to be moved. */
+static int see_class(struct round *r, const struct policy_seen *seen,
+                     struct err *err)
+{
+    struct class_plan plan;
+    uint64_t at_ms;
+    int rc = version_plan(&r->walk, r->w->bucket, r->w->rules, r->w->classes,
+                          seen, &plan, err);
+
+    if (rc == 0) {
+        at_ms =
+            plan.action != CLASS_STAY ? 1 : plan.again_ms; /* 0 is no time */
+        r->next_ms = at_ms < r->next_ms ? at_ms : r->next_ms;
+        r->w->moves = r->w->moves || plan.action != CLASS_STAY;
+    }
+    return rc;
+}
+
 static int see(void *arg, const struct policy_seen *seen, struct err *err)
 {
     struct round *r = arg;
@@ -204,6 +223,9 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     if (seen->entry->is_latest) {
         rc = end_key(r, err);
         begin_key(r, seen->entry->name);
+    }
+    if (rc == 0) {
+        rc = see_class(r, seen, err);
     }
     if (rc == 0) {
         rc = end_of(r, seen, &end, &first, err);
@@ -387,16 +409,21 @@ static uint64_t rules_of(const struct lifecycle_walk *w)
 {
     static const enum meta_config_kind kinds[] = {META_CONFIG_LIFECYCLE,
                                                   META_CONFIG_STORE_POLICY};
+    uint64_t classes = classes_digest(w->classes);
     uint8_t hash[DIGEST_MAX];
     struct buf b = {0};
 
-    if (!s3_lifecycle_ends(w->rules) && !store_policy_ends(w->policy)) {
+    if (!s3_lifecycle_ends(w->rules) && !store_policy_ends(w->policy) &&
+        classes == 0) {
         return META_DUE_NONE;
     }
     put_u8(&b, MEANING);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const struct meta_config *c = &w->bucket->config[kinds[i]];
         put_blob(&b, c->value, c->len);
+    }
+    if (classes != 0) {
+        put_u64(&b, classes);
     }
     digest_of(DIGEST_SHA256, b.data, b.len, hash);
     buf_free(&b);

@@ -5,6 +5,10 @@
  * so the next walk reads but what is due by then, or has changed. Only when the
  * rules are others than before all versions are gone through.
  *
+ * While the store has storage classes, every bucket is indexed in this way,
+ * because a put may name a class. A key that needs a move stays due until the
+ * transition job has moved it.
+ *
  * Threads: that of lifecycle.c.
  */
 #ifndef GODWIT_STORE_LIFECYCLE_WALK_H
@@ -13,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct classes;
 struct err;
 struct store;
 struct meta_bucket;
@@ -25,6 +30,7 @@ struct lifecycle_walk {
     const struct meta_bucket *bucket;
     const struct s3_lifecycle *rules;  /* may be empty */
     const struct store_policy *policy; /* NULL: none */
+    const struct classes *classes;     /* NULL: none */
     uint64_t now_ms; /* the cluster's time, for uploads; versions go by that of
                         their partition */
     bool (*stopping)(void *arg); /* asked before each page and proposal */
@@ -35,6 +41,7 @@ struct lifecycle_walk {
     struct metric *looked, *expired; /* versions */
     struct metric *aborted;          /* uploads */
     bool erases; /* out: the policy has ended what is to leave a receipt */
+    bool moves;  /* out: a version is due for the transition job */
 };
 
 /* ERR_BUSY: it was asked to stop. What the catalogue gives; the rest of the

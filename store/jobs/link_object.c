@@ -114,12 +114,19 @@ static void say(struct said *s, const char *name, const char *value)
     }
 }
 
+/* The remote would refuse a storage class that only this store has. */
+static bool is_own_class(const char *name, const char *value)
+{
+    return strcmp(name, "x-amz-storage-class") == 0 &&
+           !s3_attrs_is_class(value);
+}
+
 static bool say_attr(void *arg, const char *name, const char *value)
 {
     struct said *s = arg;
 
     if (!text_starts(name, S3_ATTRS_HIDDEN) && strcmp(name, LINK_SOURCE) != 0 &&
-        !text_starts(name, "x-amz-checksum-") &&
+        !is_own_class(name, value) && !text_starts(name, "x-amz-checksum-") &&
         !text_starts(name, "x-amz-server-side-encryption") &&
         s->text_count + 2 <= HEADERS_MAX) {
         char **two = &s->texts[s->text_count];

@@ -25,6 +25,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
+#include "store/objects/class_plan.h"
 #include "store/objects/store_put.h"
 #include "store/store.h"
 
@@ -370,10 +371,17 @@ static int recode_version(struct recode *r, const char *bucket,
 {
     struct meta *m = r->store->meta;
     struct meta_object o = {0};
+    struct class_marks marks;
     int rc = meta_version_get(m, bucket, e->name, e->version, true, &o, err);
 
     if (rc != 0) {
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+    }
+    /* A storage class overrides the bucket's code, but not its zones. */
+    class_marks_read(o.attrs, o.attrs_len, &marks);
+    if (marks.placed[0] != '\0' && rule->realm == 0) {
+        meta_object_free(&o);
+        return 0;
     }
     rc = judge_run(r, o.body, 0, o.manifest, o.manifest_len, rule, err);
     if (rc == 0) {

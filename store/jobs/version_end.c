@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "meta/meta.h"
 #include "store/jobs/policy_walk.h"
+#include "store/objects/class_plan.h"
 #include "store/store.h"
 
 #define NEVER S3_LIFECYCLE_NEVER
@@ -103,4 +104,52 @@ int version_end(struct store *store, const char *bucket,
     }
     *out = end;
     return 0;
+}
+
+static uint64_t kept_ms(const struct store_verdict *v)
+{
+    return v->kept == STORE_KEPT_HOLD        ? NEVER
+           : v->kept == STORE_KEPT_RETENTION ? v->until_ms
+                                             : 0;
+}
+
+int version_plan(const struct policy_walk *walk,
+                 const struct meta_bucket *bucket,
+                 const struct s3_lifecycle *rules,
+                 const struct classes *classes, const struct policy_seen *seen,
+                 struct class_plan *out, struct err *err)
+{
+    const struct meta_list_entry *e = seen->entry;
+    struct s3_tags tags = {0};
+    struct class_facts f = {
+        .object = {e->name, e->size_bytes, e->modified_ms, &tags},
+        .is_latest = e->is_latest,
+        .since_ms = seen->version->since_ms,
+        .newer = seen->version->newer,
+        .resident = walk->policy != NULL && walk->policy->realm != 0,
+        .kept_ms = kept_ms(&seen->verdict)};
+    struct store_verdict locked;
+    int rc = 0;
+
+    *out = (struct class_plan){.action = CLASS_STAY, .again_ms = NEVER};
+    if (e->is_marker || classes == NULL || classes->count == 0) {
+        return 0;
+    }
+    class_marks_read(e->attrs, e->attrs_len, &f.marks);
+    if (e->size_bytes >= CLASS_BYTES_MIN && s3_lifecycle_needs_tags(rules)) {
+        rc = read_tags(walk->store, walk->bucket, e, &tags, err);
+    }
+    if (rc == 0) {
+        class_plan(classes, rules, &f, walk->now_ms, out);
+    }
+    if (rc == 0 && out->to != NULL && class_is_remote(out->to) &&
+        bucket->config[META_CONFIG_OBJECT_LOCK].len > 0) {
+        rc = policy_see_lock(walk, seen, &locked, err);
+        if (rc == 0) {
+            f.kept_ms = kept_ms(&locked);
+            class_plan(classes, rules, &f, walk->now_ms, out);
+        }
+    }
+    s3_tags_free(&tags);
+    return rc;
 }

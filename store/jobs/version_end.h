@@ -1,4 +1,4 @@
-/* version_end.h: computes when a version expires.
+/* version_end.h: computes when a version expires, and where it belongs.
  *
  * A lifecycle rule or the bucket's policy can expire it, but never during a
  * hold or retention. In a versioned bucket, a lifecycle rule only adds a delete
@@ -14,9 +14,13 @@
 
 #include "store/documents/s3_lifecycle.h"
 
+struct class_plan;
+struct classes;
 struct err;
+struct meta_bucket;
 struct store;
 struct policy_seen;
+struct policy_walk;
 
 struct version_end {
     /* When the version expires by a lifecycle rule, and by the bucket's policy.
@@ -32,5 +36,14 @@ int version_end(struct store *store, const char *bucket,
                 const struct s3_lifecycle *rules, bool keeps,
                 const struct policy_seen *seen, struct version_end *out,
                 struct err *err);
+
+/* Decides the storage class of a version that @walk found in @bucket
+ * (store/objects/class_plan.h). @classes may be NULL. It reads the version's
+ * tags and its lock only if they matter. */
+int version_plan(const struct policy_walk *walk,
+                 const struct meta_bucket *bucket,
+                 const struct s3_lifecycle *rules,
+                 const struct classes *classes, const struct policy_seen *seen,
+                 struct class_plan *out, struct err *err);
 
 #endif

@@ -15,6 +15,7 @@
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/sse.h"
+#include "store/objects/storage_class.h"
 #include "store/store.h"
 
 /* The first request is small, so that the first byte comes soon. Later ones
@@ -130,6 +131,9 @@ static int fetch(struct fetch *f, struct err *err)
     metric_add(metric_counter("godwit_away_read_bytes_total", NULL,
                               "Bytes of objects read from remotes."),
                g->window.len);
+    if (g->a.sealed && g->reader != AWAY_FOR_STORE) {
+        away_spend(g->store, g->a.place, g->window.len);
+    }
     return rc == 0 ? 0 : meaning_of(rc, err);
 }
 
@@ -323,6 +327,24 @@ int away_get_open(struct store *store, const struct meta_away *a,
     return 0;
 }
 
+/* Returns true if a new read must be refused for the class's daily limit. */
+static bool is_over_limit(const struct away_get *g)
+{
+    struct classes all = {0};
+    const struct storage_class *c;
+    bool over;
+
+    if (g->client != NULL || !g->a.sealed || g->reader != AWAY_FOR_CLIENT ||
+        classes_read(g->store, true, &all, NULL) != 0) {
+        return false;
+    }
+    c = classes_find(&all, g->a.place);
+    over = c != NULL && c->read_max > 0 &&
+           away_spend(g->store, c->name, 0) >= c->read_max;
+    classes_free(&all);
+    return over;
+}
+
 int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
                   struct err *err)
 {
@@ -330,6 +352,12 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
     size_t n;
 
     *out = (struct object_bytes){0};
+    if (is_over_limit(g)) {
+        return err_set(err, ERR_LIMIT,
+                       "today's limit on reads from the storage class %s is "
+                       "reached",
+                       g->a.place);
+    }
     if (g->window_at == g->window.len && g->left > 0) {
         int rc = fill(g, &why);
         if (rc != 0) {

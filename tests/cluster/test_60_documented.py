@@ -575,6 +575,24 @@ def test_limits(machines):
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
 
 
+def test_classes(machines):
+    ran.add("classes")
+    m = machines()
+    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin")
+    ready(m, "--data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    keys = secrets(m, "D/credentials")
+    with open(os.path.join(m.folder, "secret"), "w") as f:
+        f.write(keys["aws_secret_access_key"])
+    m.sh("godwit mb vault && godwit remote add aws --url http://127.0.0.1:9000 "
+         f"--access-key {keys['aws_access_key_id']} --secret-file secret "
+         "--accept ids,times")
+    m.run("CLASSES.md", "godwit class add WIDE")
+    m.run("CLASSES.md", "godwit class add VAULT")
+    assert "aws/vault" in m.run("CLASSES.md", "godwit class ls")
+    m.run("CLASSES.md", "godwit class empty")
+
+
 def test_accounts(machines):
     ran.add("accounts")
     m = machines()

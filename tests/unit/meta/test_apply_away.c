@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "base/fs.h"
 #include "base/wire.h"
 #include "meta/command/command_away.h"
 #include "meta/format.h"
@@ -334,6 +335,52 @@ static void a_class_keeps_its_remote(void **state)
     base_close(&b);
 }
 
+static void the_commands_are_those_of_the_golden_file(void **state)
+{
+    static const char path[] = "tests/golden/commands-away-v8.bin";
+    const struct meta_away plain = {.id = {2},
+                                    .bytes = 100,
+                                    .place = "move/b",
+                                    .remote = "old",
+                                    .bucket = "b",
+                                    .key = "k",
+                                    .version = "v",
+                                    .etag = "e",
+                                    .offset = 20,
+                                    .object_bytes = 120,
+                                    .has_md5 = true,
+                                    .md5 = {3}};
+    struct buf all = {0}, golden = {0}, manifest = {0};
+    struct meta_away a = sealed(1);
+    uint8_t bytes[LOCAL];
+    struct command_place p = {.bucket = "b",
+                              .key = "k",
+                              .version = 5,
+                              .body = 6,
+                              .read_attrs = attrs,
+                              .attrs = attrs,
+                              .part = 7,
+                              .read_manifest = local(1, bytes)};
+
+    (void)state;
+    command_away_begin(&all, &a, 2);
+    command_away_change(&all, "VAULT", META_AWAY_MISS, a.id, 1);
+    a.copy = p.read_manifest;
+    p.manifest = with_key(a, &manifest);
+    command_version_place(&all, &p, 4);
+    command_class_put(&all, "VAULT", "far", "one", "two", 8);
+    command_away_encode(&plain, &all);
+    if (getenv("GOLDEN_WRITE") != NULL) {
+        assert_int_equal(fs_write(path, all.data, all.len, 0644, NULL), 0);
+    }
+    assert_int_equal(fs_read(path, 1 << 20, &golden, NULL), 0);
+    assert_int_equal(golden.len, all.len);
+    assert_memory_equal(golden.data, all.data, all.len);
+    buf_free(&all);
+    buf_free(&golden);
+    buf_free(&manifest);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +393,7 @@ int main(void)
         cmocka_unit_test(plain_bytes_are_counted_and_never_deleted),
         cmocka_unit_test(older_servers_get_no_such_manifest),
         cmocka_unit_test(a_class_keeps_its_remote),
+        cmocka_unit_test(the_commands_are_those_of_the_golden_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -123,7 +123,8 @@ static void documents_are_judged_as_aws_does(void **state)
                       "</NewerNoncurrentVersions><StorageClass>DEEP_ARCHIVE"
                       "</StorageClass></NoncurrentVersionTransition>")),
          S3_OK, ""},
-        {DOC(RULE(ALL TRANSITION("<Days>1</Days>", "COLD"))), S3_MalformedXML,
+        {DOC(RULE(ALL TRANSITION("<Days>1</Days>", "COLD"))), S3_OK, ""},
+        {DOC(RULE(ALL TRANSITION("<Days>1</Days>", "cold"))), S3_MalformedXML,
          ""},
         {DOC(RULE(ALL TRANSITION("", "GLACIER"))), S3_MalformedXML, ""},
         {DOC(RULE(ALL TRANSITION("<Days>-1</Days>", "GLACIER"))),

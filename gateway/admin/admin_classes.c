@@ -1,0 +1,406 @@
+/* Storage classes: GET, POST and DELETE of /-/classes, and POST of
+ * /-/classes/empty and /-/classes/check. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "gateway/admin/admin.h"
+#include "gateway/http/request.h"
+#include "meta/read/meta_away.h"
+#include "policy/store_policy.h"
+#include "store/documents/s3_lifecycle.h"
+#include "store/documents/s3_names.h"
+#include "store/jobs/class_tidy.h"
+#include "store/objects/away_put.h"
+#include "store/objects/storage_class.h"
+#include "store/open/layout.h"
+#include "store/open/open.h"
+#include "store/store.h"
+
+#define DAY_MS ((uint64_t)86400000)
+#define KEEP_MS (7 * DAY_MS)
+#define CHECK_MS (7 * DAY_MS)
+#define TIME_MAX_MS (3650 * DAY_MS)
+#define PIECE_BYTES ((uint64_t)128 << 20)
+#define TRIES 5 /* a job may change the class between read and commit */
+
+void admin_classes(struct request *r)
+{
+    struct buf *b = &r->reply_body;
+    struct classes all = {0};
+    struct err err = {{0}};
+    int rc;
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    rc = classes_read(r->store, false, &all, &err);
+    buf_str(b, "{\"classes\":[");
+    for (size_t i = 0; i < all.count && rc == 0; i++) {
+        const struct storage_class *c = &all.items[i];
+        struct meta_away_count count = {0};
+        buf_str(b, i > 0 ? ",{" : "{");
+        class_put_members(c, b);
+        if (class_is_remote(c)) {
+            rc = meta_away_count(r->store->meta, c->name, false, &count, &err);
+            put_json_u64(b, "runs", count.runs, false);
+            put_json_u64(b, "bytes", count.bytes, false);
+            put_json_u64(b, "to_delete", count.unused, false);
+            put_json_u64(b, "missing", count.missing, false);
+        }
+        put_json_member(b, "name", c->name, true);
+        buf_char(b, '}');
+    }
+    buf_str(b, "]}\n");
+    classes_free(&all);
+    if (rc != 0) {
+        buf_clear(b);
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+    }
+}
+
+/* ---- parameters; these return ERR_BAD_INPUT with a message ---- */
+
+static int take_time(const struct request *r, const char *name, uint64_t min_ms,
+                     uint64_t *out, struct err *err)
+{
+    const char *text = request_param(r, name);
+
+    if (text != NULL &&
+        (!text_duration_ms(text, out) || *out < min_ms || *out > TIME_MAX_MS)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: expected a time from %llus to 3650d, such as 7d",
+                       name, (unsigned long long)min_ms / 1000);
+    }
+    return 0;
+}
+
+/* Takes the settings of a remote class that may change at any time. */
+static int take_settings(const struct request *r, struct storage_class *c,
+                         struct err *err)
+{
+    static const char *const names[] = {"keep", "read-max", "check-every",
+                                        "piece-bytes"};
+    const char *read_max = request_param(r, "read-max");
+    const char *piece = request_param(r, "piece-bytes");
+    int rc;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (!class_is_remote(c) && request_param(r, names[i]) != NULL) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s: only a class at a remote has it", names[i]);
+        }
+    }
+    if (read_max != NULL && !text_size(read_max, &c->read_max)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "read-max: expected a size such as 100GiB, or 0");
+    }
+    if (piece != NULL && (!text_size(piece, &c->piece_bytes) ||
+                          (c->piece_bytes & (c->piece_bytes - 1)) != 0 ||
+                          c->piece_bytes >> META_AWAY_SHIFT_MIN == 0 ||
+                          c->piece_bytes >> META_AWAY_SHIFT_MAX > 1)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "piece-bytes: expected a power of two from 1MiB to 4GiB");
+    }
+    rc = take_time(r, "keep", 0, &c->keep_ms, err);
+    return rc == 0 ? take_time(r, "check-every", 1000, &c->check_ms, err) : rc;
+}
+
+static int take_remote(const struct request *r, struct storage_class *c,
+                       struct err *err)
+{
+    const char *remote = request_param(r, "remote");
+    const char *bucket = request_param(r, "bucket"), *why = "it is missing";
+
+    if (remote == NULL || remote[0] == '\0' ||
+        strlen(remote) > META_REMOTE_NAME_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "remote: expected a name from godwit remote ls");
+    }
+    if (bucket == NULL || !s3_bucket_name_valid(bucket, &why)) {
+        return err_set(err, ERR_BAD_INPUT, "bucket: %s", why);
+    }
+    snprintf(c->remote, sizeof c->remote, "%s", remote);
+    snprintf(c->bucket, sizeof c->bucket, "%s", bucket);
+    snprintf(c->prefix, sizeof c->prefix, "godwit-%016llx/",
+             (unsigned long long)rng_u64());
+    c->piece_bytes = PIECE_BYTES;
+    c->keep_ms = KEEP_MS;
+    c->check_ms = CHECK_MS;
+    c->checked_ms = r->time_ms;
+    return 0;
+}
+
+/* The zones become a policy's residency rule, which gives them the same
+ * placement groups as a bucket that is kept to them. */
+static int take_zones(const char *list, struct storage_class *c,
+                      struct store_policy **out, struct err *err)
+{
+    struct buf doc = {0}, sorted = {0};
+    bool more = true;
+    int rc = 0;
+
+    buf_str(&doc,
+            "{\"version\":1,\"bucket\":\"zones\",\"rules\":[{\"name\":\"a\"}],"
+            "\"residency\":{\"data\":[");
+    while (more && rc == 0) {
+        char *zone = mem_strndup(list, strcspn(list, ","));
+        rc = command_is_zone(zone)
+                 ? 0
+                 : err_set(err, ERR_BAD_INPUT,
+                           "expected names of zones, separated by commas");
+        list += strlen(zone);
+        more = *list++ == ',';
+        put_json_text(&doc, zone);
+        buf_str(&doc, more ? "," : "]}}");
+        free(zone);
+    }
+    rc = rc == 0 ? store_policy_read(doc.data, doc.len, out, err) : rc;
+    for (size_t i = 0; rc == 0 && i < (*out)->data.count; i++) {
+        buf_printf(&sorted, "%s%s", i > 0 ? "," : "", (*out)->data.names[i]);
+        snprintf(c->zones, sizeof c->zones, "%s", (const char *)sorted.data);
+        c->realm = (*out)->realm;
+    }
+    buf_free(&doc);
+    buf_free(&sorted);
+    return rc == 0 ? 0 : err_wrap(err, ERR_BAD_INPUT, "drives");
+}
+
+/* Takes where the class stores its objects. The caller frees *@zones. */
+static int take_place(const struct request *r, struct storage_class *c,
+                      struct store_policy **zones, struct err *err)
+{
+    const char *ec = request_param(r, "ec"),
+               *drives = request_param(r, "drives");
+    bool remote = request_param(r, "remote") != NULL ||
+                  request_param(r, "bucket") != NULL;
+
+    if (remote == (ec != NULL || drives != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "a class has either remote and bucket, or ec or drives");
+    }
+    if (remote) {
+        return take_remote(r, c, err);
+    }
+    c->policy = r->store->policy;
+    if (ec != NULL && ec_policy_parse(ec, &c->policy, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "ec");
+    }
+    return drives != NULL ? take_zones(drives, c, zones, err) : 0;
+}
+
+/* ---- the changes; ERR_BUCKET_STATE refuses one with a message ---- */
+
+static bool is_same_place(const struct storage_class *a,
+                          const struct storage_class *b)
+{
+    return ec_policy_same(a->policy, b->policy) &&
+           strcmp(a->zones, b->zones) == 0 &&
+           strcmp(a->remote, b->remote) == 0 &&
+           strcmp(a->bucket, b->bucket) == 0;
+}
+
+/* Makes sure that objects can be stored in the class. */
+static int prepare(struct store *store, const struct storage_class *c,
+                   const struct store_policy *zones, struct err *err)
+{
+    int rc;
+
+    if (meta_format(store->meta) < META_FORMAT_AWAY) {
+        return err_set(err, ERR_BUCKET_STATE,
+                       "storage classes need all servers to be upgraded");
+    }
+    if (class_is_remote(c)) {
+        rc = away_try(store, c, err);
+        return rc == 0 ? 0
+                       : err_wrap(err, ERR_BAD_INPUT, "bucket %s of remote %s",
+                                  c->bucket, c->remote);
+    }
+    rc = store_check_segments(store, c->policy, err);
+    rc = rc == 0 ? layout_add_policy(store, c->policy, zones, false, err) : rc;
+    return rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION ? ERR_BUCKET_STATE
+                                                         : rc;
+}
+
+/* @c has only its name if the class is new. */
+static int add(struct request *r, struct storage_class *c, struct err *err)
+{
+    struct storage_class asked = {.state = CLASS_OPEN};
+    struct store_policy *zones = NULL;
+    int rc = take_place(r, &asked, &zones, err);
+
+    memcpy(asked.name, c->name, sizeof asked.name);
+    if (rc == 0 && c->document == NULL) {
+        *c = asked;
+    } else if (rc == 0 && !is_same_place(c, &asked)) {
+        rc =
+            err_set(err, ERR_BUCKET_STATE,
+                    "%s already stores its objects elsewhere; empty and remove "
+                    "it first",
+                    c->name);
+    }
+    c->state = CLASS_OPEN;
+    rc = rc == 0 ? take_settings(r, c, err) : rc;
+    rc = rc == 0 ? prepare(r->store, c, zones, err) : rc;
+    store_policy_free(zones);
+    return rc;
+}
+
+static int empty(struct request *r, struct storage_class *c, struct err *err)
+{
+    c->state = c->state == CLASS_OPEN ? CLASS_EMPTYING : c->state;
+    return take_settings(r, c, err);
+}
+
+static int check(struct request *r, struct storage_class *c, struct err *err)
+{
+    (void)r;
+    c->checked_ms = 0;
+    return class_is_remote(c) ? 0
+                              : err_set(err, ERR_BUCKET_STATE,
+                                        "%s is not at a remote", c->name);
+}
+
+struct search {
+    struct store *store;
+    const char *name;
+};
+
+static int refuse_if_named(void *arg, const char *bucket, struct err *err)
+{
+    const struct search *s = arg;
+    struct meta_bucket b = {0};
+    const struct meta_config *c = &b.config[META_CONFIG_LIFECYCLE];
+    char *element = mem_printf("<StorageClass>%s</StorageClass>", s->name);
+    int rc = meta_bucket_get(s->store->meta, bucket, &b, err);
+
+    /* The stored document was written by s3_lifecycle_write. */
+    if (c->value != NULL && strstr((const char *)c->value, element) != NULL) {
+        rc = err_set(err, ERR_BUCKET_STATE,
+                     "a lifecycle rule of the bucket %s names %s", bucket,
+                     s->name);
+    }
+    free(element);
+    meta_bucket_free(&b);
+    return rc;
+}
+
+static int may_remove(struct request *r, struct storage_class *c,
+                      struct err *err)
+{
+    struct search s = {r->store, c->name};
+    struct meta_away_count count;
+    int rc = meta_away_count(r->store->meta, c->name, false, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (c->state == CLASS_OPEN) {
+        return err_set(err, ERR_BUCKET_STATE,
+                       "%s may hold objects; run godwit class empty first",
+                       c->name);
+    }
+    if (c->state != CLASS_EMPTY || count.runs > 0) {
+        return err_set(err, ERR_BUCKET_STATE, "%s is not empty yet", c->name);
+    }
+    if (count.unused > 0) {
+        return err_set(
+            err, ERR_BUCKET_STATE,
+            "%llu objects or parts are still to be deleted from the "
+            "remote; godwit class empty %s --keep 0 deletes them now",
+            (unsigned long long)count.unused, c->name);
+    }
+    /* Rules may name AWS's classes even if they are not defined. */
+    return s3_lifecycle_is_aws_class(c->name)
+               ? 0
+               : class_each_bucket(r->store, refuse_if_named, &s, err);
+}
+
+typedef int change_fn(struct request *r, struct storage_class *c,
+                      struct err *err);
+
+static int try_change(struct request *r, const char *name, change_fn *fn,
+                      struct err *err)
+{
+    struct storage_class made = {.state = CLASS_OPEN};
+    struct classes all = {0};
+    int rc = classes_read(r->store, false, &all, err);
+    struct storage_class *c = classes_find(&all, name);
+
+    if (rc == 0 && c == NULL && fn != add) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no class %s", name);
+    } else if (rc == 0 && c == NULL && all.count >= META_CLASSES_MAX) {
+        rc = err_set(err, ERR_BUCKET_STATE, "there are %d classes already",
+                     META_CLASSES_MAX);
+    } else if (rc == 0) {
+        snprintf(made.name, sizeof made.name, "%s", name);
+        c = c != NULL ? c : &made;
+        rc = fn(r, c, err);
+        if (rc == 0) {
+            buf_clear(&r->command);
+            class_command(c, fn == may_remove, &r->command);
+            rc = request_propose_wait(r, NULL, err);
+        }
+    }
+    classes_free(&all);
+    return rc;
+}
+
+static void change(struct request *r, change_fn *fn)
+{
+    const char *name = request_param(r, "name");
+    struct err err = {{0}};
+    int rc = ERR_PRECONDITION;
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    if (name == NULL || !s3_lifecycle_is_class_name(name)) {
+        reply_error(
+            r, S3_InvalidArgument,
+            "name: 1 to %d capital letters, digits, _ and -, other than "
+            "STANDARD",
+            META_CLASS_NAME_MAX);
+        return;
+    }
+    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+        rc = try_change(r, name, fn, &err);
+    }
+    if (rc == ERR_BUCKET_STATE) {
+        reply_error(r, S3_PreconditionFailed, "%s", err.text);
+    } else if (rc == ERR_NOT_FOUND) {
+        reply_error(r, S3_NotFound, "%s", err.text);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_str(&r->reply_body, "{}\n");
+    }
+}
+
+void admin_class_put(struct request *r)
+{
+    change(r, add);
+}
+
+void admin_class_empty(struct request *r)
+{
+    change(r, empty);
+}
+
+void admin_class_check(struct request *r)
+{
+    change(r, check);
+}
+
+void admin_class_remove(struct request *r)
+{
+    change(r, may_remove);
+}

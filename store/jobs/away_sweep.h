@@ -1,0 +1,32 @@
+/* away_sweep.h: the job that keeps the buckets of remote classes in order.
+ *
+ * On the leader it deletes the bytes that no version has needed for the class's
+ * keep time, and compares each bucket with the catalogue when that is due. On
+ * every server it updates the metrics of bytes that are away.
+ *
+ * Threads: any that may block.
+ */
+#ifndef GODWIT_STORE_AWAY_SWEEP_H
+#define GODWIT_STORE_AWAY_SWEEP_H
+
+#include <stdint.h>
+
+#include "meta/command/command_away.h"
+
+struct err;
+struct job;
+struct storage_class;
+struct store;
+
+/* Has the bytes of @place deleted that got the @state before @before_ms. */
+int away_doom(struct store *store, const char *place,
+              enum meta_away_state state, uint64_t before_ms, struct err *err);
+
+/* Lists the bucket of the remote class @c. It records which bytes the remote
+ * has lost or has again, and looks for old pieces that the catalogue does not
+ * know; it deletes them if an operator has asked for this comparison. Returns
+ * ERR_CLOSED if @job is stopped. It is in away_compare.c. */
+int away_compare(struct store *store, struct job *job,
+                 const struct storage_class *c, struct err *err);
+
+#endif

@@ -1,0 +1,375 @@
+#include "store/objects/away_put.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "client/s3_client.h"
+#include "store/keys/master_keys.h"
+#include "store/objects/away.h"
+#include "store/objects/away_get.h"
+#include "store/objects/away_remote.h"
+#include "store/objects/run_copy.h"
+#include "store/objects/sse.h"
+#include "store/objects/storage_class.h"
+#include "store/store.h"
+
+#define TAKE_BYTES ((size_t)1 << 20)
+#define VERSIONS_MAX 100 /* of one key; a piece is uploaded only once */
+/* Long enough for the transition job to come back to it, even after a stop. */
+#define THAW "<RestoreRequest><Days>3</Days></RestoreRequest>"
+
+char *away_prefix(const struct storage_class *c, unsigned partition)
+{
+    return mem_printf("%s%02x/", c->prefix, partition);
+}
+
+int away_change(struct meta *one, const char *place,
+                enum meta_away_change change, const uint8_t *ids, size_t count,
+                struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_away_change(&command, place, change, ids, count);
+    rc = meta_propose_wait(one, &command, NULL, err);
+    buf_free(&command);
+    return rc;
+}
+
+/* ---- the bytes of a piece ---- */
+
+struct upload {
+    struct store *store;
+    const struct meta_part *run;
+    const struct away_pace *pace;
+    struct meta_away a;
+    uint8_t wrapped[sizeof(uint32_t) + MASTER_WRAPPED];
+    struct aead_stream *stream;
+    uint64_t piece;
+    struct run_reader reader;
+    struct object_bytes ahead; /* read, and from @ahead_at on not yet sealed */
+    size_t ahead_at;
+    uint64_t segment_number; /* of the next segment, within the run */
+    uint8_t segment[SSE_SEALED];
+    size_t segment_at, segment_len;
+};
+
+static int go_on(const struct upload *u, uint64_t bytes, struct err *err)
+{
+    return u->pace == NULL || u->pace->moved(u->pace->arg, bytes)
+               ? 0
+               : err_set(err, ERR_CLOSED, "the transfer was stopped");
+}
+
+static void stop_reading(struct upload *u)
+{
+    store_get_close(&u->reader.get);
+    object_bytes_free(u->store->objects, &u->ahead);
+    u->ahead_at = u->segment_at = u->segment_len = 0;
+}
+
+static int seal_segment(struct upload *u, struct err *err)
+{
+    uint64_t rest = u->a.bytes - u->segment_number * AEAD_SEGMENT;
+    size_t len = rest < AEAD_SEGMENT ? (size_t)rest : AEAD_SEGMENT, have = 0;
+    int rc = go_on(u, 0, err);
+
+    while (rc == 0 && have < len) {
+        size_t n = u->ahead.len - u->ahead_at;
+        if (n == 0) {
+            object_bytes_free(u->store->objects, &u->ahead);
+            u->ahead_at = 0;
+            rc = store_get_take(&u->reader.get, TAKE_BYTES, &u->ahead, err);
+            continue;
+        }
+        n = n < len - have ? n : len - have;
+        memcpy(u->segment + have, u->ahead.p + u->ahead_at, n);
+        u->ahead_at += n;
+        have += n;
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    aead_stream_seal(u->stream, (uint32_t)u->segment_number++, rest == len,
+                     u->segment, len, u->segment);
+    u->segment_at = 0;
+    u->segment_len = len + AEAD_TAG;
+    return 0;
+}
+
+/* The client reads a piece from its start twice: for its checksum, and to send
+ * it. Both times the same bytes are encrypted with the same nonces. */
+static int read_piece(void *arg, uint64_t at, void *p, size_t max, size_t *len,
+                      struct err *err)
+{
+    struct upload *u = arg;
+    uint64_t begin = u->piece << u->a.piece_shift;
+    int rc = 0;
+
+    if (at == 0) {
+        stop_reading(u);
+        u->segment_number = begin / AEAD_SEGMENT;
+        rc = run_reader_open(u->store, u->run, begin, &u->reader, err);
+        u->reader.get.left = away_piece_bytes(&u->a, u->piece);
+    }
+    if (rc == 0 && u->segment_at == u->segment_len) {
+        rc = seal_segment(u, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    *len = u->segment_len - u->segment_at < max ? u->segment_len - u->segment_at
+                                                : max;
+    memcpy(p, u->segment + u->segment_at, *len);
+    u->segment_at += *len;
+    return 0;
+}
+
+/* ---- uploading ---- */
+
+static int make_key(struct upload *u, struct err *err)
+{
+    static const uint8_t prefix[AEAD_PREFIX];
+    uint8_t key[MASTER_KEY];
+    uint32_t number = 0;
+    int rc;
+
+    rng_bytes(key, sizeof key);
+    rc = master_keys_wrap(u->store, MASTER_S3, true, key, &number,
+                          u->wrapped + sizeof number, err);
+    store_u32(u->wrapped, number);
+    u->a.wrapped = (struct command_bytes){u->wrapped, sizeof u->wrapped};
+    u->stream = aead_stream_new(key, prefix);
+    mem_wipe(key, sizeof key);
+    return rc;
+}
+
+/* Every segment has a tag, so a piece that decrypts is what was sent. */
+static int read_back(const struct upload *u, struct err *err)
+{
+    uint64_t left = away_piece_bytes(&u->a, u->piece);
+    struct away_get *get = NULL;
+    int rc = away_get_open(u->store, &u->a, u->piece << u->a.piece_shift, left,
+                           AWAY_FOR_STORE, &get, err);
+
+    while (rc == 0 && left > 0) {
+        struct object_bytes b;
+        rc = away_get_take(get, TAKE_BYTES, &b, err);
+        if (rc != 0) {
+            /* It is not the source that has to be thawed. */
+            rc = err_wrap(err, ERR_IO, "the upload does not read back");
+            break;
+        }
+        left -= b.len;
+        rc = go_on(u, b.len, err);
+        object_bytes_free(u->store->objects, &b);
+    }
+    away_get_close(get);
+    return rc;
+}
+
+static int put_pieces(struct upload *u, struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = away_client_get(u->store, u->a.remote, &client, err);
+
+    for (; rc == 0 && u->piece < away_pieces(&u->a); u->piece++) {
+        char *key = away_piece_key(&u->a, u->piece);
+        const struct s3_put put = {
+            .bucket = u->a.bucket,
+            .key = key,
+            .body = {
+                .fd = -1,
+                .size = sse_sealed_bytes(away_piece_bytes(&u->a, u->piece)),
+                .read = read_piece,
+                .read_arg = u}};
+        rc = s3_client_put_object(client, &put, NULL, err);
+        stop_reading(u);
+        free(key);
+        if (rc == 0) {
+            rc = read_back(u, err);
+        } else {
+            rc = err_wrap(err, rc == ERR_LOCKED ? rc : ERR_UNAVAILABLE,
+                          "upload to %s", u->a.remote);
+        }
+    }
+    away_client_put(u->store, client);
+    return rc;
+}
+
+/* The class is read again after the row exists: either this sees that the class
+ * is closed, or whoever removes the class sees the row. */
+static int begin(struct upload *u, const struct storage_class *c,
+                 unsigned partition, struct err *err)
+{
+    char *prefix = away_prefix(c, partition);
+    struct meta_away *a = &u->a;
+    struct buf command = {0};
+    int rc;
+
+    a->sealed = true;
+    a->bytes = u->reader.stored.size_bytes;
+    a->piece_shift = (uint8_t)__builtin_ctzll(c->piece_bytes);
+    snprintf(a->place, sizeof a->place, "%s", c->name);
+    snprintf(a->remote, sizeof a->remote, "%s", c->remote);
+    snprintf(a->bucket, sizeof a->bucket, "%s", c->bucket);
+    snprintf(a->key, sizeof a->key, "%s", prefix);
+    free(prefix);
+    away_choose_id(a);
+    command_away_begin(&command, a, clock_real_ms());
+    rc = meta_propose_wait(meta_partition(u->store->meta, partition), &command,
+                           NULL, err);
+    buf_free(&command);
+    return rc != 0 || class_is_open(u->store, c->name, false)
+               ? rc
+               : err_set(err, ERR_PRECONDITION, "%s is being emptied", c->name);
+}
+
+int away_put(struct store *store, const struct storage_class *c,
+             unsigned partition, const struct meta_part *run,
+             const struct away_pace *pace, struct buf *manifest,
+             struct err *err)
+{
+    struct upload *u = mem_alloc(sizeof *u);
+    int rc = run_reader_open(store, run, 0, &u->reader, err);
+
+    u->store = store;
+    u->run = run;
+    u->pace = pace;
+    if (rc == 0) {
+        rc = begin(u, c, partition, err);
+    }
+    if (rc == 0) {
+        rc = make_key(u, err);
+    }
+    if (rc == 0) {
+        rc = put_pieces(u, err);
+    }
+    if (rc == 0) {
+        command_away_encode(&u->a, manifest);
+    }
+    aead_stream_free(u->stream);
+    mem_wipe(u, sizeof *u);
+    free(u);
+    return rc;
+}
+
+/* ---- other requests ---- */
+
+int away_thaw(struct store *store, const struct meta_away *a, struct err *err)
+{
+    static const char *const pairs[] = {"restore", "", NULL};
+    struct s3_client *client = NULL;
+    struct buf answer = {0};
+    int rc = away_client_get(store, a->remote, &client, err);
+
+    for (uint64_t i = 0; rc == 0 && i < away_pieces(a); i++) {
+        char *key = away_piece_key(a, i);
+        const struct s3_put put = {
+            .bucket = a->bucket,
+            .key = key,
+            .content_type = "application/xml",
+            .body = {.data = THAW, .size = strlen(THAW)}};
+        rc = s3_client_post(client, &put, pairs, &answer, err);
+        /* The second means that this piece is not archived. */
+        if (rc != 0 && (text_starts(err->text, "RestoreAlreadyInProgress") ||
+                        text_starts(err->text, "InvalidObjectState"))) {
+            rc = 0;
+        }
+        free(key);
+    }
+    buf_free(&answer);
+    away_client_put(store, client);
+    return rc == 0 ? 0
+                   : err_wrap(err, ERR_UNAVAILABLE, "restore at %s", a->remote);
+}
+
+int away_delete_key(struct s3_client *client, const char *bucket,
+                    const char *key, struct err *err)
+{
+    bool more = true;
+    int rc = 0;
+
+    /* In a versioned bucket, a plain DELETE would only hide the bytes. */
+    for (int i = 0; rc == 0 && more && i < VERSIONS_MAX; i++) {
+        struct s3_info info;
+        const char *version;
+        rc = s3_client_head_object(client, bucket, key, &info, err);
+        if (rc != 0) {
+            return rc == ERR_NO_KEY ? 0 : rc;
+        }
+        version = http_response_header(&info.response, "x-amz-version-id");
+        more = version != NULL;
+        rc = s3_client_delete_version(client, bucket, key, version, err);
+        s3_info_free(&info);
+    }
+    return rc == 0 && more ? err_set(err, ERR_IO, "it is still there") : rc;
+}
+
+static int gather(void *arg, const void *p, size_t len, struct err *err)
+{
+    (void)err;
+    buf_append(arg, p, len);
+    return 0;
+}
+
+static int try_reading(struct s3_client *client, const struct s3_put *put,
+                       struct err *err)
+{
+    const struct s3_list list = {.bucket = put->bucket, .prefix = put->key};
+    struct buf got = {0};
+    const struct s3_get get = {.bucket = put->bucket,
+                               .key = put->key,
+                               .length = put->body.size,
+                               .sink = gather,
+                               .arg = &got};
+    struct s3_page page;
+    int rc = s3_client_get_object(client, &get, err);
+
+    if (rc == 0 && (got.len != put->body.size ||
+                    memcmp(got.data, put->body.data, got.len) != 0)) {
+        rc = err_set(err, ERR_MISMATCH, "other bytes came back");
+    }
+    buf_free(&got);
+    if (rc != 0) {
+        return err_wrap(err, rc, "cannot read");
+    }
+    rc = s3_client_list_objects(client, &list, &page, err);
+    if (rc != 0) {
+        return err_wrap(err, rc, "cannot list");
+    }
+    s3_page_free(&page);
+    return 0;
+}
+
+int away_try(struct store *store, const struct storage_class *c,
+             struct err *err)
+{
+    char *key = mem_printf("%sprobe", c->prefix);
+    uint8_t bytes[64];
+    const struct s3_put put = {.bucket = c->bucket,
+                               .key = key,
+                               .body = {.data = bytes, .size = sizeof bytes}};
+    struct s3_client *client = NULL;
+    struct err later = {{0}};
+    int rc = away_client_get(store, c->remote, &client, err);
+
+    rng_bytes(bytes, sizeof bytes);
+    if (rc == 0 && (rc = s3_client_put_object(client, &put, NULL, err)) != 0) {
+        err_wrap(err, rc, "cannot write");
+    } else if (rc == 0) {
+        rc = try_reading(client, &put, err);
+        if (away_delete_key(client, c->bucket, key, &later) != 0 && rc == 0) {
+            rc = err_set(err, ERR_DENIED, "cannot delete: %s", later.text);
+        }
+    }
+    away_client_put(store, client);
+    free(key);
+    return rc;
+}

@@ -1,0 +1,246 @@
+#include "store/objects/class_move.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "object/manifest.h"
+#include "object/object_put.h"
+#include "object/object_store.h"
+#include "store/objects/away_put.h"
+#include "store/objects/away_remote.h"
+#include "store/objects/bucket_rules.h"
+#include "store/objects/run_copy.h"
+#include "store/objects/sse.h"
+#include "store/store.h"
+
+/* One run on its way. */
+struct step {
+    struct meta_part run;
+    bool is_away;
+    struct meta_away away;
+    struct buf manifest;   /* the new one; empty if the run stays as it is */
+    struct store_put *put; /* of new bytes on the drives, or NULL */
+};
+
+/* Proposes the marks, and the manifest of @s unless that is NULL. */
+static int commit(const struct class_move *m, const struct step *s,
+                  const struct class_marks *marks, struct err *err)
+{
+    struct meta_object *o = m->object;
+    struct buf attrs = {0}, command = {0};
+    struct meta_proposal answer = {0};
+    struct command_place p = {
+        .bucket = m->bucket,
+        .key = m->key,
+        .version = o->version != 0 ? o->version : META_VERSION_NULL,
+        .body = o->body,
+        .read_attrs = {o->attrs, o->attrs_len}};
+    int rc;
+
+    class_marks_write(o->attrs, o->attrs_len, marks, &attrs);
+    p.attrs = (struct command_bytes){attrs.data, attrs.len};
+    if (s != NULL) {
+        p.part = s->run.number;
+        p.read_manifest =
+            (struct command_bytes){s->run.manifest, s->run.manifest_len};
+        p.manifest = (struct command_bytes){s->manifest.data, s->manifest.len};
+    }
+    command_version_place(&command, &p, clock_real_ms());
+    rc = meta_propose_wait(m->store->meta, &command, &answer, err);
+    if (rc == 0) {
+        o->body = answer.body;
+        free(o->attrs);
+        o->attrs = buf_take(&attrs, &o->attrs_len);
+    }
+    buf_free(&attrs);
+    buf_wipe(&command);
+    return rc == ERR_RETAINED || rc == ERR_POLICY || rc == ERR_NO_BUCKET
+               ? ERR_PRECONDITION
+               : rc;
+}
+
+int class_mark(struct store *store, const char *bucket, const char *key,
+               struct meta_object *o, const struct class_marks *marks,
+               struct err *err)
+{
+    const struct class_move m = {
+        .store = store, .bucket = bucket, .key = key, .object = o};
+
+    return commit(&m, NULL, marks, err);
+}
+
+/* ---- the new place of one run ---- */
+
+/* Returns how to store bytes in the class @c, or by the bucket's own rules. */
+static struct object_put_how how_for(const struct class_move *m,
+                                     const struct storage_class *c)
+{
+    struct bucket_rule rule;
+    struct sse_how sse;
+
+    bucket_rules_get(m->store, m->bucket, &rule);
+    sse_how_of(m->object->attrs, m->object->attrs_len, &sse);
+    return (struct object_put_how){
+        .compress = rule.compress && sse.kind == SSE_NONE,
+        .policy = c != NULL ? c->policy : rule.policy,
+        .realm = c != NULL ? c->realm : rule.realm};
+}
+
+static bool is_stored_as(const struct class_move *m, const struct step *s,
+                         const struct object_put_how *as)
+{
+    struct manifest is;
+    bool same;
+
+    if (s->is_away ||
+        manifest_decode(s->run.manifest, s->run.manifest_len, &is, NULL) != 0) {
+        return false;
+    }
+    same = ec_policy_same(is.policy, as->policy) &&
+           object_store_realm(m->store->objects, is.group) == as->realm;
+    manifest_free(&is);
+    return same;
+}
+
+static int copy_to_drives(const struct class_move *m, struct step *s,
+                          const struct object_put_how *as,
+                          struct meta_content *content, struct err *err)
+{
+    if (!object_store_knows(m->store->objects, as->policy, as->realm)) {
+        return err_set(err, ERR_UNAVAILABLE, "the layout has not arrived yet");
+    }
+    return run_copy(m->store, &s->run, (struct store_put_how){.as = as},
+                    m->pace, &s->put, content, err);
+}
+
+static int move_run(const struct class_move *m, struct step *s, struct err *err)
+{
+    const struct storage_class *to = m->plan->to;
+    struct meta_content content;
+    struct object_put_how as;
+    int rc;
+
+    if (to != NULL && class_is_remote(to)) {
+        return s->is_away && strcmp(s->away.place, to->name) == 0
+                   ? 0
+                   : away_put(
+                         m->store, to,
+                         meta_partition_of(m->store->meta, m->bucket, m->key),
+                         &s->run, m->pace, &s->manifest, err);
+    }
+    as = how_for(m, to);
+    if (is_stored_as(m, s, &as)) {
+        return 0;
+    }
+    rc = copy_to_drives(m, s, &as, &content, err);
+    if (rc == 0) {
+        buf_append(&s->manifest, content.manifest, content.manifest_len);
+    }
+    return rc;
+}
+
+static int restore_run(const struct class_move *m, struct step *s,
+                       struct err *err)
+{
+    struct object_put_how as = how_for(m, NULL);
+    struct meta_content content;
+    struct meta_away with = s->away;
+    int rc = copy_to_drives(m, s, &as, &content, err);
+
+    if (rc == 0) {
+        away_spend(m->store, with.place, with.bytes);
+        with.copy =
+            (struct command_bytes){content.manifest, content.manifest_len};
+        command_away_encode(&with, &s->manifest);
+    }
+    return rc;
+}
+
+/* Stores the run anew if the plan needs that, and sets its new manifest. */
+static int convert(const struct class_move *m, struct step *s, struct err *err)
+{
+    bool has_copy = s->is_away && s->away.copy.len > 0;
+
+    switch (m->plan->action) {
+        case CLASS_MOVE:
+            return s->run.manifest != NULL ? move_run(m, s, err) : 0;
+        case CLASS_RESTORE:
+            return s->is_away && !has_copy ? restore_run(m, s, err) : 0;
+        default:
+            if (has_copy) {
+                s->away.copy = (struct command_bytes){0};
+                command_away_encode(&s->away, &s->manifest);
+            }
+            return 0;
+    }
+}
+
+/* Handles run @i and gives the version @marks with it. *@marked tells whether
+ * it was changed. ERR_LOCKED means that the remote was asked to thaw it. */
+static int do_run(const struct class_move *m, uint32_t i,
+                  const struct class_marks *marks, bool *marked,
+                  struct err *err)
+{
+    struct step s = {.put = NULL};
+    int rc = run_get(m->store, m->object, i, &s.run, err);
+
+    *marked = false;
+    if (rc != 0) {
+        return rc == ERR_NOT_FOUND ? ERR_PRECONDITION : rc;
+    }
+    s.is_away =
+        command_away_decode(s.run.manifest, s.run.manifest_len, &s.away);
+    if (s.is_away && !s.away.sealed) {
+        rc = err_set(err, ERR_LOCKED, "it has not been moved in yet");
+    } else {
+        rc = convert(m, &s, err);
+        if (rc == ERR_LOCKED && s.is_away) {
+            rc = away_thaw(m->store, &s.away, err);
+            rc = rc == 0 ? err_set(err, ERR_LOCKED, "it is being thawed") : rc;
+        }
+    }
+    if (rc == 0 && s.manifest.len > 0) {
+        rc = commit(m, &s, marks, err);
+        *marked = rc == 0;
+    }
+    store_put_close(s.put, rc == 0 || rc == ERR_UNKNOWN);
+    buf_wipe(&s.manifest);
+    meta_part_free(&s.run);
+    return rc;
+}
+
+static bool may_restore(const struct class_move *m, const char *name)
+{
+    const struct storage_class *c = classes_find(m->classes, name);
+
+    return c == NULL || c->read_max == 0 ||
+           away_spend(m->store, name, 0) < c->read_max;
+}
+
+int class_move(const struct class_move *m, struct err *err)
+{
+    uint32_t count = run_count(m->object);
+    struct class_marks between;
+    bool waits = false, marked = false;
+
+    class_marks_read(m->object->attrs, m->object->attrs_len, &between);
+    if (m->plan->action == CLASS_RESTORE && !may_restore(m, between.placed)) {
+        return err_set(err, ERR_LOCKED, "today's limit on reads is reached");
+    }
+    if (m->plan->action == CLASS_MOVE) {
+        memcpy(between.placed, CLASS_MIXED, sizeof CLASS_MIXED);
+    }
+    /* After a part that has to wait, the others are asked for as well. */
+    for (uint32_t i = 0; i < count; i++) {
+        bool last = i + 1 == count && !waits;
+        int rc = do_run(m, i, last ? &m->plan->marks : &between, &marked, err);
+        if (rc != 0 && rc != ERR_LOCKED) {
+            return rc;
+        }
+        waits = waits || rc == ERR_LOCKED;
+    }
+    return waits    ? ERR_LOCKED
+           : marked ? 0
+                    : commit(m, NULL, &m->plan->marks, err);
+}

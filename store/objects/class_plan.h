@@ -1,0 +1,77 @@
+/* class_plan.h: decides where the bytes of a version belong.
+ *
+ * A version belongs to the class that it was put with, or to the class of the
+ * lifecycle transition that became due last. It never moves from a remote to a
+ * class on the drives by a rule. It stays on its bucket's own drives if it is
+ * small, if the bucket is kept to some zones, or if its class is not defined or
+ * is being emptied; and it is not stored at a remote while it is retained or
+ * held, because a remote could lose it.
+ *
+ * Three attributes of the version (s3_attrs.h) record its state:
+ *
+ *     x-amz-storage-class   the class that clients see
+ *     godwit-placed         the class that has its bytes, or "*" while its
+ *                           parts are in different places
+ *     godwit-restore        "asked DAYS", or "until MS" once it is restored
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_CLASS_PLAN_H
+#define GODWIT_STORE_CLASS_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "store/documents/s3_lifecycle.h"
+#include "store/objects/storage_class.h"
+
+/* As on AWS, smaller objects never move: it would cost more than it saves. */
+#define CLASS_BYTES_MIN ((uint64_t)128 << 10)
+#define CLASS_MIXED "*"
+#define CLASS_RESTORE_ATTR "godwit-restore"
+
+struct class_marks {
+    char shown[META_CLASS_NAME_MAX + 1];  /* "": STANDARD */
+    char placed[META_CLASS_NAME_MAX + 1]; /* "": the bucket's own drives */
+    uint32_t restore_days; /* not 0 while a restore is in progress */
+    uint64_t restored_ms;  /* when the restored copy expires; 0: none */
+};
+
+void class_marks_read(const void *attrs, size_t len, struct class_marks *out);
+/* Appends the attribute list @attrs to the empty @out, with these marks. */
+void class_marks_write(const void *attrs, size_t len,
+                       const struct class_marks *marks, struct buf *out);
+
+struct class_facts {
+    struct s3_lifecycle_object object;
+    struct class_marks marks;
+    bool is_latest;
+    uint64_t since_ms; /* if noncurrent: when it was replaced */
+    size_t newer;      /* if noncurrent: the newer noncurrent versions */
+    bool resident;     /* its bucket is kept to some zones */
+    /* Until when it is retained: 0 if it is not, S3_LIFECYCLE_NEVER if held. */
+    uint64_t kept_ms;
+};
+
+enum class_action {
+    CLASS_STAY,
+    CLASS_MOVE,    /* store all bytes in the class @to */
+    CLASS_RESTORE, /* add a copy on the drives of what is at a remote */
+    CLASS_EXPIRE,  /* remove that copy */
+};
+
+struct class_plan {
+    enum class_action action;
+    /* Where the bytes belong; NULL means the bucket's own drives. */
+    const struct storage_class *to;
+    struct class_marks marks; /* afterwards */
+    /* For CLASS_STAY: when to decide again, or S3_LIFECYCLE_NEVER. */
+    uint64_t again_ms;
+};
+
+void class_plan(const struct classes *all, const struct s3_lifecycle *rules,
+                const struct class_facts *f, uint64_t now_ms,
+                struct class_plan *out);
+
+#endif

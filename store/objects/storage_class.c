@@ -1,0 +1,186 @@
+#include "store/objects/storage_class.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "crypto/digest.h"
+#include "meta/meta.h"
+#include "meta/read/meta_away.h"
+#include "store/store.h"
+
+static const char *const states[] = {[CLASS_OPEN] = "open",
+                                     [CLASS_EMPTYING] = "emptying",
+                                     [CLASS_EMPTY] = "empty"};
+
+/* ---- the document ---- */
+
+static void take_text(const char *json, const char *name, char *out,
+                      size_t size)
+{
+    char *text = json_text(json, name);
+
+    snprintf(out, size, "%s", text);
+    free(text);
+}
+
+static void parse(const char *json, struct storage_class *c)
+{
+    char state[16], ec[EC_POLICY_TEXT_MAX];
+
+    take_text(json, "state", state, sizeof state);
+    c->state = strcmp(state, states[CLASS_OPEN]) == 0    ? CLASS_OPEN
+               : strcmp(state, states[CLASS_EMPTY]) == 0 ? CLASS_EMPTY
+                                                         : CLASS_EMPTYING;
+    take_text(json, "trouble", c->trouble, sizeof c->trouble);
+    take_text(json, "ec", ec, sizeof ec);
+    ec_policy_parse(ec, &c->policy, NULL);
+    take_text(json, "drives", c->zones, sizeof c->zones);
+    c->realm = (uint32_t)json_u64(json, "realm");
+    take_text(json, "remote", c->remote, sizeof c->remote);
+    take_text(json, "bucket", c->bucket, sizeof c->bucket);
+    take_text(json, "prefix", c->prefix, sizeof c->prefix);
+    c->piece_bytes = json_u64(json, "piece_bytes");
+    c->keep_ms = json_u64(json, "keep_ms");
+    c->read_max = json_u64(json, "read_max");
+    c->check_ms = json_u64(json, "check_ms");
+    c->checked_ms = json_u64(json, "checked_ms");
+}
+
+void class_put_members(const struct storage_class *c, struct buf *out)
+{
+    char ec[EC_POLICY_TEXT_MAX];
+
+    put_json_member(out, "state", states[c->state], false);
+    put_json_member(out, "trouble", c->trouble, false);
+    if (!class_is_remote(c)) {
+        put_json_member(out, "ec", ec_policy_text(c->policy, ec), false);
+        put_json_member(out, "drives", c->zones, false);
+        put_json_u64(out, "realm", c->realm, false);
+        return;
+    }
+    put_json_member(out, "remote", c->remote, false);
+    put_json_member(out, "bucket", c->bucket, false);
+    put_json_member(out, "prefix", c->prefix, false);
+    put_json_u64(out, "piece_bytes", c->piece_bytes, false);
+    put_json_u64(out, "keep_ms", c->keep_ms, false);
+    put_json_u64(out, "read_max", c->read_max, false);
+    put_json_u64(out, "check_ms", c->check_ms, false);
+    put_json_u64(out, "checked_ms", c->checked_ms, false);
+}
+
+/* ---- reading ---- */
+
+int classes_read(struct store *store, bool local, struct classes *out,
+                 struct err *err)
+{
+    struct meta_class *rows = NULL;
+    size_t count = 0;
+    int rc = meta_classes(store->meta, local, &rows, &count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    out->items = mem_calloc(count + 1, sizeof *out->items);
+    out->count = count;
+    for (size_t i = 0; i < count; i++) {
+        struct storage_class *c = &out->items[i];
+        snprintf(c->name, sizeof c->name, "%s", rows[i].name);
+        c->document = rows[i].document;
+        rows[i].document = NULL;
+        parse(c->document, c);
+    }
+    meta_classes_free(rows, count);
+    return 0;
+}
+
+void classes_free(struct classes *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        free((char *)all->items[i].document);
+    }
+    free(all->items);
+    *all = (struct classes){0};
+}
+
+struct storage_class *classes_find(const struct classes *all, const char *name)
+{
+    for (size_t i = 0; all != NULL && i < all->count; i++) {
+        if (strcmp(all->items[i].name, name) == 0) {
+            return &all->items[i];
+        }
+    }
+    return NULL;
+}
+
+uint64_t classes_digest(const struct classes *all)
+{
+    uint64_t sum = 0;
+
+    if (all == NULL || all->count == 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < all->count; i++) {
+        const struct storage_class *c = &all->items[i];
+        sum = crc64nvme(sum, c->name, strlen(c->name) + 1);
+        sum = crc64nvme(sum, c->prefix, strlen(c->prefix) + 1);
+        sum = crc64nvme(sum, c->state == CLASS_OPEN ? "o" : "c", 1);
+    }
+    return sum | 1;
+}
+
+bool class_is_open(struct store *store, const char *name, bool local)
+{
+    struct classes all = {0};
+    const struct storage_class *c = NULL;
+    bool open;
+
+    if (atomic_load(&store->ready) &&
+        classes_read(store, local, &all, NULL) == 0) {
+        c = classes_find(&all, name);
+    }
+    open = c != NULL && c->state == CLASS_OPEN;
+    classes_free(&all);
+    return open;
+}
+
+/* ---- changing ---- */
+
+void class_command(const struct storage_class *c, bool remove, struct buf *out)
+{
+    struct buf document = {0};
+
+    buf_char(&document, '{');
+    class_put_members(c, &document);
+    put_json_u64(&document, "version", 1, true);
+    buf_char(&document, '}');
+    command_class_put(
+        out, c->name, c->remote, c->document != NULL ? c->document : "",
+        remove ? "" : (const char *)document.data, clock_real_ms());
+    buf_free(&document);
+}
+
+int class_update(struct store *store, const char *name,
+                 bool (*change)(struct storage_class *c, const void *arg),
+                 const void *arg, struct err *err)
+{
+    struct classes all = {0};
+    struct buf command = {0};
+    int rc = classes_read(store, false, &all, err);
+    struct storage_class *c = classes_find(&all, name);
+
+    if (rc == 0 && c == NULL) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no class %s", name);
+    }
+    if (rc == 0 && change(c, arg)) {
+        class_command(c, false, &command);
+        rc = meta_propose_wait(store->meta, &command, NULL, err);
+    }
+    buf_free(&command);
+    classes_free(&all);
+    return rc;
+}

@@ -1,0 +1,85 @@
+"""Goal: in a cluster a class keeps to its zones, a move outlasts the death of the
+leader, and a residency rule brings back what is at a remote.
+
+Method: three servers on loopback, where they may use the remote without TLS.
+"""
+import json
+
+import pytest
+
+import cluster as cluster_module
+from cluster import Cluster, persist
+from util import blob, eventually
+from vault import Vault
+
+pytestmark = pytest.mark.skipif(
+    cluster_module.why_not() is not None,
+    reason=str(cluster_module.why_not()))
+
+DATA = blob(300_000)
+FLAGS = ["--drives", "2", "--ec", "1+1", "--segment-bytes", "16MiB",
+         "--lifecycle-interval", "200ms", "--gc-interval", "200ms", "--gc-delay", "0s"]
+
+
+def wait(check):
+    return eventually(check, timeout=120)
+
+
+@pytest.fixture
+def vault():
+    made = Vault()
+    yield made
+    made.close()
+
+
+def where(member, key):
+    """The zones of its shards, and how many runs are at a remote."""
+    told = json.loads(persist(lambda: member.raw().request(
+        "GET", path="/-/explain", query=[("bucket", "photos"), ("key", key)])).body)
+    return ({shard["zone"] for chunk in told["chunks"] for shard in chunk["shards"]},
+            len(told["away"]))
+
+
+def put(member, key, name):
+    persist(lambda: member.raw().put("photos", key, DATA,
+                                     {"x-amz-storage-class": name}))
+
+
+def test_classes_in_a_cluster(tmp_path, monkeypatch, vault):
+    monkeypatch.setenv("GODWIT_LOOPBACK", "1")
+    (tmp_path / "secret").write_text("any-secret")
+    (tmp_path / "policy").write_text(json.dumps({
+        "version": 1, "bucket": "photos", "rules": [{"name": "all"}],
+        "residency": {"data": ["fast", "slow-1"]}}))
+    with Cluster(3, zones=["fast", "slow-1", "slow-2"], flags=FLAGS) as c:
+        def godwit(*arguments):
+            """Each of these may be repeated while there is no leader."""
+            wait(lambda: c.live()[0].cli(*arguments).returncode == 0)
+
+        persist(lambda: c.raw(0).request("PUT", "photos"), wanted=(200, 409))
+        godwit("remote", "add", "far", "--url", vault.url, "--access-key", "any-key",
+               "--secret-file", str(tmp_path / "secret"), "--accept", "ids,times")
+        godwit("class", "add", "VAULT", "--remote", "far", "--bucket", "vault",
+               "--keep", "0")
+        godwit("class", "add", "SLOW", "--drives", "slow-2,slow-1")
+        put(c.members[0], "slow", "SLOW")
+        wait(lambda: persist(lambda: c.raw(0).get("photos", "slow")).body == DATA and
+             where(c.members[0], "slow") == ({"slow-1", "slow-2"}, 0))
+
+        vault.reads.clear()
+        put(c.members[0], "far", "VAULT")
+        wait(lambda: vault.waiting)
+        leader = c.leader()
+        leader.kill9()
+        vault.reads.set()
+        wait(lambda: where(c.live()[0], "far") == (set(), 1))
+        leader.start()
+        for member in c.live():
+            assert persist(lambda: member.raw().get("photos", "far")).body == DATA
+        wait(lambda: len(vault.objects) == 1)
+
+        godwit("policy", "apply", str(tmp_path / "policy"))
+        for key in "slow", "far":
+            wait(lambda: where(leader, key) == ({"fast", "slow-1"}, 0))
+            assert persist(lambda: leader.raw().get("photos", key)).body == DATA
+        wait(lambda: not vault.objects)
