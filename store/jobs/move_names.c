@@ -232,10 +232,7 @@ static int prepare(struct move_job *j, const char *bucket,
 {
     int rc = 0;
 
-    if (s->pass.reached[0] != '\0') {
-        return 0;
-    }
-    if (s->last.done_ms == 0) {
+    if (s->last.done_ms == 0 && s->pass.reached[0] == '\0') {
         rc = meta_move_watch(j->store->meta, bucket, true, err);
     }
     return rc == 0 ? move_abort_uploads(j->store, bucket, err) : rc;

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/store.h"
 
@@ -170,12 +171,34 @@ static int visit_page(struct move_page *p, struct result *r)
     return rc;
 }
 
+/* A link to the old store would send back what a pass brings. If that store
+ * gives its own ids, the next pass would then bring it again, without end. */
+static int judge_link(const struct move_page *p, const struct meta_bucket *b,
+                      struct err *err)
+{
+    const struct meta_config *c = &b->config[META_CONFIG_REPLICATION];
+    struct s3_replication rules = {.count = 0};
+    bool circle = !p->is_proof &&
+                  s3_replication_read(c->value, c->len, &rules) &&
+                  strcmp(rules.remote, p->state->remote) == 0 &&
+                  strcmp(rules.bucket, p->bucket) == 0;
+
+    s3_replication_free(&rules);
+    return circle ? err_set(err, ERR_BUCKET_STATE,
+                            "it is linked to the bucket that it is moved from; "
+                            "remove that link")
+                  : 0;
+}
+
 static int open_and_visit(struct move_page *p, struct result *r)
 {
     struct meta_bucket bucket = {0};
     struct meta_away_count away = {0};
     int rc = meta_bucket_get(p->store->meta, p->bucket, &bucket, &r->err);
 
+    if (rc == 0) {
+        rc = judge_link(p, &bucket, &r->err);
+    }
     if (rc == 0) {
         p->site = replica_site(p->store->cluster_id, &bucket);
         rc = move_job_connect(p->job, p->state->remote, &r->err);

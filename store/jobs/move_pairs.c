@@ -97,9 +97,12 @@ static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
         return;
     }
     if (pair->name == META_VERSION_NULL) {
-        pair->standing = is_copy(pair, e) ? MOVE_IS_HERE
-                         : e->is_replica  ? MOVE_IS_STALE
-                                          : MOVE_IS_CHANGED;
+        /* In a bucket that was in use, it may be from yet another store. */
+        bool replaced = k->page->state->mirrors ||
+                        pair->there->time_ms / 1000 >= e->modified_ms / 1000;
+        pair->standing = is_copy(pair, e)            ? MOVE_IS_HERE
+                         : e->is_replica && replaced ? MOVE_IS_STALE
+                                                     : MOVE_IS_CHANGED;
     } else if (e->is_replica ||
                (move_is_alike(pair->there, e) &&
                 e->modified_ms / 1000 == pair->time_ms / 1000)) {

@@ -25,6 +25,7 @@ class Version:
     headers: dict = field(default_factory=dict)
     tags: dict = field(default_factory=dict)
     listed: bool = True
+    parts: int = 0  # of one size
 
 
 class OldStore:
@@ -59,6 +60,7 @@ class OldStore:
             self.last_ms = max(self.last_ms + 1, int(time.time() * 1000) + self.ahead_ms)
             v = Version(key, str(uuid.uuid4()) if self.versioned else "null", self.last_ms,
                         body, hashlib.md5(body or b"").hexdigest(), **more)
+            v.etag += f"-{v.parts}" if v.parts else ""
             self.versions[key] = (self.versions.get(key, []) if self.versioned else []) + [v]
             return v
 
@@ -124,6 +126,8 @@ class OldStore:
                  **v.headers}
         if self.like == "minio":
             about["x-amz-tagging-count"] = len(v.tags)
+        if "partNumber" in query:  # only HEAD asks so
+            return 206, {"x-amz-mp-parts-count": v.parts}, v.body[:len(v.body) // v.parts]
         if "Range" not in headers:
             return 200, about, v.body
         first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))

@@ -17,7 +17,7 @@ import yaml
 
 from moving import Move, contents, listing
 from old_store import OldStore
-from util import blob, refused
+from util import blob, eventually, refused
 
 PHOTOS = {"Bucket": "photos"}
 
@@ -197,10 +197,13 @@ def test_locks_come_as_they_are(from_godwit):
     assert contents(new) == contents(old)
 
 
-def test_a_bucket_that_was_in_use_loses_nothing(from_fake):
+def test_only_what_the_old_store_has_deleted_during_this_move_is_removed(from_fake):
     old, move = from_fake()
-    first = old.put("first", b"1")
+    first, marker = old.put("first", b"1"), old.put("first", None)
     move.look()
+    first.listed = marker.listed = False
+    move.look()
+    assert_mirrors(move, old)
     move.fetch()
     assert "switch first" in move("end", ok=False)
     move("end", "--force")
@@ -209,8 +212,8 @@ def test_a_bucket_that_was_in_use_loses_nothing(from_fake):
     old.put("a", b"there").id = "an id that S3 clients could not send"
     move.look()
     move("switch")
-    assert [(row[0], row[6]) for row in contents(move.s3)] == [
-        ("a", b"here"), ("a", b"there"), ("first", b"1")]
+    assert [(row[0], *row[6:7]) for row in contents(move.s3)] == [
+        ("a", b"here"), ("a", b"there"), ("first", b"1"), ("first",)]
     assert listing(move.s3)[0][1] == own
 
 
@@ -281,24 +284,23 @@ def test_a_write_here_is_not_overwritten_by_a_clock_that_is_ahead(from_fake):
 def test_a_kill_costs_one_page(from_fake):
     old, move = from_fake()
     for i in range(2100):  # delete markers need no request of their own
-        old.put(f"k{i:04}", b"%d" % i if i % 100 == 0 else None)
-    asked, killed = threading.Event(), threading.Event()
+        old.put(f"k{i:04}", b"%d" % i if i % 100 == 0 else None, parts=2 * (i == 1500))
 
     def before(method, key, query):
-        if (method, key) == ("HEAD", "k1500"):
-            asked.set()
-            killed.wait(300)
+        if query.get("partNumber") == "2":  # it then stops within this upload
+            move.new.cli("job", "pause", "move-names")
     old.before = before
     move("start")
-    assert asked.wait(300)
+    eventually(lambda: "Uploads" in move.s3.list_multipart_uploads(**PHOTOS), timeout=300)
     assert move.state()["state"] == "listing" and "not all names" in move("switch", ok=False)
     move.new.kill9()
-    killed.set()
+    old.before = lambda *_: None
     del old.asked[:]
     move.new.start()
     move.s3 = move.new.client()
     assert move.wait(lambda s: s["state"] == "ready")["last"]["versions"] == 2100
     assert next(q for _, _, q in old.asked if "versions" in q)["key-marker"] == "k0998"
+    assert "Uploads" not in move.s3.list_multipart_uploads(**PHOTOS)
     assert_mirrors(move, old)
 
 
@@ -332,8 +334,8 @@ def test_failures_are_shown_and_stop_nothing_else(from_fake):
     move("switch")
     move.fetch()
     assert_mirrors(move, old)
-    old.put("late", b"1")
     move.hold_bytes()
+    old.put("late", b"1")
     move("end", ok=False)  # its last pass finds the late write
     move.fetch()
     old.before = lambda *_: 503
@@ -360,16 +362,6 @@ def test_what_clients_read_is_fetched_first(from_fake):
     assert read(move.s3, "k39") == b"1"
     move.new.stop()  # while all other requests hang
     done.set()
-
-
-def test_an_incomplete_listing_deletes_nothing(from_fake):
-    old, move = from_fake()
-    versions = [old.put("a", b"1"), old.put("a", None), old.put("b", b"2")]
-    move.look()
-    for v in versions:
-        v.listed = False
-    assert move.look()["removed"] == 0
-    assert_mirrors(move, old)
 
 
 def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
@@ -411,6 +403,7 @@ def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
 def test_bad_requests_change_nothing(from_godwit):
     old, move = from_godwit
     old.create_bucket(**PHOTOS)
+    versioning(old, "Enabled")
 
     def refusal(*words, **more):
         done = move.new.cli("move", *words, check=False, text=True, **more)
@@ -425,7 +418,10 @@ def test_bad_requests_change_nothing(from_godwit):
     assert "AccessDenied" in refusal("start", "old", "photos", env={
         "AWS_ACCESS_KEY_ID": "ADAKEY", "AWS_SECRET_ACCESS_KEY": "ada-secret"})
     assert move.s3.list_buckets()["Buckets"] == []
-    move("start")
+    move.look()
+    move.new.cli("link", "add", "photos", "old")
+    assert "remove that link" in move("switch", ok=False)
+    move.new.cli("link", "rm", "photos")
     assert "from old" in refusal("prove", "other", "photos")
     assert move.new.cli("remote", "rm", "old", check=False).returncode == 1
     move.s3.delete_bucket(**PHOTOS)
