@@ -91,8 +91,8 @@ def test_what_a_full_device_turns_away_is_counted_and_told(make_device):
     util.eventually(lambda: shown(d, "rejected") == 50)
     head, *rows = map(str.split, edge_device.edge(d.store, "ls").splitlines())
     row = next(row for row in rows if row[0] == d.name)
-    assert (head[-4:], row[-4], row[-2:]) == (
-        ["SHED", "VERSION", "REJECTED", "DAMAGED"], "30", ["50", "0"])
+    cells = dict(zip(reversed(head), reversed(row)))  # a time has blanks
+    assert [cells[c] for c in ("SHED", "REJECTED", "DAMAGED")] == ["30", "50", "0"]
 
 
 def enroll(device, code, *flags):
