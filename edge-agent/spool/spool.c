@@ -20,116 +20,6 @@ _Static_assert(SPOOL_PAYLOAD_MAX + SPOOL_KEY_MAX + SPOOL_META_MAX +
                    SPOOL_ROUND / 2,
                "a round holds a head and any record");
 
-/* ---- the cursor ---- */
-
-/* All below the oldest that is held, durable or not, is done. */
-static uint64_t done_now(struct spool *s)
-{
-    const struct index_entry *oldest = spool_index_after(s->index, 0);
-
-    if (oldest != NULL) {
-        return oldest->id - 1;
-    }
-    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
-}
-
-static uint64_t class_done_now(struct spool *s, uint8_t class_id)
-{
-    const struct index_entry *oldest = spool_index_oldest(s->index, class_id);
-
-    if (oldest != NULL) {
-        return oldest->id - 1;
-    }
-    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
-}
-
-bool spool_moved(const struct spool *s)
-{
-    return s->cursor_moved;
-}
-
-/* Opens the cursor for writing; makes both slots if they are not there. */
-static int open_cursor(struct spool *s, struct err *err)
-{
-    uint64_t size;
-    int file;
-    int code = s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, true, &file, err);
-
-    if (code != 0) {
-        return code;
-    }
-    code = s->disk.size(s->disk.data, file, &size, err);
-    if (code == 0 && size < 2 * SPOOL_BLOCK) {
-        code = spool_zero(s, file, size, 2 * SPOOL_BLOCK, err);
-    } else if (code ==
-               0) { /* an earlier process may have left names unsynced */
-        code = s->disk.sync_dir(s->disk.data, err);
-    }
-    if (code != 0) {
-        s->disk.close(s->disk.data, file);
-        return code;
-    }
-    s->cursor_file = file;
-    return 0;
-}
-
-int spool_save(struct spool *s, struct err *err)
-{
-    uint8_t block[SPOOL_BLOCK] = {0};
-    struct spool_cursor c;
-    int code;
-
-    if (!s->cursor_moved && !s->counted) {
-        return 0;
-    }
-    code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
-    c = s->cursor;
-    c.generation++;
-    c.done = done_now(s);
-    c.next_id = s->next_id;
-    c.flash_bytes += SPOOL_BLOCK;
-    c.held = spool_index_count(s->index);
-    for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
-        c.class_done[i] = class_done_now(s, i);
-    }
-    spool_cursor_write(&c, block);
-    if (code == 0) {
-        code = s->disk.write(s->disk.data, s->cursor_file,
-                             (c.generation & 1) * SPOOL_BLOCK, block,
-                             sizeof block, err);
-    }
-    if (code == 0) {
-        code = s->disk.sync(s->disk.data, s->cursor_file, err);
-    }
-    s->unwritable = code != 0;
-    if (code != 0) {
-        s->cursor_moved = true;
-        return err_wrap(err, code, "cursor");
-    }
-    s->cursor = c;
-    s->cursor_moved = s->counted = s->gave_up = false;
-    return 0;
-}
-
-int spool_save_shed(struct spool *s, struct err *err)
-{
-    int code = s->gave_up ? spool_save(s, err) : 0;
-
-    return code == ERR_READ_ONLY ? 0 : code;
-}
-
-void spool_count_rejected(struct spool *s)
-{
-    s->cursor.rejected_objects++;
-    s->counted = true;
-}
-
-void spool_count_unredacted(struct spool *s)
-{
-    s->cursor.unredacted_objects++;
-    s->counted = true;
-}
-
 /* ---- holding and letting go ---- */
 
 void spool_hold(struct spool *s, uint32_t slot, uint64_t weight)
@@ -178,9 +68,10 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         s->cursor.shed_bytes += e->stored_size;
     } else if (fate == SPOOL_DAMAGED) {
         s->cursor.damaged_objects++;
-    } else {
+    } else if (fate == SPOOL_DELIVERED) {
         s->cursor.delivered_objects++;
     }
+    spool_lane_count(s, e, -1);
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);
     s->cursor_moved = true;
@@ -233,8 +124,8 @@ static int prepare_slot(struct spool *s, uint32_t slot, int *out,
         return code;
     }
     code = s->disk.size(s->disk.data, file, &size, err);
-    if (code == 0 && size < SPOOL_SEGMENT) {
-        code = spool_zero(s, file, size, SPOOL_SEGMENT, err);
+    if (code == 0 && size < s->segment) {
+        code = spool_zero(s, file, size, s->segment, err);
     }
     if (code != 0) {
         s->disk.close(s->disk.data, file);
@@ -327,6 +218,21 @@ static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
     return code;
 }
 
+/* Sharing blocks costs one more write for each block that fills up, so it waits
+ * until room is getting scarce. With half segments it is scarce from the start.
+ */
+static uint8_t choose_features(const struct spool *s, uint32_t slots_max)
+{
+    unsigned features = s->uses_lanes ? SPOOL_FEATURE_LANES : 0;
+
+    if (s->segment < SPOOL_SEGMENT) {
+        features |= SPOOL_FEATURE_HALF | SPOOL_FEATURE_TAILS;
+    } else if (2 * spool_slots_used(s) >= slots_max) {
+        features |= SPOOL_FEATURE_TAILS;
+    }
+    return (uint8_t)features;
+}
+
 /* Begins a segment that has room for a record of @need bytes. */
 static int open_segment(struct spool *s, size_t need, uint8_t class_id,
                         struct err *err)
@@ -351,17 +257,19 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
         }
     }
     CHECK(header_len <= sizeof header);
+    s->features = choose_features(s, slots_max);
     spool_plan_move(s, slots_max, need, &move);
     spool_read_forget(s, slot);
     head.moved = move.count > 0;
+    head.features = s->features;
     head.sequence = ++s->sequence;
     rng_bytes(&head.salt, sizeof head.salt);
     head.header = header;
     head.header_len = (uint16_t)header_len;
     spool_head_write(&head, s->round);
     s->round_len = (uint32_t)spool_head_size(header_len);
-    s->slots[slot].sequence = head.sequence;
-    s->slots[slot].salt = head.salt;
+    s->slots[slot] =
+        (struct spool_slot){.sequence = head.sequence, .salt = head.salt};
     s->active = slot;
     s->file = file;
     s->at = 0;
@@ -377,19 +285,21 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
 static void settle(struct spool *s, int code, const char *why)
 {
     for (size_t i = 0; i < s->pending_count; i++) {
-        if (code == 0) {
-            const struct index_entry *e = &s->pending[i];
-            spool_index_add(s->index, e);
+        struct index_entry *e = &s->pending[i];
+        if (code != 0) {
+            /* Parts of a lost object: its upload's owner aborts. */
+            release(&s->slots[e->slot], spool_weight(e));
+            spool_lane_count(s, e, -1);
+            continue;
+        }
+        e->withheld = s->lanes[e->lane % SPOOL_LANES].open;
+        spool_index_add(s->index, e);
+        if (!e->withheld) {
             s->cursor.accepted_objects++;
             s->cursor.accepted_bytes += e->stored_size;
-        } else {
-            /* Parts of a lost object: its upload's owner aborts. */
-            release(&s->slots[s->pending[i].slot],
-                    spool_weight(&s->pending[i]));
         }
     }
     s->pending_count = 0;
-    s->round_len = 0;
     s->hopeless = 0;
     if (s->options.committed != NULL) {
         s->options.committed(s->options.arg, code, why);
@@ -404,7 +314,7 @@ void spool_leave_segment(struct spool *s)
     }
     s->active = SPOOL_NONE;
     s->file = -1;
-    s->round_len = 0;
+    s->round_len = s->tail_len = 0;
     s->hopeless = 0;
 }
 
@@ -419,25 +329,67 @@ static void write_footer(struct spool *s)
            s->entries, s->entry_count * SPOOL_ENTRY);
     spool_footer_seal(block + room, s->slots[s->active].sequence,
                       s->entry_first, s->entry_count);
-    (void)s->disk.write(s->disk.data, s->file, SPOOL_SEGMENT - room, block,
-                        room, NULL);
+    memset(s->slots[s->active].tails, 0, sizeof s->slots[0].tails);
+    (void)s->disk.write(s->disk.data, s->file, s->segment - room, block, room,
+                        NULL);
     s->cursor.flash_bytes += room;
     free(block);
 }
 
-/* Write the round: one write, one sync. */
-static int write_round(struct spool *s, struct err *err)
+size_t spool_end_room(const struct spool *s, size_t count)
 {
-    uint32_t len = (uint32_t)mem_round_up(s->round_len, SPOOL_BLOCK);
-    size_t room = spool_footer_room(s->entry_count);
+    size_t room = spool_footer_room(count);
+
+    return (s->features & SPOOL_FEATURE_TAILS) != 0 &&
+                   room < SPOOL_TAILS * SPOOL_BLOCK
+               ? SPOOL_TAILS * SPOOL_BLOCK
+               : room;
+}
+
+/* Returns how many bytes of the round go into a tail. The first block is never
+ * one, because a start finds the segment by it. */
+static uint32_t choose_tail(const struct spool *s)
+{
+    uint32_t rest = s->round_len % SPOOL_BLOCK;
+
+    return (s->features & SPOOL_FEATURE_TAILS) != 0 &&
+                   s->at + s->round_len > SPOOL_BLOCK && rest <= SPOOL_TAIL_MAX
+               ? rest
+               : 0;
+}
+
+/* Overwrites the older tail, whose bytes the last round wrote once more. */
+static int write_tail(struct spool *s, uint8_t *block, struct spool_tail tail,
+                      struct err *err)
+{
+    struct spool_slot *slot = &s->slots[s->active];
+
+    slot->tails[s->next_tail].len = 0;
+    spool_tail_seal(block, tail, slot->salt);
+    s->cursor.flash_bytes += SPOOL_BLOCK;
+    return s->disk.write(s->disk.data, s->file,
+                         spool_tail_place(s, s->next_tail), block, SPOOL_BLOCK,
+                         err);
+}
+
+/* Writes the round and syncs it. Its last @tail_len bytes go into a tail, and
+ * stay as the beginning of the next round. */
+static int write_round(struct spool *s, uint32_t tail_len, struct err *err)
+{
+    uint32_t all = (uint32_t)mem_round_up(s->round_len, SPOOL_BLOCK);
+    uint32_t len = tail_len > 0 ? all - SPOOL_BLOCK : all;
+    struct spool_tail tail = {s->at + len, tail_len};
     struct err why = {{0}};
     int code = 0;
 
-    CHECK(s->at + len + room <= SPOOL_SEGMENT); /* the footer has its place */
+    CHECK(s->at + all + spool_end_room(s, s->entry_count) <= s->segment);
+    memset(s->round + s->round_len, 0, all - s->round_len);
     if (len > 0) {
-        memset(s->round + s->round_len, 0, len - s->round_len);
         code = s->disk.write(s->disk.data, s->file, s->at, s->round, len, &why);
         s->cursor.flash_bytes += len;
+    }
+    if (code == 0 && tail_len > 0) {
+        code = write_tail(s, s->round + len, tail, &why);
     }
     if (code == 0) {
         code = s->disk.sync(s->disk.data, s->file, &why);
@@ -447,7 +399,13 @@ static int write_round(struct spool *s, struct err *err)
         s->cursor.sequence = s->sequence;
         s->cursor_moved = true;
     }
+    if (code == 0 && tail_len > 0) {
+        s->slots[s->active].tails[s->next_tail] = tail;
+        s->next_tail ^= 1;
+        memmove(s->round, s->round + len, tail_len);
+    }
     s->at += len;
+    s->round_len = s->tail_len = tail_len;
     if (code != 0) {
         /* What the disk holds of it is unknown: never write there again. */
         s->failures++;
@@ -461,22 +419,22 @@ static int write_round(struct spool *s, struct err *err)
 
 int spool_commit(struct spool *s, struct err *err)
 {
-    return spool_dirty(s) ? write_round(s, err) : 0;
+    return spool_dirty(s) ? write_round(s, choose_tail(s), err) : 0;
 }
 
 bool spool_dirty(const struct spool *s)
 {
-    return s->active != SPOOL_NONE && s->round_len > 0;
+    return s->active != SPOOL_NONE && s->round_len > s->tail_len;
 }
 
 size_t spool_round_bytes(const struct spool *s)
 {
-    return s->round_len;
+    return s->round_len - s->tail_len;
 }
 
 int spool_end_segment(struct spool *s, struct err *err)
 {
-    int code = s->active != SPOOL_NONE ? write_round(s, err) : 0;
+    int code = s->active != SPOOL_NONE ? write_round(s, 0, err) : 0;
 
     if (code == 0 && s->active != SPOOL_NONE) {
         if (s->entry_count > 0) {
@@ -491,7 +449,7 @@ int spool_round_room(struct spool *s, size_t need, struct err *err)
 {
     return s->active != SPOOL_NONE &&
                    s->round_len + need > SPOOL_ROUND - SPOOL_BLOCK
-               ? write_round(s, err)
+               ? write_round(s, choose_tail(s), err)
                : 0;
 }
 
@@ -505,8 +463,8 @@ static int make_room(struct spool *s, size_t need, uint8_t class_id,
 
     if (code == 0 && s->active != SPOOL_NONE &&
         s->at + mem_round_up(s->round_len + need, SPOOL_BLOCK) +
-                spool_footer_room(s->entry_count + 1) >
-            SPOOL_SEGMENT) {
+                spool_end_room(s, s->entry_count + 1) >
+            s->segment) {
         code = spool_end_segment(s, err);
     }
     if (code == 0 && s->active == SPOOL_NONE) {
@@ -589,6 +547,7 @@ void spool_footer_add(struct spool *s, const struct index_entry *e)
     const struct spool_entry entry = {.at = e->at,
                                       .kind = e->kind,
                                       .class_id = e->class_id,
+                                      .lane = e->lane,
                                       .parts = e->parts,
                                       .hash = e->hash,
                                       .stored_size = e->stored_size,
@@ -612,6 +571,7 @@ static void put_entry(struct spool *s, const struct index_entry *e)
     }
     s->pending[s->pending_count++] = *e;
     spool_hold(s, s->active, spool_weight(e));
+    spool_lane_count(s, e, 1);
     spool_footer_add(s, e);
 }
 
@@ -628,6 +588,7 @@ static uint64_t end_object(struct spool *s, const struct spool_object *o,
         .class_id = o->class_id,
         .flags = (uint8_t)(o->flags & ~SPOOL_FLAG_PARTS),
         .seal_flags = o->seal_flags,
+        .lane = o->lane,
         .link = o->link,
         .prev_slot = SPOOL_NONE,
         .stored_size = s->begun_len - 1,
@@ -636,6 +597,7 @@ static uint64_t end_object(struct spool *s, const struct spool_object *o,
         .slot = (uint16_t)s->active,
         .kind = r.kind,
         .class_id = r.class_id,
+        .lane = r.lane,
         .parts = u != NULL,
         .hash = spool_hash(o->key, o->key_len),
         .id = r.id,
@@ -669,8 +631,8 @@ uint64_t spool_flash_bytes(const struct spool *s)
 
 uint64_t spool_object_max(const struct spool *s)
 {
-    /* With heads and a footer 15 parts of 64 KiB go into a segment. */
-    return (uint64_t)s->slot_max * (SPOOL_SEGMENT / 16 * 15);
+    /* Heads and the footer cost each segment one part of 64 KiB. */
+    return (uint64_t)s->slot_max * (s->segment - 64 * 1024);
 }
 
 uint64_t spool_coming_id(const struct spool *s)
@@ -778,7 +740,6 @@ int spool_open(const struct spool_disk *disk,
                const struct spool_options *options, struct spool **out,
                struct err *err)
 {
-    uint64_t max = options->max_bytes / SPOOL_SEGMENT;
     struct spool *s;
     int code;
 
@@ -794,7 +755,6 @@ int spool_open(const struct spool_disk *disk,
         s->rules.priority[c] = c;
     }
     s->index = spool_index_new();
-    s->slot_max = (uint32_t)max;
     s->active = SPOOL_NONE;
     s->file = -1;
     s->read_slot = s->window_slot = SPOOL_NONE;

@@ -5,12 +5,17 @@
  * then are its objects durable and may be acknowledged. Format:
  * edge-agent/spool/spool_format.h. Invariants:
  *
- *   1. a block that holds a durable record is never written again while one of
- *      its segment's objects is held;
+ *   1. a block that holds the only durable copy of a record is never written
+ *      again while one of its segment's objects is held;
  *   2. after a start the first record goes to another segment than any before;
  *   3. a segment is reused only when none of its objects is held and the cursor
  *      on the disk says so;
  *   4. ids ascend in the order of acknowledgement and are never used twice.
+ *
+ * A round normally begins in a block of its own. Once half of the segments are
+ * in use, rounds share blocks: the last, partly filled block of a round, its
+ * tail, goes to one of two spare blocks in turn. It is written to its own place
+ * only when it is full, so a torn write always leaves the previous tail.
  *
  * When the last free segment begins, the objects that are to outlive their
  * neighbours in another one are copied into it, packed tightly. That other one
@@ -59,6 +64,7 @@ struct spool_object {
     uint8_t class_id;
     uint8_t flags; /* SPOOL_FLAG_*; FLAG_PARTS is the spool's */
     uint8_t seal_flags;
+    uint8_t lane; /* for writing: see spool_lane.h */
     uint32_t link;
     uint8_t etag[16];
     const char *key; /* not ended by NUL */
@@ -81,6 +87,9 @@ struct spool_options {
     uint64_t max_objects;
     enum spool_full when_full;
     bool look_only; /* the start writes nothing */
+    /* Objects are shed a segment at a time. With this, a small spool that sheds
+     * has segments of half the size, if it has no others yet. */
+    bool may_halve;
     /* A new segment begins: write its seal header, at most SPOOL_HEADER_MAX
      * bytes. May be NULL. */
     int (*new_segment)(void *arg, uint64_t sequence, uint8_t *header,
@@ -210,7 +219,7 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
 
 /* ---- letting go ---- */
 
-enum spool_fate { SPOOL_DELIVERED, SPOOL_SHED, SPOOL_DAMAGED };
+enum spool_fate { SPOOL_DELIVERED, SPOOL_SHED, SPOOL_DAMAGED, SPOOL_REPLACED };
 /* The object is held no longer; nothing when it is not. */
 void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate);
 /* Write the cursor, if it moved. */
@@ -220,6 +229,12 @@ int spool_save(struct spool *s, struct err *err);
  * go to the disk with the next spool_save, but do not make spool_moved true. */
 void spool_count_rejected(struct spool *s);
 void spool_count_unredacted(struct spool *s);
+/* Remembers a number of 48 bits by which a source recognizes a durable object
+ * that is offered again. The latest SPOOL_MARKS are saved with the cursor, so
+ * they reach the disk before a start can miss a delivered object. */
+void spool_add_mark(struct spool *s, uint64_t mark);
+/* Returns mark @number, the oldest first; 0 if there is none. */
+uint64_t spool_mark(const struct spool *s, size_t number);
 /* As spool_save, if something was given up since: before anything newer is
  * told to the cluster, for a start would hold the older one again. A read-only
  * disk is no error here: delivering the rest matters more. */

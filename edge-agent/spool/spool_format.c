@@ -13,14 +13,28 @@
 #define MAGIC_FOOTER 0x46535747u /* "GWSF" */
 #define MAGIC_CURSOR 0x43535747u /* "GWSC" */
 #define MAGIC_MORE 0x58535747u   /* "GWSX" */
+#define MAGIC_TAIL 0x54535747u   /* "GWST" */
+
+#define HEAD_MOVED 1u /* among the features */
+#define RECORD_LANE 71
+#define STORED_MASK (((uint64_t)1 << 56) - 1)
+#define CURSOR_LANES (SPOOL_CURSOR + SPOOL_CURSOR_MORE) /* their place */
+#define CURSOR_MARKS (CURSOR_LANES + 8 * SPOOL_LANES)
+#define CURSOR_END (CURSOR_MARKS + SPOOL_MARKS * SPOOL_MARK)
+
+_Static_assert(CURSOR_END <= SPOOL_BLOCK, "a cursor fits into its slot");
 
 /* Of an entry's first word. */
-#define ENTRY_AT_MASK 0xfffffu
+#define ENTRY_AT_MASK 0x1ffffu
 #define ENTRY_KIND_SHIFT 20
 #define ENTRY_PARTS_SHIFT 23
 #define ENTRY_CLASS_SHIFT 24
+#define ENTRY_LANE_LOW_SHIFT 17  /* three bits */
+#define ENTRY_LANE_HIGH_SHIFT 28 /* four bits */
+#define ENTRY_WHOLE_SHIFT 22
 
-_Static_assert(SPOOL_SEGMENT / 8 <= ENTRY_AT_MASK, "a place fits in an entry");
+_Static_assert(SPOOL_SEGMENT / 8 - 1 <= ENTRY_AT_MASK,
+               "a place fits in an entry");
 _Static_assert(SPOOL_HEAD + SPOOL_HEADER_MAX <= SPOOL_BLOCK,
                "a head is read by one block");
 
@@ -47,6 +61,10 @@ void spool_head_write(const struct spool_head *h, uint8_t *out)
     memset(out, 0, size);
     store_u32(out, MAGIC_HEAD);
     out[8] = h->moved ? SPOOL_VERSION_MOVED : SPOOL_VERSION;
+    if (h->features != 0) {
+        out[8] = SPOOL_VERSION_FEATURES;
+        out[9] = (uint8_t)(h->features | (h->moved ? HEAD_MOVED : 0));
+    }
     store_u16(out + 10, h->header_len);
     store_u32(out + 12, h->salt);
     store_u64(out + 16, h->sequence);
@@ -72,14 +90,15 @@ int spool_head_read(const uint8_t *p, struct spool_head *out, struct err *err)
         load_u32(p + 4) != crc32c(0, p + 8, SPOOL_HEAD - 8 + header_len)) {
         return err_set(err, ERR_CORRUPT, "the segment has no valid header");
     }
-    if (p[8] != SPOOL_VERSION && p[8] != SPOOL_VERSION_MOVED) {
+    if (p[8] < SPOOL_VERSION || p[8] > SPOOL_VERSION_FEATURES) {
         return err_set(err, ERR_VERSION,
                        "the segment is of version %u, this agent reads %u",
-                       p[8], SPOOL_VERSION_MOVED);
+                       p[8], SPOOL_VERSION_FEATURES);
     }
     out->sequence = load_u64(p + 16);
     out->salt = load_u32(p + 12);
-    out->moved = p[8] == SPOOL_VERSION_MOVED;
+    out->moved = p[8] == SPOOL_VERSION_MOVED || (p[9] & HEAD_MOVED) != 0;
+    out->features = (uint8_t)(p[9] & ~HEAD_MOVED);
     out->header_len = header_len;
     out->header = p + SPOOL_HEAD;
     return 0;
@@ -112,6 +131,7 @@ void spool_record_write(const struct spool_record *r, uint32_t salt,
     store_u32(out + 56, r->prev_slot);
     store_u32(out + 60, r->prev_at);
     store_u64(out + 64, r->stored_size);
+    out[RECORD_LANE] = r->lane;
     memcpy(out + 72, r->etag, sizeof r->etag);
     memset(out + end, 0, mem_round_up(end, 8) - end);
     store_u32(out + 4, crc32c(salt, out + 8, covered(r)));
@@ -135,7 +155,8 @@ int spool_record_peek(const uint8_t *p, size_t room, uint64_t sequence,
         .link = load_u32(p + 52),
         .prev_slot = load_u32(p + 56),
         .prev_at = load_u32(p + 60),
-        .stored_size = load_u64(p + 64),
+        .stored_size = load_u64(p + 64) & STORED_MASK,
+        .lane = p[RECORD_LANE],
     };
 
     if (load_u32(p) != MAGIC_RECORD || r.sequence != sequence ||
@@ -159,12 +180,28 @@ int spool_record_check(const uint8_t *p, const struct spool_record *r,
                          "a record of the spool differs from its checksum");
 }
 
+/* The lane's bits go where versions 1 and 2 have zeros. */
+static uint32_t lane_bits(uint32_t lane)
+{
+    return (lane & 7) << ENTRY_LANE_LOW_SHIFT |
+           (lane >> 3 & 15) << ENTRY_LANE_HIGH_SHIFT |
+           (lane >> 7) << ENTRY_WHOLE_SHIFT;
+}
+
+static uint8_t lane_of(uint32_t word)
+{
+    return (uint8_t)((word >> ENTRY_LANE_LOW_SHIFT & 7) |
+                     (word >> ENTRY_LANE_HIGH_SHIFT) << 3 |
+                     (word >> ENTRY_WHOLE_SHIFT & 1) << 7);
+}
+
 void spool_entry_write(const struct spool_entry *e, uint64_t first_id,
                        uint8_t *out)
 {
     store_u32(out, e->at / 8 | (uint32_t)e->kind << ENTRY_KIND_SHIFT |
                        (uint32_t)e->parts << ENTRY_PARTS_SHIFT |
-                       (uint32_t)e->class_id << ENTRY_CLASS_SHIFT);
+                       (uint32_t)e->class_id << ENTRY_CLASS_SHIFT |
+                       lane_bits(e->lane));
     store_u32(out + 4, e->hash);
     store_u32(out + 8, e->stored_size);
     store_u32(out + 12, (uint32_t)(e->id - first_id));
@@ -216,9 +253,10 @@ bool spool_entry_read(const uint8_t *ends, uint32_t count, uint32_t i,
     uint32_t word = load_u32(p);
     struct spool_entry e = {
         .at = (word & ENTRY_AT_MASK) * 8,
-        .kind = (uint8_t)(word >> ENTRY_KIND_SHIFT & 0x7),
+        .kind = (uint8_t)(word >> ENTRY_KIND_SHIFT & 3),
         .parts = (word >> ENTRY_PARTS_SHIFT & 1) != 0,
-        .class_id = (uint8_t)(word >> ENTRY_CLASS_SHIFT),
+        .class_id = (uint8_t)(word >> ENTRY_CLASS_SHIFT & 15),
+        .lane = lane_of(word),
         .hash = load_u32(p + 4),
         .stored_size = load_u32(p + 8),
         .id = load_u64(trailer + 16) + load_u32(p + 12),
@@ -231,6 +269,36 @@ bool spool_entry_read(const uint8_t *ends, uint32_t count, uint32_t i,
     }
     *out = e;
     return true;
+}
+
+static uint32_t tail_crc(const uint8_t *block, uint32_t len, uint32_t salt)
+{
+    return crc32c(crc32c(salt, block, len), block + SPOOL_TAIL_MAX + 8,
+                  SPOOL_TRAILER - 8);
+}
+
+void spool_tail_seal(uint8_t *block, struct spool_tail tail, uint32_t salt)
+{
+    uint8_t *trailer = block + SPOOL_TAIL_MAX;
+
+    CHECK(tail.len <= SPOOL_TAIL_MAX);
+    store_u32(trailer, MAGIC_TAIL);
+    store_u32(trailer + 8, tail.at);
+    store_u32(trailer + 12, tail.len);
+    store_u32(trailer + 4, tail_crc(block, tail.len, salt));
+}
+
+struct spool_tail spool_tail_read(const uint8_t *block, uint32_t salt,
+                                  uint32_t end)
+{
+    const uint8_t *trailer = block + SPOOL_TAIL_MAX;
+    struct spool_tail tail = {load_u32(trailer + 8), load_u32(trailer + 12)};
+
+    return load_u32(trailer) == MAGIC_TAIL && tail.len <= SPOOL_TAIL_MAX &&
+                   tail.at <= end - SPOOL_BLOCK &&
+                   load_u32(trailer + 4) == tail_crc(block, tail.len, salt)
+               ? tail
+               : (struct spool_tail){0};
 }
 
 /* The checksum begins with that of the first part, which ties them together. */
@@ -275,6 +343,13 @@ static void read_more(const uint8_t *cursor, struct spool_cursor *c)
     }
 }
 
+/* Of the lanes and the marks. */
+static uint32_t rest_crc(const uint8_t *cursor)
+{
+    return crc32c(load_u32(cursor + 4), cursor + CURSOR_LANES + 8,
+                  CURSOR_END - CURSOR_LANES - 8);
+}
+
 void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
 {
     const uint64_t words[] = {
@@ -291,14 +366,21 @@ void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         store_u64(out + 16 + 8 * i, words[i]);
     }
+    for (size_t i = 1; i < SPOOL_LANES; i++) {
+        store_u64(out + CURSOR_LANES + 8 * i, c->lane_done[i]);
+    }
+    memcpy(out + CURSOR_MARKS, c->marks, sizeof c->marks);
+    out[9] = !all_zero(out + CURSOR_LANES + 8, CURSOR_END - CURSOR_LANES - 8);
     store_u32(out + 4, crc32c(0, out + 8, SPOOL_CURSOR - 8));
     write_more(c, out);
+    store_u64(out + CURSOR_LANES, out[9] != 0 ? rest_crc(out) : 0);
 }
 
 bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
 {
     if (load_u32(p) != MAGIC_CURSOR || p[8] != SPOOL_VERSION ||
-        load_u32(p + 4) != crc32c(0, p + 8, SPOOL_CURSOR - 8)) {
+        load_u32(p + 4) != crc32c(0, p + 8, SPOOL_CURSOR - 8) ||
+        (p[9] != 0 && load_u64(p + CURSOR_LANES) != rest_crc(p))) {
         return false;
     }
     *out = (struct spool_cursor){
@@ -314,6 +396,12 @@ bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
         .flash_bytes = load_u64(p + 88),
     };
     read_more(p, out);
+    if (p[9] != 0) {
+        for (size_t i = 1; i < SPOOL_LANES; i++) {
+            out->lane_done[i] = load_u64(p + CURSOR_LANES + 8 * i);
+        }
+        memcpy(out->marks, p + CURSOR_MARKS, sizeof out->marks);
+    }
     return true;
 }
 

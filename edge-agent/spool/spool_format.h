@@ -1,19 +1,22 @@
 /* spool_format.h: what stands in a spool, byte by byte.
  *
- * A segment is SPOOL_SEGMENT bytes, zeroed once when its file is made, reused
- * for ever, never truncated. Little-endian. docs/DISK.md tells the whole.
+ * A segment is SPOOL_SEGMENT bytes, or half as many. It is zeroed once when its
+ * file is made, reused for ever, and never truncated. Numbers are
+ * little-endian. docs/DISK.md has the full description.
  *
  *     head     at 0, of the first round's write
  *              0  4  "GWSS"
  *              4  4  CRC32C of all that follows, seal header included
- *              8  1  version: 2 if it begins with moved objects, else 1
- *              9  1  0
+ *              8  1  version: 3 if it has features, else 2 if it begins with
+ *                    moved objects, else 1
+ *              9  1  0; in version 3: SPOOL_FEATURE_*, and 1 for moved objects
  *             10  2  bytes of the seal header, at most SPOOL_HEADER_MAX
  *             12  4  salt: random, the start value of the records' CRCs
  *             16  8  sequence of the segment
  *             24     seal header, zeros to a multiple of 8
  *     records  one after another, each at a multiple of 8; each round of writes
- *              starts at a multiple of SPOOL_BLOCK, zeros before that
+ *              starts at a multiple of SPOOL_BLOCK, zeros before that, unless
+ *              the round before it left a tail
  *              0  4  "GWSR"
  *              4  4  CRC32C, begun with the salt, of all that follows
  *              8  4  bytes of the payload
@@ -31,20 +34,29 @@
  *             52  4  link of the seal; with SPOOL_FLAG_PARTS: the upload's tag
  *             56  4  segment number of the part before, or SPOOL_NONE
  *             60  4  its place
- *             64  8  bytes stored: of the payload, or of all parts
+ *             64  7  bytes stored: of the payload, or of all parts
+ *             71  1  lane
  *             72 16  MD5 of the text, masked: edge-agent/intake/intake.h
  *             88     key, metadata, payload, zeros to a multiple of 8
  *     footer   at the end, written when the segment is full: entries of
- *              SPOOL_ENTRY bytes, then at SPOOL_SEGMENT - 32
+ *              SPOOL_ENTRY bytes, then in the last 32 bytes
  *              0  4  "GWSF"
  *              4  4  CRC32C of the entries and of all that follows
  *              8  8  sequence of the segment
  *             16  8  id of the first entry
  *             24  4  count of entries
  *             28  4  0
- *              entry: u32 place / 8, kind << 20, has parts << 23, class << 24;
- *              u32 hash of the key; u32 bytes stored, at most UINT32_MAX; u32
- * id - first id
+ *              entry: u32 place / 8, kind << 20, has parts << 23, class << 24,
+ *              with the lane in the bits between; u32 hash of the key; u32
+ *              bytes stored, at most UINT32_MAX; u32 id - first id
+ *     tails    with SPOOL_FEATURE_TAILS, until the footer replaces them: each
+ *              of the last two blocks may hold the beginning of a block that is
+ *              not full yet, and in its last 32 bytes
+ *              0  4  "GWST"
+ *              4  4  CRC32C, begun with the salt, of those bytes and of all
+ *                    that follows
+ *              8  4  place of that block
+ *             12  4  count of its bytes; then zeros
  *
  *     cursor   a file of two slots at 0 and SPOOL_BLOCK, written in turn; the
  *              valid one of the higher generation counts: spool_cursor_*
@@ -70,9 +82,10 @@ struct err;
 #define SPOOL_SEGMENT (1024U * 1024)
 #define SPOOL_BLOCK 4096U
 #define SPOOL_VERSION 1
-#define SPOOL_VERSION_MOVED                                                  \
-    2                         /* of a segment: older agents must not skip it \
-                               */
+/* Of segments that older agents must refuse, because they would misread them.
+ */
+#define SPOOL_VERSION_MOVED 2
+#define SPOOL_VERSION_FEATURES 3
 #define SPOOL_HEADER_MAX 1024 /* crypto/seal_key.h: 712 */
 #define SPOOL_KEY_MAX 1088    /* S3: bucket 63, '/', key 1,024 */
 #define SPOOL_META_MAX 8192   /* content type and 2 KiB of metadata, encoded */
@@ -85,6 +98,20 @@ struct err;
 #define SPOOL_TRAILER 32U
 #define SPOOL_CURSOR 96U
 #define SPOOL_CURSOR_MORE 136U /* follows it; release 0.1.0 has zeros there */
+#define SPOOL_TAILS 2U
+#define SPOOL_TAIL_MAX (SPOOL_BLOCK - SPOOL_TRAILER)
+
+#define SPOOL_FEATURE_TAILS 2u /* its rounds share blocks */
+#define SPOOL_FEATURE_HALF 4u  /* it has half the usual size */
+#define SPOOL_FEATURE_LANES 8u /* it may hold gathered readings */
+
+/* A record's lane (spool_lane.h) is 0, a number below SPOOL_LANES for a piece,
+ * or that number plus SPOOL_WHOLE for the object that replaces the pieces. */
+#define SPOOL_LANES 128U
+#define SPOOL_WHOLE 0x80U
+
+#define SPOOL_MARK 6U    /* bytes of a mark: see spool_add_mark */
+#define SPOOL_MARKS 448U /* fill the cursor's block */
 
 enum spool_kind {
     SPOOL_OBJECT = 1,
@@ -101,6 +128,7 @@ struct spool_head {
     uint64_t sequence;
     uint32_t salt;
     bool moved; /* the segment begins with moved objects */
+    uint8_t features;
     uint16_t header_len;
     const uint8_t *header; /* in the input */
 };
@@ -117,6 +145,7 @@ struct spool_record {
     uint8_t class_id;
     uint8_t flags;
     uint8_t seal_flags;
+    uint8_t lane;
     uint32_t link;
     uint32_t prev_slot;
     uint32_t prev_at;
@@ -128,10 +157,16 @@ struct spool_entry {
     uint32_t at;
     uint8_t kind;
     uint8_t class_id;
+    uint8_t lane;
     bool parts;
     uint32_t hash;
     uint32_t stored_size;
     uint64_t id;
+};
+
+struct spool_tail {
+    uint32_t at;  /* of the block that it belongs in */
+    uint32_t len; /* 0: there is none */
 };
 
 /* Counters live as long as the spool. */
@@ -154,6 +189,8 @@ struct spool_cursor {
     uint64_t rejected_objects;
     uint64_t unredacted_objects;
     uint64_t class_done[SPOOL_CLASSES]; /* as done, for each class */
+    uint64_t lane_done[SPOOL_LANES];    /* the id of each lane's last whole */
+    uint8_t marks[SPOOL_MARKS * SPOOL_MARK]; /* oldest first; zeros: none */
 };
 
 /* Bytes of the head with a seal header of @header_len bytes; of a record. */
@@ -191,7 +228,14 @@ bool spool_footer_check(const uint8_t *ends, uint32_t count);
 bool spool_entry_read(const uint8_t *ends, uint32_t count, uint32_t i,
                       struct spool_entry *out);
 
-/* Both take SPOOL_CURSOR + SPOOL_CURSOR_MORE bytes. */
+/* Completes a block that begins with the tail's bytes, followed by zeros. */
+void spool_tail_seal(uint8_t *block, struct spool_tail tail, uint32_t salt);
+/* Returns the tail in @block, or none if it is invalid or does not belong below
+ * @end. */
+struct spool_tail spool_tail_read(const uint8_t *block, uint32_t salt,
+                                  uint32_t end);
+
+/* Both take SPOOL_BLOCK bytes. */
 void spool_cursor_write(const struct spool_cursor *c, uint8_t *out);
 bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out);
 

@@ -27,6 +27,8 @@ struct index_entry {
     uint16_t slot; /* number of its segment */
     uint8_t kind;
     uint8_t class_id;
+    uint8_t lane;
+    bool withheld; /* it may be replaced yet, so it must not be delivered */
     bool parts;
     bool live; /* the index's */
 };

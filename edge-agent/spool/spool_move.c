@@ -17,6 +17,8 @@
 /* For the head, and the padding of seven rounds, the next record and the
  * footer. */
 #define OVERHEAD (10 * SPOOL_BLOCK)
+/* The same where rounds share blocks, but without the footer. */
+#define OVERHEAD_TIGHT (SPOOL_HEAD + SPOOL_HEADER_MAX + 8 * SPOOL_TRAILER)
 /* A move that leaves less room for new records is not worth its writes. */
 #define ROOM_MIN (6 * SPOOL_BLOCK)
 /* A footer has 32 bits for the distance between its ids. */
@@ -59,10 +61,19 @@ static int measure(struct spool *s, const struct index_entry *e,
     return code;
 }
 
+/* Returns the bytes that the copies and their entries may take. */
+static size_t room_for(const struct spool *s, const struct spool_move *m)
+{
+    if (m->tight) {
+        return s->segment - OVERHEAD_TIGHT - m->room -
+               spool_end_room(s, m->count + 1) + m->count * SPOOL_ENTRY;
+    }
+    return s->segment - OVERHEAD - (m->room > ROOM_MIN ? m->room : ROOM_MIN);
+}
+
 bool spool_move_fits(struct spool *s, const struct spool_move *m)
 {
-    size_t max =
-        SPOOL_SEGMENT - OVERHEAD - (m->room > ROOM_MIN ? m->room : ROOM_MIN);
+    size_t max = room_for(s, m);
     struct origin last = {0};
     size_t bytes = 0;
 

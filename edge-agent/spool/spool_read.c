@@ -52,11 +52,35 @@ static bool in_window(const struct spool *s, uint32_t slot, uint32_t at,
            at - s->window_at + len <= s->window_len;
 }
 
+uint32_t spool_tail_place(const struct spool *s, unsigned number)
+{
+    return s->segment - (SPOOL_TAILS - number) * SPOOL_BLOCK;
+}
+
+/* Reads from a segment's file, and from its tails where they belong. */
+static int read_disk(struct spool *s, uint32_t slot, int file, uint32_t at,
+                     uint8_t *p, size_t len, struct err *err)
+{
+    int code = s->disk.read(s->disk.data, file, at, p, len, err);
+
+    for (unsigned i = 0; code == 0 && i < SPOOL_TAILS; i++) {
+        const struct spool_tail *t = &s->slots[slot].tails[i];
+        size_t from = at > t->at ? at : t->at;
+        size_t to = at + len < t->at + t->len ? at + len : t->at + t->len;
+        if (from < to) {
+            code = s->disk.read(s->disk.data, file,
+                                spool_tail_place(s, i) + (from - t->at),
+                                p + (from - at), to - from, err);
+        }
+    }
+    return code;
+}
+
 static int read_at(struct spool *s, uint32_t slot, uint32_t at, void *p,
                    size_t len, struct err *err)
 {
     /* What is written stays until the segment is begun anew. */
-    uint32_t end = slot == s->active ? s->at : SPOOL_SEGMENT;
+    uint32_t end = slot == s->active ? s->at : s->segment;
     int file, code;
 
     if (!in_window(s, slot, at, len)) {
@@ -65,11 +89,11 @@ static int read_at(struct spool *s, uint32_t slot, uint32_t at, void *p,
             return code;
         }
         if (len > WINDOW / 2 || at + len > end) {
-            return s->disk.read(s->disk.data, file, at, p, len, err);
+            return read_disk(s, slot, file, at, p, len, err);
         }
         s->window_len = 0;
         end = end - at < WINDOW ? end - at : WINDOW;
-        code = s->disk.read(s->disk.data, file, at, s->window, end, err);
+        code = read_disk(s, slot, file, at, s->window, end, err);
         if (code != 0) {
             return code;
         }
@@ -89,11 +113,11 @@ int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
     uint8_t fixed[SPOOL_RECORD];
     int code;
 
-    if (slot >= s->slot_count || at > SPOOL_SEGMENT - SPOOL_RECORD) {
+    if (slot >= s->slot_count || at > s->segment - SPOOL_RECORD) {
         return err_set(err, ERR_CORRUPT, "a position is outside the spool");
     }
     code = read_at(s, slot, at, fixed, sizeof fixed, err);
-    return code == 0 ? spool_record_peek(fixed, SPOOL_SEGMENT - at,
+    return code == 0 ? spool_record_peek(fixed, s->segment - at,
                                          s->slots[slot].sequence, out, err)
                      : code;
 }

@@ -21,11 +21,14 @@
 /* A clock below this is not set, and tells no age: 2020-01-01. */
 #define CLOCK_SET_MS 1577836800000ull
 
-/* Segments are packed until they are this full. Filling one by rounds of a
- * single small record then costs up to three writes of it instead of one. */
-#define PACK_WEIGHT_MAX (SPOOL_SEGMENT / 16 * 15)
-/* Objects are shed for a segment only if that frees a quarter of it. */
-#define SHED_WEIGHT_MAX (SPOOL_SEGMENT / 4 * 3)
+/* A segment is packed only if that frees this much. */
+#define PACK_GAIN_MIN (64U * 1024)
+/* But it is rewritten for this share of it to get rid of a lower class. Each
+ * rewrite leaves less of that class, so a segment needs only a few. */
+#define PURGE_SHARE 96
+#define PURGE_TRIES 4 /* each walks the index */
+/* From this size on, a whole segment is at most a sixteenth of the spool. */
+#define HALVE_BELOW (16 * SPOOL_SEGMENT)
 #define PACK_MORE_MAX 4 /* each further segment means reading all again */
 #define MOVE_OBJECT_MAX (SPOOL_SEGMENT / 2)
 #define MOVE_SPREAD_MAX                                                  \
@@ -55,7 +58,7 @@ uint64_t spool_part_weight(const struct spool_part *p, uint64_t stored_size)
 
 static uint64_t reserved_bytes(const struct spool *s, uint8_t class_id)
 {
-    return (uint64_t)s->slot_max * SPOOL_SEGMENT / 100 *
+    return (uint64_t)s->slot_max * s->segment / 100 *
            s->rules.reserved[class_id];
 }
 
@@ -99,6 +102,7 @@ struct order {
     const struct index_entry *oldest[SPOOL_CLASSES]; /* not yet shed; or NULL */
     uint64_t bytes[SPOOL_CLASSES];                   /* not yet shed */
     uint32_t step[SPOOL_CLASSES]; /* of a rehearsal's walks through the index */
+    unsigned purges;              /* that a rehearsal has considered */
 };
 
 static void order_init(struct spool *s, uint8_t class_id, struct order *o)
@@ -282,10 +286,9 @@ bool spool_may_take(const struct spool *s, uint8_t class_id, size_t need)
         return true;
     }
     used = spool_slots_used(s);
-    left =
-        used < s->slot_max ? (uint64_t)(s->slot_max - used) * SPOOL_SEGMENT : 0;
+    left = used < s->slot_max ? (uint64_t)(s->slot_max - used) * s->segment : 0;
     if (s->active != SPOOL_NONE) {
-        left += SPOOL_SEGMENT - s->at - s->round_len;
+        left += s->segment - s->at - s->round_len;
     }
     return left >= kept + need;
 }
@@ -318,7 +321,7 @@ static bool add_survivors(struct spool *s, const struct order *o, uint32_t slot,
                           uint32_t live, struct spool_move *m)
 {
     struct spool_move all = {mem_calloc(m->count + live + 1, sizeof all.ids[0]),
-                             0, m->room};
+                             0, m->room, m->tight};
     const struct index_entry *e;
     uint32_t step = 0, found = 0;
     size_t kept = 0;
@@ -349,9 +352,8 @@ static bool add_survivors(struct spool *s, const struct order *o, uint32_t slot,
  * begin. With reserved room that may be several. */
 static uint64_t segments_short(const struct spool *s, uint32_t slots_max)
 {
-    uint64_t wanted =
-        (uint64_t)spool_slots_used(s) + 2 +
-        (kept_from(s, ANY_CLASS) + SPOOL_SEGMENT - 1) / SPOOL_SEGMENT;
+    uint64_t wanted = (uint64_t)spool_slots_used(s) + 2 +
+                      (kept_from(s, ANY_CLASS) + s->segment - 1) / s->segment;
 
     return wanted > slots_max ? wanted - slots_max : 0;
 }
@@ -363,10 +365,11 @@ static bool has_small_records(const struct spool_slot *slot)
     return slot->weight <= (uint64_t)slot->live * (SPOOL_BLOCK / 2);
 }
 
-static bool is_worth_moving(const struct spool_slot *slot, uint64_t limit)
+static bool is_worth_moving(const struct spool *s,
+                            const struct spool_slot *slot, uint64_t limit)
 {
     return slot->weight <= limit &&
-           (slot->weight <= SPOOL_SEGMENT / 2 || has_small_records(slot));
+           (slot->weight <= s->segment / 2 || has_small_records(slot));
 }
 
 /* Adds further segments to a move of @weight while they fit. One full segment
@@ -379,7 +382,7 @@ static void pack_more(struct spool *s, const struct order *o,
     for (int i = 0; i < PACK_MORE_MAX; i++) {
         uint32_t slot = lightest(s, slots, NULL);
         if (slot == SPOOL_NONE || !has_small_records(&slots[slot]) ||
-            weight + slots[slot].weight > PACK_WEIGHT_MAX ||
+            weight + slots[slot].weight > s->segment - PACK_GAIN_MIN ||
             !add_survivors(s, o, slot, slots[slot].live, m)) {
             return;
         }
@@ -388,11 +391,42 @@ static void pack_more(struct spool *s, const struct order *o,
     }
 }
 
+/* Returns true if the rehearsal has just taken a noticeable share from the
+ * segment of @e, and has left only objects of higher priority there. */
+static bool is_purged(struct spool *s, struct order *o,
+                      const struct spool_slot *slots,
+                      const struct index_entry *e)
+{
+    const uint8_t *priority = s->rules.priority;
+    const struct index_entry *other;
+    uint32_t step = 0;
+
+    if (o->purges == PURGE_TRIES || (s->features & SPOOL_FEATURE_TAILS) == 0 ||
+        s->rules.when_full != SPOOL_LOWEST ||
+        !has_small_records(&slots[e->slot]) ||
+        slots[e->slot].weight + s->segment / PURGE_SHARE >
+            s->slots[e->slot].weight) {
+        return false;
+    }
+    o->purges++;
+    while ((other = spool_index_walk(s->index, &step)) != NULL) {
+        const struct index_entry *oldest = o->oldest[other->class_id];
+        if (other->slot == e->slot && oldest != NULL &&
+            other->id >= oldest->id &&
+            priority[other->class_id] <= priority[e->class_id]) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
                      struct spool_move *out)
 {
     uint64_t wanted = segments_short(s, slots_max);
-    uint64_t limit = PACK_WEIGHT_MAX, weight = 0;
+    uint64_t limit = s->segment - PACK_GAIN_MIN, weight = 0;
+    /* Objects are shed for a segment only if that frees a quarter of it. */
+    uint64_t shed_limit = s->segment / 4 * 3;
     const struct index_entry *e = NULL;
     struct spool_slot *slots;
     struct order order;
@@ -408,9 +442,12 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
         uint32_t slot = lightest(s, slots, e);
         const struct index_entry *next = order_first(s, &order);
         /* Once objects must be shed, do not move those that would go next. */
-        bool ready =
-            slot != SPOOL_NONE && is_worth_moving(&slots[slot], limit) &&
-            (e == NULL || next == NULL || records_in(s, next, slot) == 0);
+        bool left = slot != SPOOL_NONE && (e == NULL || next == NULL ||
+                                           records_in(s, next, slot) == 0);
+        bool ready = left && is_worth_moving(s, &slots[slot], limit);
+        if (left && !ready && e != NULL && slot == e->slot && out->count == 0) {
+            ready = out->tight = is_purged(s, &order, slots, e);
+        }
         if (ready && add_survivors(s, &order, slot, slots[slot].live, out)) {
             slots[slot].sequence = 0; /* lightest passes over it */
             weight += slots[slot].weight;
@@ -418,14 +455,15 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
             e = NULL;
             continue;
         }
-        if (ready) {
+        if (ready && (!out->tight || out->count > 0)) {
             limit = slots[slot].weight / 2; /* bounds the number of attempts */
         }
+        out->tight = out->tight && out->count > 0;
         if (next == NULL) {
             break;
         }
         sheds = true;
-        limit = limit < SHED_WEIGHT_MAX ? limit : SHED_WEIGHT_MAX;
+        limit = limit < shed_limit ? limit : shed_limit;
         e = next;
         rehearse(s, &order, e, slots);
     }
@@ -435,13 +473,29 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
     free(slots);
 }
 
+void spool_set_size(struct spool *s)
+{
+    uint64_t slots;
+
+    if (s->sequence == 0) {
+        s->segment = s->options.may_halve && s->rules.max_bytes < HALVE_BELOW &&
+                             s->rules.when_full != SPOOL_REFUSE
+                         ? SPOOL_SEGMENT / 2
+                         : SPOOL_SEGMENT;
+    }
+    slots = s->rules.max_bytes / s->segment;
+    s->slot_max = slots < SPOOL_SLOTS_MAX ? (uint32_t)slots : SPOOL_SLOTS_MAX;
+}
+
 void spool_set_rules(struct spool *s, const struct spool_rules *rules)
 {
+    bool resize = rules->max_bytes != s->rules.max_bytes || s->sequence == 0;
+
     CHECK(rules->max_bytes >= SPOOL_BYTES_MIN &&
           rules->max_bytes <= SPOOL_BYTES_MAX && rules->max_objects > 0);
-    if (rules->max_bytes != s->rules.max_bytes) {
-        s->slot_max = (uint32_t)(rules->max_bytes / SPOOL_SEGMENT);
-    }
     s->rules = *rules;
+    if (resize) {
+        spool_set_size(s);
+    }
     s->hopeless = 0;
 }

@@ -13,6 +13,7 @@ struct found {
     uint32_t slot;
     uint32_t first_at; /* of its first record */
     bool moved;        /* it begins with moved objects */
+    bool tails;
     bool newest;
 };
 
@@ -89,6 +90,32 @@ static int by_sequence(const void *a, const void *b)
     return (x->sequence > y->sequence) - (x->sequence < y->sequence);
 }
 
+/* All segments have the size that the first valid head names. */
+static int find_size(struct spool *s, uint32_t files, uint8_t *block,
+                     struct err *err)
+{
+    for (uint32_t i = 0; i < files && s->sequence == 0; i++) {
+        struct spool_head head;
+        int file;
+        int code = s->disk.open(s->disk.data, i, false, &file, err);
+        if (code == 0) {
+            code = s->disk.read(s->disk.data, file, 0, block, SPOOL_BLOCK, err);
+            s->disk.close(s->disk.data, file);
+        }
+        if (code != 0 && code != ERR_NOT_FOUND && code != ERR_CORRUPT) {
+            return err_wrap(err, code, "segment %u", i);
+        }
+        if (code == 0 && spool_head_read(block, &head, NULL) == 0) {
+            s->sequence = head.sequence;
+            s->segment = (head.features & SPOOL_FEATURE_HALF) != 0
+                             ? SPOOL_SEGMENT / 2
+                             : SPOOL_SEGMENT;
+        }
+    }
+    spool_set_size(s);
+    return 0;
+}
+
 /* A segment with a head was whole once: what is left of it can be read when it
  * has its length again. Returns false if it stays short. */
 static bool lengthen(struct spool *s, uint32_t slot, int file, uint64_t size,
@@ -104,7 +131,7 @@ static bool lengthen(struct spool *s, uint32_t slot, int file, uint64_t size,
         s->disk.open(s->disk.data, slot, true, &writable, NULL) != 0) {
         return false;
     }
-    done = spool_zero(s, writable, size, SPOOL_SEGMENT, NULL) == 0;
+    done = spool_zero(s, writable, size, s->segment, NULL) == 0;
     s->disk.close(s->disk.data, writable);
     return done;
 }
@@ -125,14 +152,14 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
         return code;
     }
     code = s->disk.size(s->disk.data, file, &size, err);
-    if (code == 0 && size < SPOOL_SEGMENT &&
+    if (code == 0 && size < s->segment &&
         lengthen(s, slot, file, size, block)) {
-        size = SPOOL_SEGMENT;
+        size = s->segment;
     }
-    if (code == 0 && size < SPOOL_SEGMENT && slot + 1 == s->slot_count) {
+    if (code == 0 && size < s->segment && slot + 1 == s->slot_count) {
         s->slot_count--; /* the disk was full as it was made: it is none yet */
     }
-    if (code == 0 && size >= SPOOL_SEGMENT) {
+    if (code == 0 && size >= s->segment) {
         code = s->disk.read(s->disk.data, file, 0, block, SPOOL_BLOCK, err);
         if (code == 0) {
             code = spool_head_read(block, &head, err);
@@ -142,6 +169,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
             s->slots[slot].salt = head.salt;
             f->slot = slot;
             f->moved = head.moved;
+            f->tails = (head.features & SPOOL_FEATURE_TAILS) != 0;
             f->first_at = (uint32_t)spool_head_size(head.header_len);
         }
         /* Never used, or the power went while its first round was written:
@@ -173,13 +201,15 @@ static void take(struct spool *s, const struct found *f,
         .slot = (uint16_t)f->slot,
         .kind = e->kind,
         .class_id = e->class_id,
+        .lane = e->lane,
         .parts = e->parts,
     };
 
     if (e->id >= s->next_id) {
         s->next_id = e->id + 1;
     }
-    if (e->id <= s->cursor.done || e->id <= s->cursor.class_done[e->class_id]) {
+    if (e->id <= s->cursor.done || e->id <= s->cursor.class_done[e->class_id] ||
+        (e->lane < SPOOL_LANES && e->id <= s->cursor.lane_done[e->lane])) {
         return;
     }
     if (e->id > scan->last) {
@@ -215,7 +245,7 @@ static int load_footer(struct spool *s, const struct found *f, int file,
     uint32_t count;
     size_t room;
     uint8_t *p;
-    int code = s->disk.read(s->disk.data, file, SPOOL_SEGMENT - SPOOL_TRAILER,
+    int code = s->disk.read(s->disk.data, file, s->segment - SPOOL_TRAILER,
                             trailer, sizeof trailer, err);
 
     *loaded = false;
@@ -224,7 +254,7 @@ static int load_footer(struct spool *s, const struct found *f, int file,
     }
     room = SPOOL_TRAILER + (size_t)count * SPOOL_ENTRY;
     p = mem_alloc(room);
-    code = s->disk.read(s->disk.data, file, SPOOL_SEGMENT - room, p, room, err);
+    code = s->disk.read(s->disk.data, file, s->segment - room, p, room, err);
     if (code == 0 && spool_footer_check(p + room, count)) {
         *loaded = true;
         s->slots[f->slot].confirmed = true;
@@ -239,29 +269,50 @@ static int load_footer(struct spool *s, const struct found *f, int file,
     return code;
 }
 
+/* Copies the tails of the segment at @p to where they belong. Returns the place
+ * up to which it is known to be synced: a tail is written only after the sync
+ * of the one before it. */
+static uint32_t load_tails(struct spool *s, struct spool_slot *slot, uint8_t *p)
+{
+    uint32_t synced = UINT32_MAX;
+
+    for (unsigned i = 0; i < SPOOL_TAILS; i++) {
+        const uint8_t *block = p + spool_tail_place(s, i);
+        struct spool_tail t =
+            spool_tail_read(block, slot->salt, spool_tail_place(s, 0));
+        memcpy(p + t.at, block, t.len);
+        slot->tails[i] = t;
+        synced = t.at + t.len < synced ? t.at + t.len : synced;
+    }
+    return synced;
+}
+
 /* By its records: the segment was being written when the agent ended. A round
- * that was torn is followed by none, but a flipped bit may be: so go on at the
- * next block. */
+ * that was torn is followed by none, but a flipped bit may be: so go on
+ * wherever another round can begin. */
 static int load_records(struct spool *s, const struct found *f, int file,
                         struct scan *scan, struct err *err)
 {
     bool unbroken = true; /* no record was skipped, nor any padding */
     uint32_t salt = s->slots[f->slot].salt;
-    uint8_t *p = mem_pages(SPOOL_SEGMENT);
+    uint32_t end = f->tails ? spool_tail_place(s, 0) : s->segment;
+    uint32_t synced = 0;
+    uint8_t *p = mem_pages(s->segment);
     int code;
 
     if (p == NULL) {
         return err_set(err, ERR_NOMEM, "no memory to read a segment");
     }
-    code = s->disk.read(s->disk.data, file, 0, p, SPOOL_SEGMENT, err);
-    for (uint32_t at = f->first_at;
-         code == 0 && at + SPOOL_RECORD <= SPOOL_SEGMENT;) {
+    code = s->disk.read(s->disk.data, file, 0, p, s->segment, err);
+    if (code == 0 && f->tails) {
+        synced = load_tails(s, &s->slots[f->slot], p);
+    }
+    for (uint32_t at = f->first_at; code == 0 && at + SPOOL_RECORD <= end;) {
         struct spool_record r;
-        if (spool_record_peek(p + at, SPOOL_SEGMENT - at, f->sequence, &r,
-                              NULL) != 0 ||
+        if (spool_record_peek(p + at, end - at, f->sequence, &r, NULL) != 0 ||
             spool_record_check(p + at, &r, salt, NULL) != 0) {
             unbroken = false;
-            at = (uint32_t)mem_round_up(at + 1, SPOOL_BLOCK);
+            at = (uint32_t)mem_round_up(at + 1, at < synced ? 8 : SPOOL_BLOCK);
             continue;
         }
         if (r.kind == SPOOL_OBJECT || r.kind == SPOOL_DELETE) {
@@ -269,6 +320,7 @@ static int load_records(struct spool *s, const struct found *f, int file,
                 .at = at,
                 .kind = r.kind,
                 .class_id = r.class_id,
+                .lane = r.lane,
                 .parts = (r.flags & SPOOL_FLAG_PARTS) != 0,
                 .hash = spool_hash(p + at + SPOOL_RECORD, r.key_len),
                 .stored_size = r.stored_size < UINT32_MAX
@@ -282,7 +334,7 @@ static int load_records(struct spool *s, const struct found *f, int file,
         }
         at += (uint32_t)spool_record_size(r.key_len, r.meta_len, r.payload_len);
     }
-    mem_pages_free(p, SPOOL_SEGMENT);
+    mem_pages_free(p, s->segment);
     return code;
 }
 
@@ -372,6 +424,10 @@ static int hold_all(struct spool *s, struct err *err)
         size_t count;
         int code = 0;
         id = e->id;
+        if (!spool_lane_adopt(s, e)) {
+            spool_index_remove(s->index, id);
+            continue;
+        }
         if (!e->parts) {
             spool_hold(s, e->slot, spool_weight(e));
             continue;
@@ -384,6 +440,7 @@ static int hold_all(struct spool *s, struct err *err)
             if (!was_let_go(s, e)) {
                 damaged(s, e->slot, "a part of an object is missing");
             }
+            spool_lane_count(s, e, -1);
             spool_index_remove(s->index, id);
             continue;
         }
@@ -424,6 +481,9 @@ int spool_start(struct spool *s, struct err *err)
         code = s->disk.segments(s->disk.data, &files, err);
     }
     if (code == 0) {
+        code = find_size(s, files, block, err);
+    }
+    if (code == 0) {
         s->slots = mem_calloc(files + 1, sizeof s->slots[0]);
         s->slot_count = files;
         /* What is there stays in use when the bound was lowered. */
@@ -447,6 +507,9 @@ int spool_start(struct spool *s, struct err *err)
     }
     if (code == 0 && s->cursor.more) {
         count_missing(s, &scan);
+    }
+    if (code == 0 && scan.cursor_lost) {
+        spool_lanes_recover(s);
     }
     if (code == 0) {
         code = hold_all(s, err);

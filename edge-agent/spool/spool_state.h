@@ -14,6 +14,18 @@ struct spool_slot {
     uint32_t live;   /* records held, parts and those of open uploads, too */
     uint64_t weight; /* of those: about the bytes that moving them takes */
     bool confirmed;  /* at the start: a later round follows its moved objects */
+    struct spool_tail tails[SPOOL_TAILS]; /* in its last blocks */
+};
+
+struct spool_lane {
+    bool open;
+    uint32_t pieces; /* held or pending, also after it was closed */
+    uint64_t first_id;
+    size_t failures; /* the spool's, when it was opened */
+    /* A whole that does not count, but may be on the disk. A later whole of the
+     * lane would make it count, so there is none until the cursor is past it.
+     */
+    uint64_t void_id;
 };
 
 /* The time of a class's oldest object, as it was read last. */
@@ -34,6 +46,7 @@ struct spool_move {
     uint64_t *ids;
     size_t count;
     size_t room; /* bytes that the new segment must have left for a record */
+    bool tight;  /* it shares blocks, and may be filled up to that room */
 };
 
 struct spool {
@@ -47,6 +60,7 @@ struct spool {
     struct spool_index *index;
     struct spool_slot *slots;
     uint32_t slot_count, slot_max;
+    uint32_t segment;  /* bytes of each */
     uint64_t sequence; /* of the last segment begun */
 
     /* The segment that is written, and the round not yet on the disk. */
@@ -55,6 +69,9 @@ struct spool {
     uint32_t at; /* where the round will stand */
     uint8_t *round;
     uint32_t round_len;
+    uint32_t tail_len; /* of those, the first are durable as a tail */
+    unsigned next_tail;
+    uint8_t features;   /* of the segment */
     uint32_t begun_len; /* of the record between begin and end */
     uint8_t *entries;   /* of the footer to come */
     uint32_t entry_count;
@@ -70,6 +87,11 @@ struct spool {
      * their order: heads, keys and small ones come from here. */
     uint8_t *window;
     uint32_t window_slot, window_at, window_len;
+
+    struct spool_lane lanes[SPOOL_LANES];
+    bool uses_lanes;
+    bool released;     /* see spool_lane_released */
+    uint32_t replaced; /* pieces that the cursor being saved gives up */
 
     uint64_t next_id;
     struct spool_cursor cursor;
@@ -92,6 +114,9 @@ void spool_release_object(struct spool *s, const struct index_entry *e,
 int spool_round_room(struct spool *s, size_t need, struct err *err);
 /* Completes the record whose body is at the round's end; returns its place. */
 uint32_t spool_round_add(struct spool *s, struct spool_record *r);
+/* Returns the bytes at the segment's end that records must leave to the tails
+ * and to a footer of @count entries. */
+size_t spool_end_room(const struct spool *s, size_t count);
 void spool_footer_add(struct spool *s, const struct index_entry *e);
 /* Closes the active segment, if there is one, and forgets its unwritten round.
  */
@@ -101,6 +126,16 @@ void spool_leave_segment(struct spool *s);
 int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
                struct err *err);
 
+/* spool_lane.c */
+/* For a start that found a damaged cursor: takes the wholes that only the lost
+ * one can have known. */
+void spool_lanes_recover(struct spool *s);
+/* For a start: returns false if the object is a replaced piece or a void whole.
+ */
+bool spool_lane_adopt(struct spool *s, const struct index_entry *e);
+/* Adds @change to the number of pieces in the lane of @e, if it is a piece. */
+void spool_lane_count(struct spool *s, const struct index_entry *e, int change);
+
 /* spool_move.c */
 /* Returns true if the objects are undamaged and fit into a new segment. */
 bool spool_move_fits(struct spool *s, const struct spool_move *m);
@@ -109,6 +144,9 @@ bool spool_move_fits(struct spool *s, const struct spool_move *m);
 int spool_move(struct spool *s, const struct spool_move *m, struct err *err);
 
 /* spool_room.c */
+/* Sets s->slot_max by the rules, and s->segment if no segment was ever begun.
+ */
+void spool_set_size(struct spool *s);
 bool spool_can_move(uint64_t stored_size);
 /* Of an object's own record; of a part of an object of @stored_size bytes. */
 uint64_t spool_weight(const struct index_entry *e);
@@ -133,6 +171,8 @@ int spool_start(struct spool *s, struct err *err);
 
 /* spool_read.c */
 int spool_slot_file(struct spool *s, uint32_t slot, int *file, struct err *err);
+/* Returns the place of a segment's spare block @number. */
+uint32_t spool_tail_place(const struct spool *s, unsigned number);
 void spool_read_forget(struct spool *s, uint32_t slot);
 /* The fixed part of a record. */
 int spool_peek(struct spool *s, uint32_t slot, uint32_t at,

@@ -24,7 +24,9 @@
 #include "edge-agent/spool/spool_index.h"
 
 #define SECTOR 512
+#ifndef FILES
 #define FILES 12 /* segments 0 to 10, and the cursor */
+#endif
 #define FILE_SIZE SPOOL_SEGMENT
 #define NUMBERS 4000 /* keys of the torture */
 
@@ -48,6 +50,7 @@ struct sim {
     long footers; /* to be written until the power is cut, unsynced; or -1 */
     bool cut;
     bool read_only;
+    bool garbles; /* a torn write may destroy its whole block, as on flash */
     uint64_t size_max; /* of all files: then ERR_FULL */
 };
 
@@ -236,6 +239,11 @@ static inline void sim_power_on(struct sim *m)
         for (size_t i = 0; i < FILE_SIZE / SECTOR; i++) {
             if (f->dirty[i] && (mode == 0 || (mode > 1 && draw(m) % 2 == 0))) {
                 memcpy(f->now + i * SECTOR, f->safe + i * SECTOR, SECTOR);
+            }
+        }
+        for (size_t at = 0; m->garbles && at < f->size; at += SPOOL_BLOCK) {
+            if (f->dirty[at / SECTOR] && draw(m) % 3 == 0) {
+                memset(f->now + at, 0xff, SPOOL_BLOCK);
             }
         }
         if (mode == 0 || (mode > 1 && draw(m) % 2 == 0)) {

@@ -373,7 +373,7 @@ static void a_newer_version_is_left_alone(void **state)
     w->spool = NULL;
     spool_head_write(&head, block);
     memcpy(w->sim->files[0].now, block, SPOOL_HEAD);
-    w->sim->files[0].now[8] = 3; /* and the checksum that goes with it */
+    w->sim->files[0].now[8] = 4; /* and the checksum that goes with it */
     crc = crc32c(0, w->sim->files[0].now + 8, SPOOL_HEAD - 8);
     memcpy(w->sim->files[0].now + 4, &crc, sizeof crc);
     disk = sim_disk(w->sim);

@@ -149,7 +149,9 @@ static void nothing_is_shed_in_vain(void **state)
 static bool has_moved(const struct world *w)
 {
     for (int i = 0; i < FILES - 1; i++) {
-        if (w->sim->files[i].now[8] == SPOOL_VERSION_MOVED) {
+        struct spool_head head;
+        if (spool_head_read(w->sim->files[i].now, &head, NULL) == 0 &&
+            head.moved) {
             return true;
         }
     }

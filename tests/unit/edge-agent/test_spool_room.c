@@ -226,6 +226,9 @@ static void the_lowest_priority_gives_way_to_none_below_it(void **state)
         assert_int_equal(put(w, 1, NULL), 0);
     }
     w->shed_of[1] = 0;
+    for (int i = 0; put(w, 8, NULL) == 0; i++) { /* the rest of its segment */
+        assert_true(i < 16);
+    }
     assert_int_equal(put(w, 8, NULL), ERR_FULL);
     assert_int_equal(w->shed_of[1], 0);
 }

@@ -1,0 +1,129 @@
+/* spool_cursor.c: saves which objects are done, and the counters. */
+#include <string.h>
+
+#include "base/err.h"
+#include "edge-agent/spool/spool_state.h"
+
+/* All below the oldest that is held, durable or not, is done. */
+static uint64_t done_now(struct spool *s)
+{
+    const struct index_entry *oldest = spool_index_after(s->index, 0);
+
+    if (oldest != NULL) {
+        return oldest->id - 1;
+    }
+    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
+}
+
+static uint64_t class_done_now(struct spool *s, uint8_t class_id)
+{
+    const struct index_entry *oldest = spool_index_oldest(s->index, class_id);
+
+    if (oldest != NULL) {
+        return oldest->id - 1;
+    }
+    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
+}
+
+bool spool_moved(const struct spool *s)
+{
+    return s->cursor_moved;
+}
+
+/* Opens the cursor for writing; makes both slots if they are not there. */
+static int open_cursor(struct spool *s, struct err *err)
+{
+    uint64_t size;
+    int file;
+    int code = s->disk.open(s->disk.data, SPOOL_CURSOR_FILE, true, &file, err);
+
+    if (code != 0) {
+        return code;
+    }
+    code = s->disk.size(s->disk.data, file, &size, err);
+    if (code == 0 && size < 2 * SPOOL_BLOCK) {
+        code = spool_zero(s, file, size, 2 * SPOOL_BLOCK, err);
+    } else if (code ==
+               0) { /* an earlier process may have left names unsynced */
+        code = s->disk.sync_dir(s->disk.data, err);
+    }
+    if (code != 0) {
+        s->disk.close(s->disk.data, file);
+        return code;
+    }
+    s->cursor_file = file;
+    return 0;
+}
+
+int spool_save(struct spool *s, struct err *err)
+{
+    uint8_t block[SPOOL_BLOCK] = {0};
+    struct spool_cursor c;
+    int code;
+
+    if (!s->cursor_moved && !s->counted) {
+        return 0;
+    }
+    code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
+    c = s->cursor;
+    c.generation++;
+    c.done = done_now(s);
+    c.next_id = s->next_id;
+    c.flash_bytes += SPOOL_BLOCK;
+    c.held = spool_index_count(s->index) - s->replaced;
+    for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
+        c.class_done[i] = class_done_now(s, i);
+    }
+    spool_cursor_write(&c, block);
+    if (code == 0) {
+        code = s->disk.write(s->disk.data, s->cursor_file,
+                             (c.generation & 1) * SPOOL_BLOCK, block,
+                             sizeof block, err);
+    }
+    if (code == 0) {
+        code = s->disk.sync(s->disk.data, s->cursor_file, err);
+    }
+    s->unwritable = code != 0;
+    if (code != 0) {
+        s->cursor_moved = true;
+        return err_wrap(err, code, "cursor");
+    }
+    s->cursor = c;
+    s->cursor_moved = s->counted = s->gave_up = false;
+    return 0;
+}
+
+int spool_save_shed(struct spool *s, struct err *err)
+{
+    int code = s->gave_up ? spool_save(s, err) : 0;
+
+    return code == ERR_READ_ONLY ? 0 : code;
+}
+
+void spool_count_rejected(struct spool *s)
+{
+    s->cursor.rejected_objects++;
+    s->counted = true;
+}
+
+void spool_count_unredacted(struct spool *s)
+{
+    s->cursor.unredacted_objects++;
+    s->counted = true;
+}
+
+void spool_add_mark(struct spool *s, uint64_t mark)
+{
+    size_t kept = sizeof s->cursor.marks - SPOOL_MARK;
+
+    memmove(s->cursor.marks, s->cursor.marks + SPOOL_MARK, kept);
+    memcpy(s->cursor.marks + kept, &mark, SPOOL_MARK); /* little-endian */
+}
+
+uint64_t spool_mark(const struct spool *s, size_t number)
+{
+    uint64_t mark = 0;
+
+    memcpy(&mark, s->cursor.marks + number * SPOOL_MARK, SPOOL_MARK);
+    return mark;
+}
