@@ -252,6 +252,7 @@ static bool waits_for_company(struct agent *a, size_t waiting, int *timeout_ms)
     uint64_t now;
 
     if (a->c.commit_delay == 0 || waiting == 0 ||
+        intake_answers_due(a->intake) ||
         spool_round_bytes(intake_spool(a->intake)) >= COMPANY_BYTES) {
         return false;
     }
@@ -274,14 +275,15 @@ static bool waits_for_company(struct agent *a, size_t waiting, int *timeout_ms)
 static void before_wait(void *arg, int *timeout_ms)
 {
     struct agent *a = arg;
-    size_t waiting = intake_waiting(a->intake);
+    size_t waiting;
 
+    intake_tick(a->intake, timeout_ms);
+    waiting = intake_waiting(a->intake);
     if (waiting > a->gathered) {
         a->gathered = waiting;
         *timeout_ms = 0;
         return;
     }
-    intake_tick(a->intake, timeout_ms);
     if (waits_for_company(a, waiting, timeout_ms)) {
         return;
     }
@@ -469,6 +471,7 @@ static void on_flush(void *arg, void (*done)(void *, int, const char *),
     struct agent *a = arg;
 
     sources_flush(a->sources);
+    intake_flush(a->intake);
     sync_flush(a->sync, done, done_arg);
 }
 
@@ -537,6 +540,7 @@ static void obey(struct agent *a)
         r.intake.drop_metadata = NULL;
         r.intake.drop_json = NULL;
     }
+    r.intake.gather_below = a->below;
     intake_set_rules(a->intake, &r.intake);
     if (a->sync != NULL) {
         sync_set_rules(a->sync, &r.sync);
@@ -758,6 +762,7 @@ int agent_run(const struct agent_config *c, struct err *err)
         log_line(LOG_INFO, "ready", "data", c->data, "held", held, "start_ms",
                  ms, NULL);
         loop_run(a.loop, before_wait, &a);
+        intake_flush(a.intake);
         intake_commit(a.intake); /* who waited is answered */
         log_line(LOG_INFO, "stopped", NULL);
     }

@@ -14,6 +14,7 @@
 #define BYTES_MIN ((uint64_t)4 << 20) /* four segments of the spool */
 #define BYTES_MAX ((uint64_t)60 << 30)
 #define OBJECTS_MAX 10000000
+#define HOUR_MS ((uint64_t)3600 * 1000)
 #define BUDGET_MIN ((uint64_t)1 << 20)
 
 typedef int member_reader(struct edge_policy *p, const struct json_node *n,
@@ -63,6 +64,13 @@ static bool take_number(const struct json_node *n, uint64_t min, uint64_t max,
                         uint64_t *out)
 {
     return n->kind == JSON_NUMBER && take_size(n, min, max, out);
+}
+
+static bool take_time(const struct json_node *n, uint64_t min_ms,
+                      uint64_t max_ms, uint64_t *out)
+{
+    return n->kind == JSON_STRING && text_duration_ms(n->text, out) &&
+           *out >= min_ms && *out <= max_ms;
 }
 
 static bool take_order(const struct json_node *n, enum edge_order *out)
@@ -299,8 +307,7 @@ static int read_hours(struct edge_policy *p, const struct json_node *n,
 static int read_interval(const struct json_node *n, uint64_t *out,
                          struct err *err)
 {
-    return n->kind == JSON_STRING && text_duration_ms(n->text, out) &&
-                   *out >= EDGE_REPORT_MIN_MS && *out <= EDGE_REPORT_MAX_MS
+    return take_time(n, EDGE_REPORT_MIN_MS, EDGE_REPORT_MAX_MS, out)
                ? 0
                : bad(err, n->name, "a time from 1s to 30d");
 }
@@ -401,6 +408,63 @@ static int read_data_budget(struct edge_policy *p, const struct json_node *n,
         int code = read_data_member(&p->data_budget, m, err);
         if (code != 0) {
             return under(err, code, n->name);
+        }
+    }
+    return 0;
+}
+
+/* ---- gathering ---- */
+
+static int read_gather_member(struct edge_gather *g, const struct json_node *n,
+                              struct err *err)
+{
+    if (strcmp(n->name, "prefix") == 0) {
+        if (n->kind != JSON_STRING || strlen(n->text) >= sizeof g->prefix) {
+            return bad(err, n->name, "must be a string of at most 128 bytes");
+        }
+        snprintf(g->prefix, sizeof g->prefix, "%s", n->text);
+    } else if (strcmp(n->name, "wait") == 0) {
+        if (!take_time(n, 1000, 24 * HOUR_MS, &g->wait_ms)) {
+            return bad(err, n->name, "must be a time from 1s to 24h");
+        }
+    } else if (strcmp(n->name, "commit_delay") == 0) {
+        if (!take_time(n, 0, HOUR_MS, &g->commit_delay_ms)) {
+            return bad(err, n->name, "must be a time from 0s to 1h");
+        }
+    } else if (strcmp(n->name, "count") == 0) {
+        if (!take_number(n, 1, 10000, &g->count)) {
+            return bad(err, n->name, "must be a number from 1 to 10000");
+        }
+    } else if (strcmp(n->name, "size") == 0) {
+        if (!take_size(n, 1 << 10, 256 << 10, &g->size)) {
+            return bad(err, n->name, "must be a size from 1KiB to 256KiB");
+        }
+    } else {
+        return err_set(err, ERR_BAD_INPUT, "%.64s: not known", n->name);
+    }
+    return 0;
+}
+
+static int read_gather(struct edge_policy *p, const struct json_node *n,
+                       struct err *err)
+{
+    if (n->kind != JSON_ARRAY || n->count > EDGE_GATHER_MAX) {
+        return bad(err, n->name, "must be a list of at most 8 rules");
+    }
+    for (const struct json_node *r = n->first; r != NULL; r = r->next) {
+        struct edge_gather *g = &p->gather[p->gather_count];
+        char name[32];
+        snprintf(name, sizeof name, "gather.%zu", p->gather_count++);
+        if (r->kind != JSON_OBJECT) {
+            return bad(err, name, "not an object");
+        }
+        *g = (struct edge_gather){
+            .wait_ms = 60 * 1000, .count = 1000, .size = 64 << 10};
+        for (const struct json_node *m = r->first; m != NULL; m = m->next) {
+            int code = read_gather_member(g, m, err);
+            if (code != 0) {
+                return under(err, code, name);
+            }
         }
     }
     return 0;
@@ -516,6 +580,7 @@ static int read_policy(const struct json_node *root, struct edge_policy *out,
                                             {"report", read_report},
                                             {"idle_report", read_idle_report},
                                             {"redact", read_redact},
+                                            {"gather", read_gather},
                                             {"zstd", read_zstd},
                                             {"local_read", read_local_read},
                                             {NULL, NULL}};

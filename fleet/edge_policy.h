@@ -78,6 +78,18 @@ struct edge_data_budget {
     uint8_t priority;
 };
 
+#define EDGE_GATHER_MAX 8 /* rules */
+#define EDGE_GATHER_PREFIX_MAX 128
+
+/* Small objects and messages whose keys begin with the device's prefix and then
+ * with @prefix become one object. It is complete at the first of three limits.
+ */
+struct edge_gather {
+    char prefix[EDGE_GATHER_PREFIX_MAX + 1];
+    uint64_t wait_ms, count, size;
+    uint64_t commit_delay_ms; /* how long an acknowledgement may wait */
+};
+
 /* A field that the policy omits is zero or NULL, except for priorities. */
 struct edge_policy {
     enum edge_full when_full;
@@ -97,6 +109,8 @@ struct edge_policy {
     struct config_list drop_metadata, drop_json;
     enum edge_unreadable unreadable;
     struct edge_policy_class classes[EDGE_CLASSES];
+    struct edge_gather gather[EDGE_GATHER_MAX];
+    size_t gather_count;
 };
 
 /* Initializes @p as a policy that sets nothing. */

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/seal_name.h"
+#include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
 
 #define OBJECT_KEY_MAX 1024 /* S3: without its bucket */
@@ -88,19 +89,25 @@ static int on_segment(void *arg, uint64_t sequence, uint8_t *header,
     return code;
 }
 
-static void on_committed(void *arg, int code, const char *why)
+static void settle(struct intake *in, struct list_node *list, int code,
+                   const char *why)
 {
-    struct intake *in = arg;
-
-    LIST_EACH (node, &in->waiting) {
+    LIST_EACH (node, list) {
         struct waiter *w = LIST_OF(node, struct waiter, node);
         w->code = code;
         w->why = code != 0 ? mem_strdup(why) : NULL;
     }
+    list_move(&in->settled, list);
+}
+
+static void on_committed(void *arg, int code, const char *why)
+{
+    struct intake *in = arg;
+
     if (code != 0) {
         log_line(LOG_ERROR, "the spool's disk failed", "err", why, NULL);
     }
-    list_move(&in->settled, &in->waiting);
+    settle(in, &in->waiting, code, why);
     in->waiting_count = 0;
 }
 
@@ -150,6 +157,7 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
         .max_bytes = o->max_bytes,
         .max_objects = o->max_objects,
         .when_full = o->when_full,
+        .may_halve = true,
         .new_segment = on_segment,
         .committed = on_committed,
         .shed = on_shed,
@@ -163,6 +171,7 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
     in = mem_alloc(sizeof *in);
     list_init(&in->waiting);
     list_init(&in->settled);
+    in->gather = gather_new(in);
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         in->tallies[i] =
             (struct tally){.level = LOG_WARN, .message = event_messages[i]};
@@ -193,6 +202,7 @@ void intake_free(struct intake *in)
     if (in == NULL) {
         return;
     }
+    gather_free(in->gather);
     for (struct list_node *n; (n = list_pop(&in->waiting)) != NULL ||
                               (n = list_pop(&in->settled)) != NULL;) {
         struct waiter *w = LIST_OF(n, struct waiter, node);
@@ -225,6 +235,7 @@ void intake_set_rules(struct intake *in, const struct intake_rules *r)
     spool_set_rules(in->spool, &r->spool);
     set_local_read(in, r->local_read);
     budget_set(&in->budget, r->budget_path, r->flash_budget);
+    intake_flush(in); /* the rules of the open groups are gone */
 }
 
 void intake_status(struct intake *in, struct buf *out)
@@ -238,6 +249,7 @@ void intake_status(struct intake *in, struct buf *out)
                (unsigned long long)today,
                (unsigned long long)in->budget.per_day,
                (unsigned long long)in->budget.refused);
+    gather_status(in->gather, out);
 }
 
 void intake_rejected(struct intake *in, const char *key, size_t key_len,
@@ -251,14 +263,24 @@ void intake_rejected(struct intake *in, const char *key, size_t key_len,
     }
 }
 
+static void shorten(int *timeout_ms, uint64_t ms)
+{
+    if (ms != UINT64_MAX && (*timeout_ms < 0 || (int)ms < *timeout_ms)) {
+        *timeout_ms = (int)ms;
+    }
+}
+
 void intake_tick(struct intake *in, int *timeout_ms)
 {
+    shorten(timeout_ms, gather_close(in->gather, false));
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
-        uint64_t ms = tally_tick(&in->tallies[i]);
-        if (ms != UINT64_MAX && (*timeout_ms < 0 || (int)ms < *timeout_ms)) {
-            *timeout_ms = (int)ms;
-        }
+        shorten(timeout_ms, tally_tick(&in->tallies[i]));
     }
+}
+
+void intake_flush(struct intake *in)
+{
+    (void)gather_close(in->gather, true);
 }
 
 void intake_watch_keys(struct intake *in,
@@ -271,29 +293,57 @@ void intake_watch_keys(struct intake *in,
 
 /* ---- waiting ---- */
 
-void intake_wait(struct intake *in, const char *key, size_t key_len,
-                 intake_done done, void *arg)
+void intake_wait_in(struct list_node *list, intake_done done, void *arg)
 {
     struct waiter *w = mem_alloc(sizeof *w);
 
+    w->done = done;
+    w->arg = arg;
+    list_push(list, &w->node);
+}
+
+void intake_wait(struct intake *in, const char *key, size_t key_len,
+                 intake_done done, void *arg)
+{
     if (in->changed != NULL) {
         in->changed(in->changed_arg, key, key_len);
     }
-    w->done = done;
-    w->arg = arg;
-    list_push(&in->waiting, &w->node);
+    intake_wait_in(&in->waiting, done, arg);
     in->waiting_count++;
+}
+
+void intake_join(struct intake *in, struct list_node *list, int code,
+                 const char *why)
+{
+    if (code != 0) {
+        settle(in, list, code, why);
+    } else {
+        list_move(&in->waiting, list);
+    }
 }
 
 size_t intake_waiting(const struct intake *in)
 {
-    return in->waiting_count;
+    return in->waiting_count + gather_due(in->gather);
+}
+
+bool intake_answers_due(const struct intake *in)
+{
+    return !list_empty(&in->settled);
 }
 
 bool intake_commit(struct intake *in)
 {
-    bool any = false;
+    bool any;
 
+    /* Readings that could wait go along with any answer. MQTT acknowledges in
+     * order, so they would hold back the answers to later messages, and a
+     * broker repeats those even after they were delivered. */
+    if (intake_waiting(in) > 0 || intake_answers_due(in)) {
+        gather_write(in->gather);
+    }
+    any = in->news;
+    in->news = false;
     /* Parts that nobody waits for yet need no sync of their own. */
     if (!list_empty(&in->waiting)) {
         (void)spool_commit(in->spool, NULL); /* on_committed has the outcome */
@@ -310,7 +360,7 @@ bool intake_commit(struct intake *in)
     return any;
 }
 
-static void forget_in(struct list_node *list, const void *arg)
+void intake_forget_in(struct list_node *list, const void *arg)
 {
     LIST_EACH (node, list) {
         struct waiter *w = LIST_OF(node, struct waiter, node);
@@ -322,8 +372,9 @@ static void forget_in(struct list_node *list, const void *arg)
 
 void intake_forget(struct intake *in, void *arg)
 {
-    forget_in(&in->waiting, arg);
-    forget_in(&in->settled, arg);
+    intake_forget_in(&in->waiting, arg);
+    intake_forget_in(&in->settled, arg);
+    gather_forget(in->gather, arg);
 }
 
 /* ---- masking ---- */

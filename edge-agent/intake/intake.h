@@ -29,6 +29,7 @@
 
 struct buf;
 struct config_list;
+struct edge_gather;
 struct err;
 struct intake;
 
@@ -40,6 +41,7 @@ struct intake;
 #define INTAKE_META_MAX 32
 #define INTAKE_HEADERS_MAX 5
 #define INTAKE_HEADER_BYTES_MAX 1024 /* of a value */
+#define INTAKE_MARKS_MAX 1024 /* the latest are kept with their readings */
 
 struct intake_options {
     const struct seal_recipient *recipients; /* copied */
@@ -64,6 +66,11 @@ struct intake_rules {
      * objects. Kept until the next; may be NULL. */
     const struct config_list *drop_metadata, *drop_json;
     enum redact_unreadable unreadable; /* with drop_json */
+    /* Rules for gathering readings, and the "BUCKET/PREFIX" that their prefixes
+     * follow. Kept until the next. */
+    const struct edge_gather *gather;
+    size_t gather_count;
+    const char *gather_below;
 };
 
 /* Open the spool in @disk (kept, not owned). */
@@ -88,6 +95,12 @@ struct intake_what {
     const char *const *headers; /* Cache-Control and the like, as meta */
     size_t header_count;        /* at most INTAKE_HEADERS_MAX */
     uint64_t size;              /* 0: not known yet */
+    /* If not 0, the object is a reading, which the rules may gather with others
+     * (gather.h). So many bytes of the key then name it in its line. */
+    size_t name_len;
+    /* If not 0, it is kept with a gathered reading, for intake_marks: a number
+     * of 16 bits that mostly counts up, above a checksum of 32 bits. */
+    uint64_t mark;
 };
 
 struct intake_put;
@@ -131,16 +144,21 @@ void intake_watch_keys(struct intake *in,
                        void *arg);
 
 size_t intake_waiting(const struct intake *in); /* for the next commit */
+/* Returns true if intake_commit has somebody to call back without a write. */
+bool intake_answers_due(const struct intake *in);
 /* Make durable what waits and call back; true when there was something. */
 bool intake_commit(struct intake *in);
+/* Makes objects of all gathered readings now. Call intake_commit afterwards. */
+void intake_flush(struct intake *in);
 
 /* Counts and logs an object that a source turned away, and that will not be
  * offered again unless its sender repeats it. */
 void intake_rejected(struct intake *in, const char *key, size_t key_len,
                      const char *why);
 
-/* Call before the loop waits: writes the summaries that are due to the log, and
- * shortens *@timeout_ms (-1: none) to the time of the next. */
+/* Call before the loop waits and before intake_commit. Logs the summaries and
+ * stores the gathered readings that are due, and shortens *@timeout_ms (-1:
+ * none) to the time of the next. */
 void intake_tick(struct intake *in, int *timeout_ms);
 
 /* ---- looking ---- */
@@ -155,6 +173,8 @@ struct intake_meta {
     char *pairs[2 * INTAKE_META_MAX];
     size_t header_count;
     char *headers[2 * INTAKE_HEADERS_MAX];
+    const uint8_t *marks; /* in the object's metadata */
+    size_t marks_len;
 };
 /* Read what an object's metadata say; intake_meta_free releases it. */
 int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
@@ -163,6 +183,10 @@ int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
  */
 void intake_meta_fields(const struct intake_meta *m, struct buf *out);
 void intake_meta_free(struct intake_meta *m);
+/* Calls @fn with each mark that was kept with an object of gathered readings,
+ * oldest first. */
+void intake_marks(const struct spool_object *o,
+                  void (*fn)(void *arg, uint64_t mark), void *arg);
 
 /* Give the object as a self-contained envelope, run by run. */
 struct intake_envelope;

@@ -36,6 +36,8 @@ struct intake {
     struct list_node waiting; /* for the round */
     size_t waiting_count;
     struct list_node settled; /* to be called back */
+    struct gather *gather;
+    bool news; /* objects became deliverable, and nobody waits for them */
     unsigned large;
     struct intake_rules rules;
     void (*changed)(void *arg, const char *key, size_t len); /* or NULL */
@@ -62,5 +64,15 @@ void intake_mask_md5(const struct intake *in, uint64_t id,
 /* @done will be called when the round is on the disk; may be NULL. */
 void intake_wait(struct intake *in, const char *key, size_t key_len,
                  intake_done done, void *arg);
+/* Adds a waiter to a list of the caller's. */
+void intake_wait_in(struct list_node *list, intake_done done, void *arg);
+void intake_forget_in(struct list_node *list, const void *arg);
+/* The waiters of @list now wait for the round, or with @code, have failed. */
+void intake_join(struct intake *in, struct list_node *list, int code,
+                 const char *why);
+/* Puts what->size bytes that are redacted already. Nobody is called back. */
+int intake_put_gathered(struct intake *in, const struct intake_what *what,
+                        const void *text, uint8_t lane, const struct buf *marks,
+                        struct err *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/age.h"
+#include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "policy/metadata.h"
 
@@ -24,7 +25,9 @@ struct intake_put {
     char *key;
     size_t key_len;
     struct buf meta;
-    uint8_t class_id;
+    uint8_t class_id, lane;
+    size_t name_len; /* 0: it is never gathered */
+    uint64_t mark;
     uint64_t size;
     struct prim_hash md5;
     uint8_t digest[PRIM_MD5];
@@ -202,6 +205,10 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
     p->key = mem_dup(what->key, what->key_len);
     p->key_len = what->key_len;
     p->class_id = what->class_id;
+    /* A line has no place for metadata. */
+    p->name_len =
+        what->meta_count + what->header_count == 0 ? what->name_len : 0;
+    p->mark = what->mark;
     p->upload.unsized = what->size == 0;
     if (in->rules.drop_json != NULL && in->rules.drop_json->count > 0) {
         p->redact = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
@@ -490,6 +497,7 @@ static struct spool_object object_of(struct intake_put *p)
         .time_ms = clock_real_ms(),
         .plain_size = p->size,
         .class_id = p->class_id,
+        .lane = p->lane,
         .flags = p->large || p->in->age ? SPOOL_FLAG_ENVELOPE : 0,
         .key = p->key,
         .key_len = (uint16_t)p->key_len,
@@ -647,15 +655,26 @@ int intake_redact_text(struct intake *in, const char *name, const char *text,
     return code;
 }
 
+static bool is_gathered(struct intake_put *p, intake_done done, void *arg)
+{
+    const struct gather_reading r = {p->key,      p->key_len, p->name_len,
+                                     p->class_id, p->mark,    &p->text};
+
+    return p->name_len > 0 && !p->large && p->in->rules.gather_count > 0 &&
+           gather_take(p->in->gather, &r, done, arg);
+}
+
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
                       struct err *err)
 {
     uint8_t digest[PRIM_MD5];
+    bool gathered;
     int code;
 
     intake_put_md5(p, digest);
     code = p->redact != NULL ? end_redaction(p, err) : 0;
-    if (code == 0) {
+    gathered = code == 0 && is_gathered(p, done, arg);
+    if (code == 0 && !gathered) {
         code = p->large     ? finish_large(p, err)
                : p->in->age ? finish_small_age(p, err)
                             : finish_small(p, err);
@@ -664,7 +683,33 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
         return code;
     }
     note_unredacted(p->in, p->redact, p->key, p->key_len);
-    intake_wait(p->in, p->key, p->key_len, done, arg);
+    if (!gathered) {
+        intake_wait(p->in, p->key, p->key_len, done, arg);
+    }
     put_free(p);
     return 0;
+}
+
+int intake_put_gathered(struct intake *in, const struct intake_what *what,
+                        const void *text, uint8_t lane, const struct buf *marks,
+                        struct err *err)
+{
+    struct intake_put *p;
+    int code = intake_put_open(in, what, &p, err);
+
+    if (code != 0) {
+        return code;
+    }
+    redact_stream_free(p->redact);
+    p->redact = NULL;
+    p->lane = lane;
+    buf_append(&p->meta, marks->data, marks->len);
+    code = intake_put_update(p, text, (size_t)what->size, err);
+    if (code == 0) {
+        code = intake_put_finish(p, NULL, NULL, err);
+    }
+    if (code != 0) {
+        intake_put_abort(p);
+    }
+    return code;
 }

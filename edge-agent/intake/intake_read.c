@@ -51,12 +51,33 @@ int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
             break;
         }
     }
-    if (!wire_done(&r)) {
+    if (!wire_ok(&r)) {
         intake_meta_free(&m);
         return err_set(err, ERR_CORRUPT, "metadata cannot be read");
     }
+    m.marks = r.p;
+    m.marks_len = r.left;
     *out = m;
     return 0;
+}
+
+/* Marks come in runs: u8 count, u16 number of the first, and a u32 each. */
+void intake_marks(const struct spool_object *o,
+                  void (*fn)(void *arg, uint64_t mark), void *arg)
+{
+    struct intake_meta m;
+    struct wire_reader r;
+
+    if (intake_meta_read(o, &m, NULL) != 0) {
+        return;
+    }
+    wire_init(&r, m.marks, m.marks_len);
+    for (size_t count; (count = get_u8(&r)) > 0;) {
+        for (uint64_t number = get_u16(&r); count-- > 0; number++) {
+            fn(arg, number << 32 | get_u32(&r));
+        }
+    }
+    intake_meta_free(&m);
 }
 
 void intake_meta_fields(const struct intake_meta *m, struct buf *out)

@@ -161,6 +161,7 @@ void local_put_begin(struct request *r)
         code = local_describe(r, &object, &err);
     }
     if (code == 0) {
+        object.what.name_len = object.what.key_len;
         code = intake_put_open(r->s3->intake, &object.what, &r->put, &err);
     }
     if (code != 0) {

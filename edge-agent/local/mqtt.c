@@ -37,6 +37,9 @@
 #define PORT 1883u
 #define TLS_PORT 8883u
 #define ERROR_MAX 256
+/* Objects of gathered readings bring their marks out of order, by at most
+ * INTAKE_MARKS_MAX places. */
+#define SEEN_SLOTS (MQTT_SEEN + INTAKE_MARKS_MAX)
 
 enum phase { AWAY, LOOKUP, CONNECT, HANDSHAKE, GREET, SUBSCRIBE, UP };
 
@@ -72,9 +75,9 @@ struct mqtt {
     size_t address; /* of those that its name has, the one to try */
     bool heard;     /* since the last ping */
     struct buf in, out;
-    uint32_t skip;            /* bytes of a message that is too long */
-    struct list_node kept;    /* as they came */
-    uint64_t seen[MQTT_SEEN]; /* marks of messages last taken */
+    uint32_t skip;             /* bytes of a message that is too long */
+    struct list_node kept;     /* as they came */
+    uint64_t seen[SEEN_SLOTS]; /* marks of messages last taken */
     size_t seen_at;
     uint64_t taken, repeats, refused;
     uint64_t unnumbered; /* messages of quality 0 that got a name */
@@ -191,18 +194,20 @@ static void flush(struct mqtt *m)
  * first. */
 static uint64_t mark_of(uint16_t id, uint32_t topic_crc, uint32_t crc)
 {
-    return ((uint64_t)crc << 32 | topic_crc) ^
-           (uint64_t)id * 0x9e3779b97f4a7c15;
+    return (uint64_t)id << 32 | (uint32_t)(crc + topic_crc * 0x9e3779b9u);
 }
 
-static void remember(struct mqtt *m, uint64_t mark)
+static void remember(void *arg, uint64_t mark)
 {
-    m->seen[m->seen_at++ % MQTT_SEEN] = mark;
+    struct mqtt *m = arg;
+
+    m->seen[m->seen_at++ % SEEN_SLOTS] = mark;
+    spool_add_mark(intake_spool(m->intake), mark);
 }
 
 static bool was_taken(const struct mqtt *m, uint64_t mark)
 {
-    for (size_t i = 0; i < MQTT_SEEN; i++) {
+    for (size_t i = 0; i < SEEN_SLOTS; i++) {
         if (m->seen[i] == mark) {
             return true;
         }
@@ -213,7 +218,7 @@ static bool was_taken(const struct mqtt *m, uint64_t mark)
 /* A new message has this mark: what is repeated from now on is that one. */
 static void forget(struct mqtt *m, uint64_t mark)
 {
-    for (size_t i = 0; i < MQTT_SEEN; i++) {
+    for (size_t i = 0; i < SEEN_SLOTS; i++) {
         m->seen[i] = m->seen[i] == mark ? 0 : m->seen[i];
     }
 }
@@ -239,7 +244,8 @@ static bool read_name(const struct mqtt *m, const char *key, size_t len,
     return true;
 }
 
-/* From the names of what is held: a kill may have come before the PUBACK. */
+/* A kill may have come before the broker got a PUBACK. The cursor knows the
+ * latest messages, even delivered ones, and held objects know their own. */
 static void remember_held(struct mqtt *m)
 {
     struct spool *s = intake_spool(m->intake);
@@ -247,13 +253,20 @@ static void remember_held(struct mqtt *m)
     uint64_t id = end > MQTT_SEEN ? end - MQTT_SEEN - 1 : 0;
     struct buf text = {0};
 
+    while (m->seen_at < SPOOL_MARKS) {
+        m->seen[m->seen_at] = spool_mark(s, m->seen_at);
+        m->seen_at++;
+    }
     while ((id = spool_next(s, id)) != 0) {
         struct spool_object o;
         uint64_t mark;
-        if (spool_get(s, id, &o, &text, NULL) == 0 &&
-            read_name(m, o.key, o.key_len, &mark)) {
+        if (spool_get(s, id, &o, &text, NULL) != 0) {
+            continue;
+        }
+        if (read_name(m, o.key, o.key_len, &mark)) {
             remember(m, mark);
         }
+        intake_marks(&o, remember, m);
     }
     buf_free(&text);
 }
@@ -297,6 +310,23 @@ static void acknowledge_settled(struct mqtt *m)
         }
     }
     flush(m);
+}
+
+/* A message whose connection ended before it was durable is sent again, and is
+ * then acknowledged on the new one. Returns false if none has this mark. */
+static bool adopt(struct mqtt *m, uint64_t mark)
+{
+    LIST_EACH (node, &m->kept) {
+        struct kept *k = LIST_OF(node, struct kept, node);
+        if (k->mark == mark && !k->settled && k->connection != m->connection) {
+            k->connection = m->connection;
+            list_remove(node);
+            list_push(&m->kept, node);
+            m->repeats++;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Nothing is to be kept of it. */
@@ -351,10 +381,14 @@ static void name_it(struct mqtt *m, const struct mqtt_packet *p, uint32_t crc,
 static int keep(struct mqtt *m, const struct buf *name, const uint8_t *bytes,
                 size_t len, struct kept *k, struct err *err)
 {
-    const struct intake_what what = {.key = (const char *)name->data,
-                                     .key_len = name->len,
-                                     .class_id = INTAKE_CLASS,
-                                     .size = len};
+    const uint8_t *topic_end = memrchr(name->data, '/', name->len);
+    const struct intake_what what = {
+        .key = (const char *)name->data,
+        .key_len = name->len,
+        .class_id = INTAKE_CLASS,
+        .size = len,
+        .name_len = (size_t)(topic_end - name->data),
+        .mark = k->id != 0 ? k->mark : 0};
     struct intake_put *put;
     int code = intake_put_open(m->intake, &what, &put, err);
 
@@ -396,6 +430,8 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
     }
     if (!p->repeated) {
         forget(m, mark);
+    } else if (adopt(m, mark)) {
+        return;
     }
     k = await(m, p->id, mark);
     name_it(m, p, crc, &name);

@@ -4,7 +4,7 @@
  * is away. A message is acknowledged (PUBACK) only when its object is durable;
  * a kill or a cut link before that makes the broker send it again. Such a
  * repeat is told by its number and bytes from the messages last taken, whose
- * names tell both, and is not taken twice.
+ * names or marks (intake.h) tell both, and is not taken twice.
  *
  *     sensors/7/temp ->
  * BUCKET/PREFIXsensors/7/temp/20261218T101500.123Z-00119f3a2b1c time, number (4

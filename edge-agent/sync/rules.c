@@ -47,6 +47,8 @@ void rules_make(const struct rules *flags, const struct edge_policy *p,
     out->intake.drop_metadata = &p->drop_metadata;
     out->intake.drop_json = &p->drop_json;
     out->intake.unreadable = unreadable[p->unreadable];
+    out->intake.gather = p->gather;
+    out->intake.gather_count = p->gather_count;
     if (p->zstd_said) {
         out->intake.zstd = p->zstd;
     }

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/spool/spool_lane.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
@@ -637,6 +638,9 @@ static void on_wake(struct loop_timer *t)
 
 void sync_kick(struct sync *s)
 {
+    if (spool_lane_released(s->spool)) {
+        sync_plan_anew(&s->plan);
+    }
     sync_plan_more(&s->plan);
     sync_pump(s);
 }

@@ -158,9 +158,13 @@ static const struct index_entry *next_of(struct sync_plan *p,
         /* One class from its oldest on, none left out: nothing is older. */
         bool in_order = !p->order.newest_first[c] && !p->skipped[c] &&
                         spool_index_class_count(x, c) == spool_index_count(x);
+        if (e->withheld) {
+            p->at[c] = e->id;
+            continue;
+        }
         if (!hash_busy(p, e->hash)) {
             first = in_order ? e : oldest_of_key(x, e);
-            if (first->stored_size <= size_max) {
+            if (first->stored_size <= size_max && !first->withheld) {
                 if (first != e) {
                     p->skipped[c] = true; /* it comes after the older ones */
                 }
@@ -184,7 +188,7 @@ static const struct index_entry *or_oldest(struct sync_plan *p,
     const struct index_entry *oldest = spool_index_after(x, 0);
 
     if (e->id - oldest->id < SYNC_WINDOW || hash_busy(p, oldest->hash) ||
-        oldest->stored_size > size_max) {
+        oldest->stored_size > size_max || oldest->withheld) {
         return e;
     }
     p->skipped[e->class_id] = true; /* it comes later */

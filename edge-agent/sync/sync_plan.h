@@ -9,6 +9,7 @@
  *      the newest;
  *   3. none is so far ahead of the oldest held that the cluster would have to
  *      remember more than SYNC_WINDOW deliveries: then the oldest goes first.
+ * Withheld objects are passed over until sync_plan_anew.
  * Keys are told apart by their 32-bit hash: two that share one wait for each
  * other, no more.
  *
@@ -62,7 +63,7 @@ void sync_plan_order(struct sync_plan *p, const struct sync_order *order);
 void sync_plan_batch(struct sync_plan *p);
 /* Newer objects are held. */
 void sync_plan_more(struct sync_plan *p);
-/* What was left out for its size may go now. */
+/* What was left out for its size, or was withheld, may go now. */
 void sync_plan_anew(struct sync_plan *p);
 /* The next to deliver; it is busy until sync_plan_end. Only of priority
  * @priority_min or more, and of at most @size_max bytes: larger ones and their

@@ -1,0 +1,446 @@
+#include "edge-agent/intake/gather.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "edge-agent/intake/intake_internal.h"
+#include "edge-agent/spool/spool_lane.h"
+#include "fleet/edge_policy.h"
+#include "policy/json_tree.h"
+
+#define INDEX_STEP                                             \
+    (16U * 1024) /* bytes of lines for each entry of the index \
+                  */
+/* A withheld piece holds back the floor, and the cluster accepts no id that is
+ * 2^20 above that. */
+#define ID_DISTANCE_MAX ((uint64_t)1 << 18)
+#define MARK_BITS 48
+
+/* Where a run of a group's readings begins. */
+struct start {
+    size_t at; /* in the text */
+    uint64_t count;
+    uint64_t marks; /* how many all groups had before */
+    uint64_t time_ms;
+};
+
+struct group {
+    const struct edge_gather *rule; /* only compared; NULL: not in use */
+    uint8_t class_id;
+    char *folder;    /* "BUCKET/" and the prefixes */
+    struct buf text; /* secret */
+    struct buf index;
+    size_t indexed; /* the place of its last entry */
+    uint64_t count, last_ms;
+    struct start first, unwritten;
+    struct list_node waiters;    /* for the readings not yet written */
+    uint64_t write_ms, close_ms; /* deadlines, monotonic */
+    uint8_t lane;                /* 0: it has no pieces */
+    uint64_t first_id, pieces;
+};
+
+struct gather {
+    struct intake *in;
+    struct group groups[GATHER_GROUPS_MAX];
+    size_t unwritten;   /* readings */
+    size_t since_write; /* readings since all were written */
+    uint64_t taken;
+    /* A ring of the latest marks, each with its group's number above it. */
+    uint64_t marks[INTAKE_MARKS_MAX];
+    uint64_t mark_count;
+};
+
+/* ---- lines ---- */
+
+static bool is_json(const struct buf *text)
+{
+    struct json_tree *tree;
+
+    if (text->len == 0 ||
+        json_tree_read(text->data, text->len, &tree, NULL) != 0) {
+        return false;
+    }
+    json_tree_free(tree);
+    return true;
+}
+
+static void put_string(struct buf *out, const void *p, size_t len)
+{
+    struct buf copy = {0};
+
+    buf_append(&copy, p, len);
+    buf_char(&copy, '\0');
+    put_json_text(out, (const char *)copy.data);
+    buf_wipe(&copy);
+}
+
+static void put_content(struct buf *out, const struct buf *text)
+{
+    if (is_json(text)) {
+        buf_str(out, ",\"value\":");
+        for (size_t i = 0; i < text->len; i++) {
+            /* In JSON, these can only stand between tokens. */
+            if (text->data[i] != '\n' && text->data[i] != '\r') {
+                buf_char(out, (char)text->data[i]);
+            }
+        }
+    } else if (text->len == 0 || (text_utf8(text->data, text->len) &&
+                                  memchr(text->data, 0, text->len) == NULL)) {
+        buf_str(out, ",\"text\":");
+        put_string(out, text->data, text->len);
+    } else {
+        buf_str(out, ",\"base64\":\"");
+        buf_reserve(out, TEXT_BASE64_MAX(text->len));
+        out->len += strlen(
+            text_base64(text->data, text->len, (char *)out->data + out->len));
+        buf_char(out, '"');
+    }
+}
+
+/* ---- writing ---- */
+
+/* Appends the group's marks from @from on, as intake_marks reads them. */
+static void put_marks(const struct gather *g, const struct group *group,
+                      uint64_t from, struct buf *out)
+{
+    uint64_t number = (uint64_t)(group - g->groups);
+    size_t run = 0;
+    uint32_t next = UINT32_MAX;
+
+    if (g->mark_count - from > INTAKE_MARKS_MAX) {
+        from = g->mark_count - INTAKE_MARKS_MAX;
+    }
+    for (; from < g->mark_count; from++) {
+        uint64_t mark = g->marks[from % INTAKE_MARKS_MAX];
+        uint16_t id = (uint16_t)(mark >> 32);
+        if (mark >> MARK_BITS != number) {
+            continue;
+        }
+        if (id != next || out->data[run] == UINT8_MAX) {
+            run = out->len;
+            put_u8(out, 0);
+            put_u16(out, id);
+        }
+        put_u32(out, (uint32_t)mark);
+        out->data[run]++;
+        next = id + 1u;
+    }
+}
+
+static char *name_of(const char *folder, uint64_t time_ms, uint64_t id)
+{
+    char time[TEXT_TIME_MAX];
+
+    return mem_printf("%s%s-%010llu.jsonl", folder,
+                      text_basic8601(time_ms, time), (unsigned long long)id);
+}
+
+/* Adds the readings from @from on to the spool's round, as one object. */
+static int store(struct gather *g, struct group *group,
+                 const struct start *from, uint8_t lane, struct err *err)
+{
+    char count[24], first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
+    const char *meta[] = {"readings", count,
+                          "first",    text_iso8601(from->time_ms, first),
+                          "last",     text_iso8601(group->last_ms, last),
+                          "index",    (const char *)group->index.data};
+    char *key =
+        name_of(group->folder, from->time_ms, spool_coming_id(g->in->spool));
+    const struct intake_what what = {.key = key,
+                                     .key_len = strlen(key),
+                                     .class_id = group->class_id,
+                                     .content_type = "application/x-ndjson",
+                                     .meta = meta,
+                                     .meta_count = from->at == 0 ? 4 : 3,
+                                     .size = group->text.len - from->at};
+    struct buf marks = {0};
+    int code;
+
+    snprintf(count, sizeof count, "%llu",
+             (unsigned long long)(group->count - from->count));
+    put_marks(g, group, from->marks, &marks);
+    code = intake_put_gathered(g->in, &what, group->text.data + from->at, lane,
+                               &marks, err);
+    buf_free(&marks);
+    free(key);
+    return code;
+}
+
+/* Writes the readings that are not written yet: as a piece if the group has a
+ * lane, else as an ordinary object. Returns false if they were refused. */
+static bool write_rest(struct gather *g, struct group *group)
+{
+    struct err err = {{0}};
+    int code;
+
+    if (group->unwritten.count == group->count) {
+        return true;
+    }
+    code = spool_lanes_begin(g->in->spool, &err);
+    if (code == 0) {
+        code = store(g, group, &group->unwritten, group->lane, &err);
+    }
+    intake_join(g->in, &group->waiters, code, err.text);
+    g->unwritten -= group->count - group->unwritten.count;
+    group->unwritten = (struct start){group->text.len, group->count, 0, 0};
+    group->pieces += code == 0;
+    return code == 0;
+}
+
+static void clear(struct group *group)
+{
+    free(group->folder);
+    buf_wipe(&group->text);
+    buf_free(&group->index);
+    *group = (struct group){0};
+    list_init(&group->waiters);
+}
+
+/* Without @replace, the pieces are delivered as they are. */
+static void end_group(struct gather *g, struct group *group, bool replace)
+{
+    struct spool *s = g->in->spool;
+    uint64_t id = spool_coming_id(s);
+
+    if (group->lane != 0) {
+        replace = replace && group->pieces > 1 &&
+                  spool_lane_intact(s, group->lane) &&
+                  store(g, group, &group->first,
+                        (uint8_t)(group->lane | SPOOL_WHOLE), NULL) == 0;
+        spool_lane_close(s, group->lane, replace ? id : 0);
+        g->in->news = true;
+    }
+    clear(group);
+}
+
+static void close_group(struct gather *g, struct group *group)
+{
+    end_group(g, group, write_rest(g, group));
+}
+
+void gather_write(struct gather *g)
+{
+    g->since_write = 0;
+    for (size_t i = 0; i < GATHER_GROUPS_MAX && g->unwritten > 0; i++) {
+        struct group *group = &g->groups[i];
+        if (group->unwritten.count == group->count) {
+            continue;
+        }
+        if (group->lane == 0) {
+            group->lane = spool_lane_open(g->in->spool);
+            group->first_id = spool_coming_id(g->in->spool);
+        }
+        if (!write_rest(g, group) || group->lane == 0) {
+            end_group(g, group, false);
+        }
+    }
+}
+
+size_t gather_due(const struct gather *g)
+{
+    for (size_t i = 0; i < GATHER_GROUPS_MAX && g->unwritten > 0; i++) {
+        const struct group *group = &g->groups[i];
+        if (group->unwritten.count < group->count &&
+            group->write_ms <= clock_mono_ms()) {
+            return g->unwritten;
+        }
+    }
+    return 0;
+}
+
+uint64_t gather_close(struct gather *g, bool all)
+{
+    uint64_t now = clock_mono_ms(), next = UINT64_MAX;
+
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        struct group *group = &g->groups[i];
+        if (group->rule == NULL) {
+            continue;
+        }
+        if (all || group->close_ms <= now ||
+            (group->lane != 0 &&
+             spool_coming_id(g->in->spool) - group->first_id >
+                 ID_DISTANCE_MAX)) {
+            close_group(g, group);
+            continue;
+        }
+        next = group->close_ms - now < next ? group->close_ms - now : next;
+        if (group->unwritten.count < group->count && group->write_ms > now &&
+            group->write_ms - now < next) {
+            next = group->write_ms - now;
+        }
+    }
+    return next;
+}
+
+/* ---- taking ---- */
+
+static const struct edge_gather *find_rule(const struct intake_rules *rules,
+                                           const struct gather_reading *r)
+{
+    size_t skip = strlen(rules->gather_below);
+
+    if (r->name_len <= skip || memcmp(r->key, rules->gather_below, skip) != 0) {
+        return NULL;
+    }
+    for (size_t i = 0; i < rules->gather_count; i++) {
+        const char *prefix = rules->gather[i].prefix;
+        size_t len = strlen(prefix);
+        if (r->key_len - skip >= len &&
+            memcmp(r->key + skip, prefix, len) == 0) {
+            return &rules->gather[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns false if the names of its objects would be too long. */
+static bool open_group(struct gather *g, struct group *group,
+                       const struct edge_gather *rule, uint8_t class_id)
+{
+    char *folder = mem_printf("%s%s", g->in->rules.gather_below, rule->prefix);
+    char *longest = name_of(folder, 0, UINT64_MAX);
+    bool fits = intake_judge_key(g->in, longest, strlen(longest), NULL) == 0;
+
+    free(longest);
+    if (!fits) {
+        free(folder);
+        return false;
+    }
+    group->rule = rule;
+    group->class_id = class_id;
+    group->folder = folder;
+    group->close_ms = clock_mono_ms() + rule->wait_ms;
+    return true;
+}
+
+/* Returns a group with room for a line of @len bytes, or NULL. */
+static struct group *find_group(struct gather *g,
+                                const struct edge_gather *rule,
+                                uint8_t class_id, size_t len)
+{
+    struct group *found = g->groups;
+
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        struct group *group = &g->groups[i];
+        if (group->rule == rule && group->class_id == class_id) {
+            if (group->text.len + len <= rule->size) {
+                return group;
+            }
+            found = group;
+            break;
+        }
+        found = group->close_ms < found->close_ms ? group : found;
+    }
+    close_group(g, found); /* an unused one has the earliest deadline */
+    return open_group(g, found, rule, class_id) ? found : NULL;
+}
+
+static void add_line(struct gather *g, struct group *group,
+                     const struct buf *line, uint64_t time_ms)
+{
+    struct start here = {group->text.len, group->count, g->mark_count, time_ms};
+    char time[TEXT_TIME_MAX];
+
+    if (group->count == 0) {
+        group->first = here;
+    }
+    if (group->count == group->unwritten.count) {
+        group->unwritten = here;
+        group->write_ms = clock_mono_ms() + group->rule->commit_delay_ms;
+    }
+    if (here.at == 0 || here.at - group->indexed >= INDEX_STEP) {
+        buf_printf(&group->index, "%s%s=%zu", here.at > 0 ? "," : "",
+                   text_iso8601(time_ms, time), here.at);
+        group->indexed = here.at;
+    }
+    buf_append(&group->text, line->data, line->len);
+    group->count++;
+    group->last_ms = time_ms;
+    g->unwritten++;
+    g->taken++;
+}
+
+bool gather_take(struct gather *g, const struct gather_reading *r,
+                 intake_done done, void *arg)
+{
+    const struct edge_gather *rule = find_rule(&g->in->rules, r);
+    size_t skip = strlen(g->in->rules.gather_below);
+    uint64_t now = clock_real_ms();
+    char time[TEXT_TIME_MAX];
+    struct buf line = {0};
+    struct group *group;
+
+    if (rule == NULL || r->text->len > GATHER_READING_MAX) {
+        return false;
+    }
+    buf_printf(&line, "{\"time\":\"%s\",\"key\":", text_iso8601(now, time));
+    put_string(&line, r->key + skip, r->name_len - skip);
+    put_content(&line, r->text);
+    buf_str(&line, "}\n");
+    group = find_group(g, rule, r->class_id, line.len);
+    if (group != NULL) {
+        add_line(g, group, &line, now);
+        intake_wait_in(&group->waiters, done, arg);
+        if (r->mark != 0) {
+            g->marks[g->mark_count++ % INTAKE_MARKS_MAX] =
+                r->mark | (uint64_t)(group - g->groups) << MARK_BITS;
+        }
+        if (group->count >= rule->count) {
+            close_group(g, group);
+        }
+    }
+    if (++g->since_write >= INTAKE_MARKS_MAX) { /* before the ring loses one */
+        gather_write(g);
+    }
+    buf_wipe(&line);
+    return group != NULL;
+}
+
+/* ---- life ---- */
+
+struct gather *gather_new(struct intake *in)
+{
+    struct gather *g = mem_alloc(sizeof *g);
+
+    g->in = in;
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        list_init(&g->groups[i].waiters);
+    }
+    return g;
+}
+
+void gather_free(struct gather *g)
+{
+    for (size_t i = 0; g != NULL && i < GATHER_GROUPS_MAX; i++) {
+        intake_join(g->in, &g->groups[i].waiters, 0, NULL);
+        clear(&g->groups[i]);
+    }
+    free(g);
+}
+
+void gather_forget(struct gather *g, const void *arg)
+{
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        intake_forget_in(&g->groups[i].waiters, arg);
+    }
+}
+
+void gather_status(const struct gather *g, struct buf *out)
+{
+    uint64_t waiting = 0;
+
+    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+        waiting += g->groups[i].count;
+    }
+    buf_printf(out, ",\"gathered_readings\":%llu,\"readings_waiting\":%llu",
+               (unsigned long long)g->taken, (unsigned long long)waiting);
+}

@@ -1,0 +1,54 @@
+/* gather.h: collects small readings into objects of JSON Lines, by policy.
+ *
+ * The readings of one rule and class form a group, which is kept in memory,
+ * because a device cannot open what it has sealed. A reading is acknowledged
+ * only when it is durable: each commit writes the group's new lines as a piece
+ * (edge-agent/spool/spool_lane.h). When the group is old or large enough, one
+ * object with all its lines replaces the pieces. A piece has the same format as
+ * that object, so after a crash the pieces are simply delivered.
+ *
+ * For intake*.c alone. Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_GATHER_H
+#define GODWIT_EDGE_GATHER_H
+
+#include "edge-agent/intake/intake.h"
+
+#define GATHER_READING_MAX                                               \
+    4096U                    /* larger objects fill blocks by themselves \
+                              */
+#define GATHER_GROUPS_MAX 16 /* bounds the memory; one more closes one */
+
+struct gather;
+
+struct gather_reading {
+    const char *key; /* "BUCKET/KEY" */
+    size_t key_len;
+    size_t name_len; /* as in struct intake_what */
+    uint8_t class_id;
+    uint64_t mark;
+    const struct buf *text; /* redacted */
+};
+
+struct gather *gather_new(struct intake *in);
+/* Wipes the open groups, and calls nobody back. Accepts NULL. */
+void gather_free(struct gather *g);
+
+/* Returns false if no rule applies to the reading. Otherwise @done will be
+ * called as for intake_put_finish. */
+bool gather_take(struct gather *g, const struct gather_reading *r,
+                 intake_done done, void *arg);
+void gather_forget(struct gather *g, const void *arg);
+
+/* Returns how many readings are not written yet, if one of them may wait no
+ * longer; otherwise 0. */
+size_t gather_due(const struct gather *g);
+/* Adds all readings that are not written yet to the spool's round. */
+void gather_write(struct gather *g);
+/* Closes the groups whose time is up, or @all. Returns the milliseconds until a
+ * group or a reading is next due, or UINT64_MAX. */
+uint64_t gather_close(struct gather *g, bool all);
+/* Appends JSON members that each begin with a comma. */
+void gather_status(const struct gather *g, struct buf *out);
+
+#endif
