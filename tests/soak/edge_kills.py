@@ -9,9 +9,15 @@ note which were acknowledged. After each --every cycles both are left alone unti
 the device holds nothing. Then each object that was acknowledged must be in the
 store as one version, which opens to its bytes; one that was not may be there
 once. At the end all versions are counted again. Takes a second for each cycle.
+
+Two more senders give readings by HTTP and through mosquitto, which the agent
+gathers into objects; each must be one line of one of them. The spool is so small
+that it is often half full, so that its rounds share blocks, and sometimes full.
 """
 import argparse
+import collections
 import http.client
+import json
 import os
 import pathlib
 import random
@@ -28,9 +34,13 @@ import edge_device  # noqa: E402
 import util  # noqa: E402
 from test_18_edge import Unix  # noqa: E402
 from test_26_edge_store import Device, versioned_bucket  # noqa: E402
+from test_39_edge_policy import give  # noqa: E402
+from test_46_edge_mqtt import Broker  # noqa: E402
 
 WRITERS = 4
 SIZES = [0, 1, 300, 300, 1000, 5000, 5000, 70000, 1 << 20]  # batches and parts
+GATHER = [{"prefix": "http/", "count": 8, "wait": "1s"},
+          {"prefix": "mqtt/", "count": 8, "wait": "1s", "commit_delay": "50ms"}]
 
 
 class Writer(threading.Thread):
@@ -44,18 +54,22 @@ class Writer(threading.Thread):
         self.sent = {}  # name -> size, acknowledged?
         self.start()
 
+    def choose(self, name, rng):
+        return util.blob(rng.choice(SIZES), name)
+
     def run(self):
         rng = random.Random(self.name)
         connection = None
         while not self.stop.wait(0.003):
             name = f"{self.name}/{len(self.sent)}"
-            size = rng.choice(SIZES)
+            body = self.choose(name, rng)
+            size = len(body)
             self.sent[name] = size, False
             try:
                 connection = connection or Unix(
                     os.path.join(self.device.data, "socket"))
                 connection.request("PUT", f"/sensors/{self.device.key(name)}",
-                                   util.blob(size, name))
+                                   body)
                 reply = connection.getresponse()
                 reply.read()
                 self.sent[name] = size, reply.status == 200
@@ -63,6 +77,32 @@ class Writer(threading.Thread):
                     self.stop.wait(0.1)
             except (OSError, http.client.HTTPException):
                 connection = None
+                self.stop.wait(0.02)
+
+
+class Sensor(Writer):
+    """Puts readings whose value is their name."""
+
+    def choose(self, name, rng):
+        return json.dumps(name).encode()
+
+
+class Publisher(threading.Thread):
+    """Publishes such readings. The broker is never killed, so all must arrive."""
+
+    def __init__(self, broker, name):
+        super().__init__(daemon=True)
+        self.broker = broker
+        self.name = name
+        self.stop = threading.Event()
+        self.sent = {}
+        self.start()
+
+    def run(self):
+        while not self.stop.wait(0.25):
+            names = [f"{self.name}/{len(self.sent) + i}" for i in range(10)]
+            self.broker.publish("mqtt/x", [json.dumps(n) for n in names])
+            self.sent |= dict.fromkeys(names, (0, True))
 
 
 def bounce(kill, start, rng):
@@ -89,6 +129,62 @@ def kill_both(device, store, rng):
         t.join()
 
 
+def download(device, prefix, folder):
+    device.store.cli(
+        "cp", "--recursive", "--quiet", "--identity", device.owner,
+        "--ca", device.store.tls_ca, f"s3://sensors/{device.key(prefix)}",
+        folder + "/")
+
+
+class Readings:
+    """What the objects of gathered readings have brought so far."""
+
+    def __init__(self, device):
+        self.device = device
+        self.sent = {}
+        self.lines = collections.Counter()
+        self.objects = self.several = 0  # the latter have more than one line
+
+    def take(self, prefix):
+        """Counts the lines below @prefix, and removes their objects."""
+        d = self.device
+        versions = [v for page in d.store.boto.get_paginator(
+            "list_object_versions").paginate(Bucket="sensors", Prefix=d.key(prefix))
+            for v in page.get("Versions", [])]
+        assert all(v["IsLatest"] for v in versions), "stored more than once"
+        if not versions:
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            download(d, prefix, folder)
+            for v in versions:
+                file = pathlib.Path(folder, v["Key"].removeprefix(d.key(prefix)))
+                lines = file.read_text(encoding="utf-8").splitlines()
+                self.lines.update(json.loads(line)["value"] for line in lines)
+                self.objects += 1
+                self.several += len(lines) > 1
+        for at in range(0, len(versions), 1000):
+            d.store.boto.delete_objects(Bucket="sensors", Delete={"Objects": [
+                {"Key": v["Key"], "VersionId": v["VersionId"]}
+                for v in versions[at:at + 1000]], "Quiet": True})
+
+    def fetch(self):
+        """Returns the acknowledged readings that are still missing."""
+        self.device.flush()
+        for rule in GATHER:
+            self.take(rule["prefix"])
+        return [name for name, (_, acked) in self.sent.items()
+                if acked and name not in self.lines]
+
+    def judge(self):
+        end = time.monotonic() + 120  # the broker may still hold some
+        while lost := self.fetch():
+            assert time.monotonic() < end, f"readings are lost: {lost[:5]}"
+            time.sleep(0.5)
+        twice = [name for name, n in self.lines.items() if n != 1]
+        assert not twice, f"readings are stored more than once: {twice[:5]}"
+        assert self.lines.keys() <= self.sent.keys()
+
+
 def judge(device, sent, prefix):
     """Gives how many versions there are below @prefix."""
     device.flush()
@@ -99,10 +195,7 @@ def judge(device, sent, prefix):
     twice = {name: n for name, n in have.items() if n != 1}
     assert not twice, f"stored more than once: {twice}"
     with tempfile.TemporaryDirectory() as folder:
-        device.store.cli(
-            "cp", "--recursive", "--quiet", "--identity", device.owner,
-            "--ca", device.store.tls_ca, f"s3://sensors/{device.key(prefix)}",
-            folder + "/")
+        download(device, prefix, folder)
         for name in have:
             body = util.blob(sent[name][0], name)
             file = pathlib.Path(folder, name.removeprefix(prefix))
@@ -113,23 +206,40 @@ def judge(device, sent, prefix):
     return len(have)
 
 
-def soak(device, store, cycles, every, seed):
+def shares_blocks(device):
+    """By the features in the head of its newest segment (docs/DISK.md)."""
+    heads = [(0, 0)]
+    for path in pathlib.Path(device.data, "spool").glob("segment-*"):
+        with path.open("rb") as f:
+            head = f.read(24).ljust(24, b"\0")
+        heads.append((int.from_bytes(head[16:], "little"), head[9]))
+    return max(heads)[1] & 2 != 0
+
+
+def soak(device, store, broker, cycles, every, seed):
     rng = random.Random(seed)
-    total = acked = 0
+    readings = Readings(device)
+    total = acked = shared = 0
     for done in range(0, cycles, every):
         count = min(every, cycles - done)
         writers = [Writer(device, f"{done}/{n}") for n in range(WRITERS)]
+        sensors = [Sensor(device, f"http/{done}"), Publisher(broker, f"mqtt/{done}")]
         for _ in range(count):
             kill_both(device, store, rng)
+            shared += shares_blocks(device)
         sent = {}
-        for w in writers:
+        for w in writers + sensors:
             w.stop.set()
             w.join()
-            sent |= w.sent
+            (sent if w in writers else readings.sent).update(w.sent)
+        readings.judge()
         total += judge(device, sent, f"{done}/")
         acked += sum(a for _, a in sent.values())
         print(f"{done + count} cycles: {acked} acknowledged, each there once, "
-              f"and {total - acked} that were not", flush=True)
+              f"and {total - acked} that were not; {len(readings.lines)} readings, "
+              f"each once, in {readings.objects} objects, {readings.several} of "
+              f"several lines; shared blocks in {shared} cycles", flush=True)
+    readings.judge()
     have = device.versions()
     assert len(have) == total and set(have.values()) <= {1}, "later repeats"
 
@@ -144,15 +254,23 @@ def main():
     folder = tempfile.mkdtemp(prefix="godwit-kills.")
     with edge_device.tls_server() as store:
         versioned_bucket(store)
-        device = Device(folder, store)
+        broker = Broker(pathlib.Path(folder))
+        login = pathlib.Path(folder, "login")
+        login.write_text("edge\nsecret\n", encoding="ascii")
+        device = Device(folder, store, "--max-bytes", "32MiB",
+                        "--mqtt", f"mqtt://127.0.0.1:{broker.port}",
+                        "--mqtt-topic", "mqtt/#", "--mqtt-login-file", str(login))
         try:
-            soak(device, store, o.cycles, o.every, o.seed)
+            give(device, {"gather": GATHER})
+            util.eventually(lambda: device.status()["mqtt"] == "up")
+            soak(device, store, broker, o.cycles, o.every, o.seed)
         except BaseException:
             print(f"agent:\n{device.text()[-4000:]}\nstore:\n{store.log()}",
                   file=sys.stderr)
             raise
         finally:
             device.kill()
+            broker.stop()
     shutil.rmtree(folder)
 
 
