@@ -154,7 +154,8 @@ static int refer(struct step *s, const struct away_name *n, int more)
 static int count_manifest(struct step *s, const struct meta_away *a, int more)
 {
     struct away_name n = name_of(a);
-    int rc = add_counts(s, &n.place, more, more * (int64_t)a->bytes, 0, 0);
+    int64_t bytes = (int64_t)a->bytes;
+    int rc = add_counts(s, &n.place, more, more > 0 ? bytes : -bytes, 0, 0);
 
     return rc == 0 && a->sealed ? refer(s, &n, more) : rc;
 }
