@@ -267,7 +267,8 @@ int s3_client_delete_document(struct s3_client *c, const char *bucket,
 struct s3_part {
     unsigned number; /* 1..S3_CLIENT_PARTS_MAX */
     uint64_t size;
-    char *etag; /* with its quotes */
+    char *etag;         /* with its quotes */
+    char crc64nvme[16]; /* in base64, if a listing has it; or "" */
 };
 struct s3_parts {
     struct s3_part *items;

@@ -1,4 +1,5 @@
 /* Listings: buckets, objects, parts; and multipart uploads. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -594,6 +595,9 @@ static int take_parts(void *arg, const char *path, const char *text,
         rc = take_u64(&last->size, text, err);
     } else if (strcmp(path, "ListPartsResult/Part/ETag") == 0) {
         replace(&last->etag, mem_strdup(text));
+    } else if (strcmp(path, "ListPartsResult/Part/ChecksumCRC64NVME") == 0) {
+        snprintf(last->crc64nvme, sizeof last->crc64nvme, "%.*s",
+                 (int)strcspn(text, "<&"), text);
     } else if (strcmp(path, "ListPartsResult/NextPartNumberMarker") == 0) {
         rc = *text == '\0' ? 0 : take_u64(&page->next, text, err);
     } else if (strcmp(path, "ListPartsResult/IsTruncated") == 0) {
@@ -649,11 +653,12 @@ int s3_client_list_parts(struct s3_client *c, const struct s3_client_upload *u,
     return 0;
 }
 
-int s3_client_complete_upload(struct s3_client *c,
-                              const struct s3_client_upload *u,
-                              const struct s3_part *parts, size_t count,
-                              struct err *err)
+/* @listed has the checksums of the parts, or no parts. */
+static int complete(struct s3_client *c, const struct s3_client_upload *u,
+                    const struct s3_part *parts, size_t count,
+                    const struct s3_parts *listed, struct err *err)
 {
+    size_t at = 0;
     struct buf doc = {0};
     struct s3_body body = {0};
     struct s3_call k = {.method = "POST",
@@ -666,9 +671,17 @@ int s3_client_complete_upload(struct s3_client *c,
 
     buf_str(&doc, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < count; i++) {
-        buf_printf(&doc,
-                   "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>",
+        buf_printf(&doc, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag>",
                    parts[i].number, parts[i].etag);
+        while (at < listed->count &&
+               listed->items[at].number < parts[i].number) {
+            at++;
+        }
+        if (at < listed->count) {
+            buf_printf(&doc, "<ChecksumCRC64NVME>%s</ChecksumCRC64NVME>",
+                       listed->items[at].crc64nvme);
+        }
+        buf_str(&doc, "</Part>");
     }
     buf_str(&doc, "</CompleteMultipartUpload>");
     body.data = doc.data;
@@ -686,6 +699,25 @@ int s3_client_complete_upload(struct s3_client *c,
     }
     rc = s3_call_plain(c, &k, err);
     buf_free(&doc);
+    return rc;
+}
+
+int s3_client_complete_upload(struct s3_client *c,
+                              const struct s3_client_upload *u,
+                              const struct s3_part *parts, size_t count,
+                              struct err *err)
+{
+    struct s3_parts listed = {.count = 0};
+    struct err ignored = {{0}};
+    int rc = complete(c, u, parts, count, &listed, err);
+
+    /* MinIO wants to be told the checksum of each part once more. */
+    if (rc == ERR_BAD_PART &&
+        s3_client_list_parts(c, u, &listed, &ignored) == 0 &&
+        listed.count > 0 && listed.items[0].crc64nvme[0] != '\0') {
+        rc = complete(c, u, parts, count, &listed, err);
+    }
+    s3_parts_free(&listed);
     return rc;
 }
 
