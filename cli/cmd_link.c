@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
-#include "store/documents/s3_xml.h"
+#include "store/documents/s3_replication.h"
 
 struct options {
     struct cli_options common;
@@ -19,6 +19,9 @@ struct options {
     bool json;
     char *prefix;
     bool removals;
+    bool both;
+    uint64_t rate;
+    char *hours;
 };
 
 static const struct config_row table[] = {
@@ -27,6 +30,14 @@ static const struct config_row table[] = {
             "add: replicate only the keys that begin with this."),
     CLI_ROW(struct options, "removals", BOOL, removals, NULL, 0, 0, NULL,
             "add: also replicate the permanent deletion of versions."),
+    CLI_ROW(struct options, "both", BOOL, both, NULL, 0, 0, NULL,
+            "add: replicate in both directions, including permanent deletions. "
+            "The other store must be a Godwit that has this one as a remote."),
+    CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
+            "add: send at most this many bytes a second, such as 10MiB."),
+    CLI_ROW(
+        struct options, "hours", STRING, hours, NULL, 0, 0, "FROM-TO",
+        "add: start transfers only between these hours (UTC), such as 22-6."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -51,7 +62,8 @@ static void show(const char *item)
     printf("%-24s %-32s %10llu %10s %8s %8llu  %-8s  %s\n", bucket, to,
            (unsigned long long)json_u64(item, "owed"),
            cli_size(json_u64(item, "owed_bytes"), true, size), age,
-           (unsigned long long)json_u64(item, "failed"), existing, trouble);
+           (unsigned long long)json_u64(item, "failed"), existing,
+           json_true(item, "paused") ? "outside its hours" : trouble);
     free(bucket);
     free(remote);
     free(target);
@@ -80,36 +92,27 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
-static void put_enabled(struct buf *b, const char *name)
-{
-    xml_open(b, name);
-    xml_text(b, "Status", "Enabled");
-    xml_close(b, name);
-}
-
 /* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
-static void write_rules(const struct options *o, const char *bucket,
-                        const char *to, struct buf *b)
+static int write_rules(const struct options *o, const char *bucket,
+                       const char *to, struct buf *b, struct err *err)
 {
     size_t len = strcspn(to, "/");
-    char *arn = mem_printf("arn:aws:s3:%.*s::%s", (int)len, to,
-                           to[len] == '/' ? to + len + 1 : bucket);
+    struct s3_link_plan plan = {
+        .bucket = to[len] == '/' ? to + len + 1 : bucket,
+        .prefix = o->prefix,
+        .removals = o->removals || o->both,
+        .options = {.both = o->both, .rate = o->rate}};
+    char *remote;
 
-    buf_str(b,
-            "<ReplicationConfiguration><Role></Role><Rule><ID>link</ID>"
-            "<Priority>1</Priority><Status>Enabled</Status><Filter>");
-    xml_text(b, "Prefix", o->prefix);
-    buf_str(b, "</Filter>");
-    put_enabled(b, "DeleteMarkerReplication");
-    put_enabled(b, "ExistingObjectReplication");
-    if (o->removals) {
-        put_enabled(b, "DeleteReplication");
+    if (o->hours != NULL && !s3_link_hours_parse(o->hours, &plan.options)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--hours: must be two different hours, such as 22-6");
     }
-    buf_str(b, "<Destination>");
-    xml_text(b, "Bucket", arn);
-    buf_str(b, "</Destination></Rule></ReplicationConfiguration>");
+    plan.remote = remote = mem_strndup(to, len);
+    s3_replication_write(&plan, b);
     buf_char(b, '\0');
-    free(arn);
+    free(remote);
+    return 0;
 }
 
 /* Links @bucket to @to, or unlinks it if that is NULL. */
@@ -125,11 +128,13 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
     }
     bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
     if (to != NULL) {
-        write_rules(o, bucket, to, &rules);
-        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
-                                    (const char *)rules.data, err);
+        rc = write_rules(o, bucket, to, &rules, err);
     } else {
         rc = s3_client_delete_document(client, bucket, "replication", err);
+    }
+    if (rc == 0 && to != NULL) {
+        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
+                                    (const char *)rules.data, err);
     }
     buf_free(&rules);
     s3_client_free(client);
@@ -164,10 +169,9 @@ const struct cli_command cli_link = {
     "replicate buckets to other stores",
     "add replicates a bucket's present objects and all later changes to a "
     "bucket of another store (see godwit remote). Both must be versioned. It "
-    "replaces the bucket's replication rules. To replicate in both directions, "
-    "run it on two Godwit stores.\n\n"
+    "replaces the bucket's replication rules.\n\n"
     "rm ends the replication and discards its backlog. It deletes no "
-    "object.\n\n"
+    "object. A link that was made with --both ends in both directions.\n\n"
     "ls shows for each linked bucket how many changes it owes, the age of the "
     "oldest, how many have failed, and one reason for a failure. EXISTING is "
     "walking while objects from before the link are being scanned, and done "

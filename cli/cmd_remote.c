@@ -40,9 +40,10 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
             "add: the users whose buckets may be linked to it, separated by "
             "commas, or *. Default: root."),
-    CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-            "add: the differences between the stores that you accept. Without "
-            "this option, add lists them."),
+    CLI_ROW(
+        struct options, "accept", STRING, accept, "", 0, 0, "LIST",
+        "add: what you accept to lose in a store other than Godwit or MinIO. "
+        "Without this option, add lists it."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -130,7 +131,13 @@ static int add(const struct options *o, const char *name, struct err *err)
                       body.len, &json, err);
     }
     if (rc == 0) {
+        char *store = json_text((const char *)json.data, "store");
+        if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
+            printf("%s is %s: replicas keep their ids, times and ETags.\n",
+                   name, store);
+        }
         printf("Replication rules name it as arn:aws:s3:%s::BUCKET\n", name);
+        free(store);
     }
     buf_wipe(&secret);
     buf_wipe(&body);

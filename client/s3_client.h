@@ -323,11 +323,6 @@ int s3_client_post(struct s3_client *c, const struct s3_put *p,
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);
-/* Fetches the bucket's subresource @sub, and sets *@out to a copy of the
- * response header @name, or of "". The caller frees it. */
-int s3_client_get_header(struct s3_client *c, const char *bucket,
-                         const char *sub, const char *name, char **out,
-                         struct err *err);
 
 /* Sends a signed GET without retries, and streams the response to @sink. */
 int s3_client_fetch(struct s3_client *c, const char *path,

@@ -621,23 +621,6 @@ int s3_client_call(struct s3_client *c, const char *method,
     return s3_call(c, &k, out, err);
 }
 
-int s3_client_get_header(struct s3_client *c, const char *bucket,
-                         const char *sub, const char *name, char **out,
-                         struct err *err)
-{
-    struct s3_call k = {.method = "GET", .bucket = bucket};
-    struct http_response r = {0};
-    int rc;
-
-    s3_query(&k, sub, NULL);
-    rc = s3_call(c, &k, &r, err);
-    if (rc == 0) {
-        *out = s3_header_copy(&r, name);
-        http_response_free(&r);
-    }
-    return rc;
-}
-
 struct fetch {
     int (*sink)(void *arg, const void *p, size_t len, struct err *err);
     void *arg;

@@ -8,7 +8,7 @@ import { ago, count, size, some } from "./format.js";
 /**
  * @typedef {Record<string, string>} Remote
  * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
- *   owed: number, owed_bytes: number, oldest_ms: number, failed: number}} Link
+ *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean}} Link
  */
 
 /** @param {Remote} r */
@@ -25,8 +25,8 @@ async function set(r = {}) {
       field("Access key", input("access_key", { autocomplete: "off" })),
       field("Secret key", input("secret", { type: "password", autocomplete: "off" }),
         "The store tests the key before it saves it."),
-      h("p", {}, "The remote gives replicas its own version ids. Unless it is a Godwit store, ",
-        "it also gives them its own times."),
+      h("p", {}, "A store other than Godwit or MinIO gives replicas its own version ids ",
+        "and times."),
     ],
     act: (/** @type {Remote} */ given) => admin("POST", "remotes", {}, { body: JSON.stringify(
       { name: r.name, users: r.users ?? "", accept: "ids,times", ...given }) }),
@@ -44,6 +44,7 @@ function state(l) {
   if (l.failed > 0) {
     return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
   }
+  if (l.paused) return badge("warn", "outside its hours");
   if (l.existing === "walking") return badge("warn", "copying existing objects");
   return l.owed > 0 ? [badge("warn", "sending"), h("small", {},
     ` oldest change: ${ago(l.oldest_ms, Date.now())}`)] : badge("good", "up to date");

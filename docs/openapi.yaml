@@ -694,9 +694,16 @@ paths:
                 access_key: {type: string, maxLength: 128}
                 secret: {type: string, maxLength: 128}
                 users: {type: string, maxLength: 4096, description: "Whose buckets may be linked to it, parted by commas; *: everybody's"}
-                accept: {type: string, description: "What may be lost there: ids,times"}
+                accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: The remote is stored
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  store: {type: string, enum: [Godwit, MinIO, S3]}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
@@ -1702,6 +1709,9 @@ components:
         oldest_ms: {$ref: "#/components/schemas/Ms"}
         failed: {$ref: "#/components/schemas/Count"}
         trouble: {type: string, description: "Why one of those failed"}
+        both: {type: boolean, description: "It goes both ways, and ends on both sides"}
+        rate: {type: integer, description: "Bytes a second; 0: no limit"}
+        paused: {type: boolean, description: "It is outside its hours"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
     MoveTally:
       type: object

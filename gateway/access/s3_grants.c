@@ -12,6 +12,7 @@
 #include "gateway/http/request.h"
 #include "meta/read/meta_user.h"
 #include "store/documents/owner_id.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -213,7 +214,9 @@ bool s3_grants_bucket(struct request *r, const char *owner, bool enforced,
 static const char *owner_of_put(const struct request *r,
                                 const struct access_bucket *b)
 {
-    bool own = r->user != NULL && r->user->device == 0;
+    /* A replica in a bucket that is linked both ways is its owner's. */
+    bool own = r->user != NULL && r->user->device == 0 &&
+               request_header(r, REPLICA_LINK_HEADER) == NULL;
     const char *canned = request_header(r, "x-amz-acl");
     bool given_up = b->ownership == ACCESS_OWNER_PREFERRED && canned != NULL &&
                     strcmp(canned, FULL_CONTROL_OF_OWNER) == 0;

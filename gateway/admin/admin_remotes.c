@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include "meta/read/meta_link.h"
 #include "policy/json_tree.h"
 #include "store/documents/s3_replication.h"
+#include "store/jobs/link_remote.h"
 #include "store/keys/remote.h"
 #include "store/store.h"
 
@@ -87,6 +89,7 @@ static const char *text_of(struct request *r, const struct json_node *root,
 static void put_remote(struct request *r, struct meta_remote *remote,
                        const char *secret, const char *accept)
 {
+    enum remote_kind kind = REMOTE_PLAIN;
     struct buf sealed = {0};
     struct err err = {{0}};
     int rc = remote_seal(r->store, remote->name, secret, &sealed, &err);
@@ -94,16 +97,17 @@ static void put_remote(struct request *r, struct meta_remote *remote,
     remote->secret = sealed.data;
     remote->secret_len = sealed.len;
     if (rc == 0) {
-        rc = remote_try(r->store, remote, &err);
+        rc = remote_try(r->store, remote, &kind, &err);
     }
     if (rc != 0) {
         reply_error(r, S3_InvalidArgument, "%s: %s", remote->name, err.text);
-    } else if (strcmp(accept, LOSES) != 0) {
-        reply_error(r, S3_PreconditionFailed,
-                    "%s accepts the key. It gives replicas its own version ids "
-                    "and, unless it is a Godwit, its own times. To agree, add "
-                    "--accept " LOSES,
-                    remote->name);
+    } else if (kind == REMOTE_PLAIN && strcmp(accept, LOSES) != 0) {
+        reply_error(
+            r, S3_PreconditionFailed,
+            "%s accepts the key, but does not identify itself as Godwit "
+            "or MinIO. Any other store gives replicas its own version "
+            "ids and times. To agree, add --accept " LOSES,
+            remote->name);
     } else {
         const struct command_remote c = {
             .name = remote->name,
@@ -123,7 +127,8 @@ static void put_remote(struct request *r, struct meta_remote *remote,
             reply_err(r, rc, &err);
         } else {
             reply_json(r);
-            buf_str(&r->reply_body, "{}\n");
+            buf_printf(&r->reply_body, "{\"store\":\"%s\"}\n",
+                       remote_kind_name(kind));
         }
     }
     buf_free(&sealed);
@@ -227,6 +232,10 @@ static void show_link(struct buf *b, const char *bucket, const struct row *row,
     put_json_u64(b, "oldest_ms", l->oldest_ms, false);
     put_json_u64(b, "failed", l->failed, false);
     put_json_member(b, "trouble", l->trouble != NULL ? l->trouble : "", false);
+    put_json_bool(b, "both", rules->options.both, false);
+    put_json_u64(b, "rate", rules->options.rate, false);
+    put_json_bool(b, "paused",
+                  !s3_link_is_open(&rules->options, clock_real_ms()), false);
     put_json_member(b, "existing",
                     rules->walk == 0 ? ""
                     : row->walking   ? "walking"

@@ -22,6 +22,7 @@
 #include "gateway/s3/s3_get.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_range.h"
+#include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
 #include "meta/meta_limit.h"
@@ -574,6 +575,10 @@ void s3_copy_object(struct request *r)
     struct object_copy c = {.request = r};
     bool replace_tags;
 
+    if (s3_minio_asked(r)) {
+        s3_minio_copy(r);
+        return;
+    }
     /* With the COPY directive headers are not kept, but what they ask for and
      * cannot have is refused all the same. */
     if (parse_source(r, &c.source) &&

@@ -16,6 +16,7 @@
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
+#include "gateway/s3/s3_replica.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
@@ -45,6 +46,14 @@ void s3_delete_object(struct request *r)
     struct s3_put_conditions held = {NULL, NULL};
     struct meta_condition condition = {NULL, NULL};
 
+    if (s3_minio_is_marker(r)) {
+        if (request_on_loop(r)) {
+            request_in_worker(r, s3_minio_marker);
+        } else {
+            s3_minio_marker(r);
+        }
+        return;
+    }
     if (!s3_version_param(r, &more.version) || !s3_bypass(r, &more.bypass) ||
         !edge_delivery(r, &more)) {
         request_done(r);

@@ -1,20 +1,27 @@
 #include "gateway/s3/s3_link.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
+#include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/jobs/link_remote.h"
 #include "store/jobs/link_status.h"
-#include "store/keys/remote.h"
 #include "store/store.h"
 
 #define STATUS "x-amz-replication-status"
+#define BACK "back-to-" /* and a site, in the place of a remote's name */
+#define GROUP_KEEPS_IT "only the site group links the buckets of its sites"
 
 /* ---- linking ---- */
 
@@ -37,79 +44,204 @@ static bool may_use(const struct store *store, const struct meta_remote *remote,
     return false;
 }
 
-/* Returns false if an error reply was sent. */
-static bool judge_remote(struct request *r, const struct s3_replication *rules)
+/* A request to link a bucket. Functions that take it return false if an error
+ * reply was sent. */
+struct linking {
+    struct request *request;
+    struct buf *value;
+    struct meta_bucket bucket;
+    struct s3_replication rules;  /* of @value */
+    struct s3_replication before; /* zeroed if it is not linked */
+    struct meta_remote remote;
+    uint64_t site;
+    uint64_t back; /* the site that asks for the way back to itself, or 0 */
+};
+
+static bool refuse(struct linking *l, const char *why)
 {
-    struct meta_remote remote = {.name = NULL};
+    reply_error(l->request, S3_InvalidRequest, "%s", why);
+    return false;
+}
+
+static bool has_residency(const struct linking *l)
+{
+    const struct access_bucket *b = l->request->target;
+
+    return b != NULL && b->demands != NULL && b->demands->data.count > 0;
+}
+
+/* Checks here what apply checks again, before the other store is changed. */
+static bool judge_bucket(struct linking *l)
+{
+    const struct meta_config *c = &l->bucket.config[META_CONFIG_VERSIONING];
+
+    if (l->before.options.group || l->rules.options.group) {
+        return refuse(l, GROUP_KEEPS_IT);
+    }
+    if (l->rules.has_options &&
+        meta_format(l->request->store->meta) < S3_REPLICATION_FORMAT) {
+        return refuse(l,
+                      "Both, Rate and Hours need all servers of the "
+                      "cluster to be upgraded");
+    }
+    if (l->rules.options.both && has_residency(l)) {
+        return refuse(l, "the bucket's policy restricts its residency");
+    }
+    return (c->len > 0 && c->value[0] == META_VERSIONING_ENABLED) ||
+           refuse(l,
+                  "Versioning must be 'Enabled' on the bucket to apply a "
+                  "replication configuration");
+}
+
+static bool is_same_target(const struct linking *l)
+{
+    return strcmp(l->before.remote, l->rules.remote) == 0 &&
+           strcmp(l->before.bucket, l->rules.bucket) == 0;
+}
+
+static void redirect(struct linking *l, const char *remote)
+{
+    struct buf document = {0};
     struct err err = {{0}};
-    int rc = meta_remote_get(r->store->meta, rules->remote, &remote, &err);
+
+    s3_replication_redirect(l->value, remote, l->rules.bucket, &document);
+    buf_clear(l->value);
+    CHECK(s3_replication_judge(document.data, document.len, l->value, &err) ==
+          S3_OK);
+    snprintf(l->rules.remote, sizeof l->rules.remote, "%s", remote);
+    buf_free(&document);
+}
+
+/* The other Godwit does not know what it is called here, so its rules name its
+ * site. This finds the remote that leads there. */
+static bool find_way_back(struct linking *l)
+{
+    struct store *store = l->request->store;
+    struct meta_remote *list = NULL;
+    size_t count = 0;
+    bool found = false;
+
+    meta_remotes(store->meta, &list, &count, NULL);
+    for (size_t i = 0; i < count && !found; i++) {
+        struct remote_bucket there;
+        struct err err = {{0}};
+        found = may_use(store, &list[i], l->bucket.owner) &&
+                remote_try_bucket(store, &list[i], l->rules.bucket, &there,
+                                  &err) == 0 &&
+                there.site == l->back;
+        if (found) {
+            redirect(l, list[i].name);
+        }
+    }
+    meta_remotes_free(list, count);
+    if (!found) {
+        return refuse(l,
+                      "it has no remote that leads back to this bucket; "
+                      "run godwit remote add there");
+    }
+    return l->before.count == 0 || is_same_target(l) ||
+           refuse(l, "its bucket is already linked to another one");
+}
+
+static bool judge_remote(struct linking *l)
+{
+    struct request *r = l->request;
+    const struct s3_replication *rules = &l->rules;
+    struct remote_bucket there;
+    struct err err = {{0}};
+    int rc = meta_remote_get(r->store->meta, rules->remote, &l->remote, &err);
 
     if (rc == ERR_NOT_FOUND) {
         reply_error(r, S3_InvalidArgument, "%s", err.text);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
-    } else if (r->target == NULL ||
-               !may_use(r->store, &remote, r->target->owner)) {
+    } else if (!may_use(r->store, &l->remote, l->bucket.owner)) {
         reply_error(r, S3_AccessDenied,
                     "buckets of this owner may not be linked to %s",
                     rules->remote);
         rc = ERR_DENIED;
     } else {
-        rc = remote_try_bucket(r->store, &remote, rules->bucket, &err);
+        rc = remote_try_bucket(r->store, &l->remote, rules->bucket, &there,
+                               &err);
+        if (rc == 0 && rules->options.both &&
+            (there.kind != REMOTE_GODWIT || there.site == l->site)) {
+            rc = err_set(&err, ERR_BAD_INPUT,
+                         "both directions need another bucket of a Godwit");
+        }
         if (rc != 0) {
             reply_error(r, S3_InvalidRequest, "%s/%s: %s", rules->remote,
                         rules->bucket, err.text);
         }
     }
-    meta_remote_free(&remote);
     return rc == 0;
 }
 
-/* Returns false if an error reply was sent. */
-static bool share_names(struct request *r, const struct meta_bucket *bucket)
+/* Gives the remote bucket the same rules, with this bucket as destination. */
+static bool link_back(struct linking *l)
 {
-    const struct meta_config *c = &bucket->config[META_CONFIG_VERSIONING];
+    struct request *r = l->request;
+    char *name = mem_printf(BACK "%llu", (unsigned long long)l->site);
+    struct buf document = {0};
     struct err err = {{0}};
-    int rc = 0;
+    int rc;
 
-    if (c->len > 0 && c->value[0] == META_VERSIONING_ENABLED) {
-        rc = meta_share_names(r->store->meta, bucket->name,
-                              replica_site(r->store->cluster_id, bucket), &err);
+    s3_replication_redirect(l->value, name, r->bucket, &document);
+    rc = remote_put_rules(r->store, &l->remote, l->rules.bucket,
+                          (char *)document.data, &err);
+    if (rc != 0) {
+        reply_error(r, S3_InvalidRequest, "%s refuses the link back: %s",
+                    l->rules.remote, err.text);
     }
+    buf_free(&document);
+    free(name);
+    return rc == 0;
+}
+
+static bool prepare_link(struct linking *l)
+{
+    struct request *r = l->request;
+    struct err err = {{0}};
+    int rc;
+
+    if (l->rules.options.both && text_starts(l->rules.remote, BACK)) {
+        text_u64(l->rules.remote + strlen(BACK), &l->back);
+    }
+    if (!judge_bucket(l) || (l->back != 0 && !find_way_back(l)) ||
+        !judge_remote(l) ||
+        (l->rules.options.both && l->back == 0 && !link_back(l))) {
+        return false;
+    }
+    rc = meta_share_names(r->store->meta, r->bucket, l->site, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
+        return false;
     }
-    return rc == 0;
+    command_link_set_since(l->value->data, is_same_target(l)
+                                               ? l->before.since_ms
+                                               : store_date_ms(r->store));
+    return true;
 }
 
 bool s3_link_fits(struct request *r, struct buf *value)
 {
-    struct s3_replication rules, before;
-    struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    struct linking l = {.request = r, .value = value};
+    const struct meta_config *c = &l.bucket.config[META_CONFIG_REPLICATION];
     struct err err = {{0}};
-    uint64_t since_ms = store_date_ms(r->store);
     bool good;
-    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
+    int rc = meta_bucket_get(r->store->meta, r->bucket, &l.bucket, &err);
 
     if (rc != 0) {
         reply_err(r, rc, &err);
         return false;
     }
-    good = s3_replication_read(value->data, value->len, &rules) &&
-           judge_remote(r, &rules) && share_names(r, &bucket);
-    if (good && s3_replication_read(c->value, c->len, &before)) {
-        if (strcmp(before.remote, rules.remote) == 0 &&
-            strcmp(before.bucket, rules.bucket) == 0) {
-            since_ms = before.since_ms;
-        }
-        s3_replication_free(&before);
-    }
-    if (good) {
-        command_link_set_since(value->data, since_ms);
-    }
-    s3_replication_free(&rules);
-    meta_bucket_free(&bucket);
+    l.site = replica_site(r->store->cluster_id, &l.bucket);
+    s3_replication_read(c->value, c->len, &l.before);
+    CHECK(s3_replication_read(value->data, value->len, &l.rules));
+    good = prepare_link(&l);
+    s3_replication_free(&l.before);
+    s3_replication_free(&l.rules);
+    meta_remote_free(&l.remote);
+    meta_bucket_free(&l.bucket);
     return good;
 }
 

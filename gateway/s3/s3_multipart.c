@@ -123,7 +123,7 @@ void s3_create_upload(struct request *r)
 
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
         !choose_checksum(r, &attrs, &algorithm, &type) ||
-        !s3_sse_new(r, &sse)) {
+        !s3_minio_upload_begin(r, &attrs) || !s3_sse_new(r, &sse)) {
         goto out;
     }
     if (sse != NULL) {
@@ -294,7 +294,8 @@ struct completion {
     struct s3_compose object;
     bool told_kind;               /* the upload was created with its kind */
     char value[S3_CHECKSUM_TEXT]; /* the object's checksum; "" for none */
-    struct command_more more;     /* of a device's delivery */
+    struct command_more more;     /* of a device's delivery, or a replica */
+    char *minio_id;
 };
 
 /* A device's parts are as small as its memory wants. */
@@ -306,6 +307,7 @@ static uint64_t part_min(const struct request *r)
 
 static void completion_free(struct completion *c)
 {
+    free(c->minio_id);
     meta_upload_free(&c->upload);
     xml_complete_free(&c->wanted);
     s3_compose_close(&c->object);
@@ -612,10 +614,12 @@ static void propose_object(struct completion *c,
     struct err err = {{0}};
     const char *value = c->value[0] != '\0' ? c->value : NULL;
     const char *type = c->object.composite ? COMPOSITE : FULL_OBJECT;
-    char etag[META_ETAG_MAX + 1];
+    char computed[META_ETAG_MAX + 1];
+    const char *etag;
     int rc;
 
-    s3_compose_etag(&c->object, etag);
+    s3_compose_etag(&c->object, computed);
+    etag = s3_replica_etag(r, computed);
     s3_attrs_begin(&attrs);
     s3_attrs_copy_acl(c->upload.attrs, c->upload.attrs_len, &attrs);
     s3_attrs_copy(c->upload.attrs, c->upload.attrs_len, false, &attrs);
@@ -685,7 +689,8 @@ static bool read_wanted(struct completion *c)
         reply_error(r, S3_MalformedXML, NULL);
         return false;
     }
-    return in_order(c);
+    c->minio_id = s3_minio_upload_id(&c->upload);
+    return s3_replica_take(r, c->minio_id, &c->more) && in_order(c);
 }
 
 void s3_complete_upload(struct request *r)
@@ -695,7 +700,7 @@ void s3_complete_upload(struct request *r)
     struct meta_condition condition = {NULL, NULL};
 
     if (!request_upload_id(r, c.id) || !edge_delivery(r, &c.more) ||
-        !s3_replica_take(r, &c.more) || !s3_put_conditions(r, &held)) {
+        !s3_put_conditions(r, &held)) {
         return;
     }
     condition.if_match = held.if_match;

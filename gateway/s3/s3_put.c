@@ -30,6 +30,13 @@ static void reply_expiry(struct request *r)
                     tags, tags != NULL ? strlen(tags) : 0);
 }
 
+static const char *etag_of(const struct request *r)
+{
+    const char *etag = s3_upload_etag(r->upload);
+
+    return r->op == S3_OP_UploadPart ? etag : s3_replica_etag(r, etag);
+}
+
 static void reply_stored(struct request *r)
 {
     bool repeated =
@@ -56,7 +63,7 @@ static void reply_stored(struct request *r)
     } else {
         reply(r, 200);
     }
-    reply_header(r, "ETag", "\"%s\"", s3_upload_etag(r->upload));
+    reply_header(r, "ETag", "\"%s\"", etag_of(r));
     if (s3_upload_sse(r->upload) != NULL) {
         s3_sse_reply(r, s3_upload_sse(r->upload));
     }
@@ -102,7 +109,8 @@ void s3_put_object(struct request *r)
     condition.if_match = held.if_match;
     condition.if_none_match = held.if_none_match;
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
-        !edge_delivery(r, &more.more) || !s3_replica_take(r, &more.more)) {
+        !edge_delivery(r, &more.more) ||
+        !s3_replica_take(r, request_param(r, "versionId"), &more.more)) {
         request_done(r);
         goto out;
     }
@@ -115,8 +123,8 @@ void s3_put_object(struct request *r)
     s3_upload_attrs(r->upload, &attrs);
     more.more.posted = r->op == S3_OP_PostObject;
     command_object_put(&r->command, r->bucket, r->key, &condition,
-                       s3_upload_content(r->upload), s3_upload_etag(r->upload),
-                       attrs.data, attrs.len, r->date_ms);
+                       s3_upload_content(r->upload), etag_of(r), attrs.data,
+                       attrs.len, r->date_ms);
     s3_more_add(r, &more);
     request_propose(r, reply_stored);
 out:

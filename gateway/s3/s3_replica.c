@@ -1,5 +1,6 @@
 #include "gateway/s3/s3_replica.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,24 +11,65 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/read/meta_link.h"
+#include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
+#include "store/jobs/link_transfer.h"
 #include "store/store.h"
 
 /* ---- the name ---- */
 
 bool s3_replica_asked(const struct request *r)
 {
-    return request_header(r, REPLICA_HEADER) != NULL;
+    return request_header(r, REPLICA_HEADER) != NULL || s3_minio_asked(r);
+}
+
+/* A link that goes both ways ends when either side removes it. In a site group,
+ * two owners' buckets of one name must never exchange objects. */
+static bool judge_link(struct request *r, const struct meta_bucket *bucket)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_REPLICATION];
+    const char *link = request_header(r, REPLICA_LINK_HEADER);
+    struct s3_replication rules;
+    bool good;
+
+    if (link == NULL) {
+        return true;
+    }
+    good = s3_replication_read(c->value, c->len, &rules) &&
+           rules.options.both &&
+           strcmp(link, link_header_value(r->store, bucket, &rules)) == 0;
+    s3_replication_free(&rules);
+    if (!good) {
+        reply_error(
+            r, S3_AccessDenied,
+            "the other store does not link its bucket back to this one");
+    }
+    return good;
+}
+
+bool s3_replica_site(struct request *r, uint64_t *here)
+{
+    struct meta_bucket bucket = {0};
+    struct err err = {{0}};
+    bool good;
+    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
+
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+        return false;
+    }
+    *here = replica_site(r->store->cluster_id, &bucket);
+    good = judge_link(r, &bucket);
+    meta_bucket_free(&bucket);
+    return good;
 }
 
 static bool take_name(struct request *r, struct command_replica *out)
 {
     const char *text = request_header(r, REPLICA_HEADER);
     const char *id = request_header(r, REPLICA_ID_HEADER);
-    struct meta_bucket bucket = {0};
-    struct err err = {{0}};
-    int rc;
 
     if (text == NULL || !replica_name_parse(text, out)) {
         reply_error(r, S3_InvalidArgument,
@@ -43,18 +85,11 @@ static bool take_name(struct request *r, struct command_replica *out)
     if (out->site == REPLICA_SITE_FOREIGN && out->name != 0) {
         out->origin = out->name;
     }
-    rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return false;
-    }
-    out->here = replica_site(r->store->cluster_id, &bucket);
-    meta_bucket_free(&bucket);
-    return true;
+    return s3_replica_site(r, &out->here);
 }
 
 /* Later writes are dated after a replica, so it must not be in the future. */
-static bool judge_time(struct request *r, const char *field, uint64_t ms)
+bool s3_replica_judge_time(struct request *r, const char *field, uint64_t ms)
 {
     if (ms > r->time_ms + SIGV4_SKEW_MAX_MS) {
         reply_error(r, S3_InvalidArgument,
@@ -66,12 +101,50 @@ static bool judge_time(struct request *r, const char *field, uint64_t ms)
     return true;
 }
 
-bool s3_replica_take(struct request *r, struct command_more *more)
+const char *s3_replica_etag(const struct request *r, const char *computed)
 {
-    return !s3_replica_asked(r) ||
-           (s3_require(r, "s3:ReplicateObject", r->bucket, r->key) &&
-            take_name(r, &more->replica) &&
-            judge_time(r, REPLICA_HEADER, more->replica.modified_ms));
+    const char *etag =
+        !s3_replica_asked(r)
+            ? NULL
+            : request_header(
+                  r, s3_minio_asked(r) ? MINIO_ETAG : REPLICA_ETAG_HEADER);
+
+    return etag != NULL && etag[0] != '\0' ? etag : computed;
+}
+
+static bool judge_etag(struct request *r)
+{
+    const char *etag = s3_replica_etag(r, "");
+    size_t len = 0;
+
+    while (isalnum((unsigned char)etag[len]) || etag[len] == '-') {
+        len++;
+    }
+    if (etag[len] != '\0' || len > META_ETAG_MAX) {
+        reply_error(r, S3_InvalidArgument,
+                    "the ETag of a replica must have at most %d letters, "
+                    "digits and hyphens",
+                    META_ETAG_MAX);
+        return false;
+    }
+    return true;
+}
+
+bool s3_replica_take(struct request *r, const char *minio_id,
+                     struct command_more *more)
+{
+    if (!s3_replica_asked(r)) {
+        return true;
+    }
+    if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
+        !judge_etag(r)) {
+        return false;
+    }
+    if (s3_minio_asked(r)) {
+        return s3_minio_take(r, minio_id, more);
+    }
+    return take_name(r, &more->replica) &&
+           s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms);
 }
 
 bool s3_replica_reply_known(struct request *r, int rc)
@@ -128,7 +201,7 @@ static void ask(struct request *r, struct command_more *more)
 static void delete_one(struct request *r, struct command_more *more)
 {
     if (more->replica.how != REPLICA_MARKER ||
-        judge_time(r, REPLICA_HEADER, more->replica.modified_ms)) {
+        s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms)) {
         command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
         command_add_more(&r->command, 0, more);
         propose(r);
@@ -147,7 +220,7 @@ static bool take_stamp(struct request *r, struct command_more *more)
     uint64_t *stamp = &more->replica.stamp;
 
     return request_param_u64(r, "stamp", 0, 1, REPLICA_STAMP_MAX, stamp) &&
-           judge_time(r, "stamp", *stamp >> REPLICA_STAMP_SHIFT);
+           s3_replica_judge_time(r, "stamp", *stamp >> REPLICA_STAMP_SHIFT);
 }
 
 static void set_tags(struct request *r, struct command_more *more)

@@ -377,6 +377,14 @@ static bool parse_admin(struct request *r)
            r->op == S3_OP_Console || (s3_authenticate(r) && s3_authorize(r));
 }
 
+/* MinIO replicates only to a store that answers this unsigned request. */
+static bool is_minio_probe(const struct request *r)
+{
+    return strcmp(r->path, "/minio/health/live") == 0 &&
+           strcmp(r->method, "GET") == 0 && r->param_count == 0 &&
+           request_header(r, "authorization") == NULL;
+}
+
 static bool route(struct request *r)
 {
     struct s3_route_input in = {
@@ -524,6 +532,10 @@ bool http_judge_headers(struct request *r)
     }
     if (request_is_admin(r)) {
         return parse_admin(r);
+    }
+    if (is_minio_probe(r)) {
+        r->op = S3_OP_Live;
+        return true;
     }
     if (minio_is(r)) {
         return minio_judge(r, http_serves_admin(r)) &&

@@ -21,6 +21,11 @@ struct meta_bucket;
 
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_ID_HEADER "x-amz-godwit-version-id"
+#define REPLICA_ETAG_HEADER "x-amz-godwit-etag"
+/* Sent by a link that goes both ways. Its value is REPLICA_BOTH; in a site
+ * group it is the bucket's owner, or META_ROOT_USER. */
+#define REPLICA_LINK_HEADER "x-amz-godwit-link"
+#define REPLICA_BOTH "*"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* The two response bodies that say whether the remote knew the version. */

@@ -11,8 +11,10 @@
 #include "crypto/digest.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tree.h"
+#include "store/documents/s3_xml.h"
 
 #define ROOT "ReplicationConfiguration"
+#define HOUR_MS 3600000
 
 static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
 {
@@ -176,6 +178,59 @@ static enum s3_error take_destination(const struct s3_node *n,
     return take_arn(arn, out, err);
 }
 
+/* ---- options ---- */
+
+bool s3_link_hours_parse(const char *text, struct s3_link_options *out)
+{
+    size_t len = strcspn(text, "-");
+    uint64_t from, to;
+
+    if (text[len] != '-' || !text_u64_n(text, len, &from) ||
+        !text_u64(text + len + 1, &to) || from > 23 || to > 24 || from == to) {
+        return false;
+    }
+    out->from_hour = (unsigned)from;
+    out->to_hour = (unsigned)to % 24;
+    return true;
+}
+
+bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms)
+{
+    unsigned hour = (unsigned)(now_ms / HOUR_MS % 24);
+
+    return o->from_hour < o->to_hour
+               ? hour >= o->from_hour && hour < o->to_hour
+               : hour >= o->from_hour || hour < o->to_hour;
+}
+
+static enum s3_error take_options(const struct s3_node *n,
+                                  struct s3_link_options *o, struct err *err)
+{
+    static const char *const names[] = {"Both", "Group", "Rate", "Hours", NULL};
+    const struct s3_node *both = s3_node_child(n, "Both");
+    const struct s3_node *group = s3_node_child(n, "Group");
+    const struct s3_node *rate = s3_node_child(n, "Rate");
+    const struct s3_node *hours = s3_node_child(n, "Hours");
+    const char *text = NULL;
+
+    if (s3_node_check(n, names, err) != 0 ||
+        (both != NULL && s3_node_bool(both, &o->both, err) != 0) ||
+        (group != NULL && s3_node_bool(group, &o->group, err) != 0) ||
+        (rate != NULL && s3_node_u64(rate, &o->rate, err) != 0) ||
+        (hours != NULL && s3_node_text(hours, &text, err) != 0)) {
+        return s3_config_malformed(err);
+    }
+    if (rate != NULL && o->rate < S3_REPLICATION_RATE_MIN) {
+        return refuse(err, S3_InvalidArgument,
+                      "Rate: must be at least 1024 bytes a second");
+    }
+    if (text != NULL && !s3_link_hours_parse(text, o)) {
+        return refuse(err, S3_InvalidArgument,
+                      "Hours: must be two different hours, such as 22-6");
+    }
+    return S3_OK;
+}
+
 /* ---- rules ---- */
 
 /* Encrypted objects and changes of replicas are always replicated. */
@@ -251,15 +306,20 @@ static enum s3_error take_rule(const struct s3_node *n,
 static enum s3_error take_rules(const struct s3_node *root,
                                 struct s3_replication *out, struct err *err)
 {
-    static const char *const names[] = {"Role", "*Rule", NULL};
+    static const char *const names[] = {"Role", "*Rule", "Godwit", NULL};
+    const struct s3_node *options = s3_node_child(root, "Godwit");
     const struct s3_node *n = s3_node_child(root, "Rule");
     enum s3_error e = S3_OK;
 
     if (s3_node_check(root, names, err) != 0 || n == NULL) {
         return s3_config_malformed(err);
     }
-    if (root->children > S3_REPLICATION_RULES_MAX + 1) {
+    if (root->children > S3_REPLICATION_RULES_MAX + 1u + (options != NULL)) {
         return refuse(err, S3_InvalidRequest, "at most 1,000 rules");
+    }
+    out->has_options = options != NULL;
+    if (options != NULL) {
+        e = take_options(options, &out->options, err);
     }
     out->rules = mem_calloc(root->children, sizeof out->rules[0]);
     for (; n != NULL && e == S3_OK; n = s3_node_again(n)) {
@@ -333,6 +393,84 @@ bool s3_replication_read(const void *value, size_t len,
         out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;
     }
     return true;
+}
+
+/* ---- writing ---- */
+
+static void write_enabled(struct buf *out, const char *name)
+{
+    buf_printf(out, "<%s><Status>Enabled</Status></%s>", name, name);
+}
+
+static void write_arn(const char *remote, const char *bucket, struct buf *out)
+{
+    char *arn = mem_printf("arn:aws:s3:%s::%s", remote, bucket);
+
+    xml_text(out, "Bucket", arn);
+    free(arn);
+}
+
+static void write_options(const struct s3_link_options *o, struct buf *out)
+{
+    bool hours = o->from_hour != o->to_hour;
+
+    if (!o->both && o->rate == 0 && !hours) {
+        return;
+    }
+    xml_open(out, "Godwit");
+    if (o->both) {
+        xml_bool(out, "Both", true);
+    }
+    if (o->group) {
+        xml_bool(out, "Group", true);
+    }
+    if (o->rate != 0) {
+        xml_u64(out, "Rate", o->rate);
+    }
+    if (hours) {
+        buf_printf(out, "<Hours>%u-%u</Hours>", o->from_hour, o->to_hour);
+    }
+    xml_close(out, "Godwit");
+}
+
+void s3_replication_write(const struct s3_link_plan *plan, struct buf *out)
+{
+    buf_str(out, "<" ROOT
+                 "><Role></Role><Rule><ID>link</ID>"
+                 "<Priority>1</Priority><Status>Enabled</Status><Filter>");
+    xml_text(out, "Prefix", plan->prefix);
+    buf_str(out, "</Filter>");
+    write_enabled(out, "DeleteMarkerReplication");
+    write_enabled(out, "ExistingObjectReplication");
+    if (plan->removals) {
+        write_enabled(out, "DeleteReplication");
+    }
+    xml_open(out, "Destination");
+    write_arn(plan->remote, plan->bucket, out);
+    buf_str(out, "</Destination></Rule>");
+    write_options(&plan->options, out);
+    xml_close(out, ROOT);
+}
+
+/* The stored document is as s3_tree_write wrote it, so a '<' is always markup.
+ */
+void s3_replication_redirect(const struct buf *value, const char *remote,
+                             const char *bucket, struct buf *out)
+{
+    struct command_bytes name;
+    size_t begin = command_link_remote(value->data, value->len, &name);
+    char *document =
+        mem_strndup((const char *)value->data + begin, value->len - begin);
+    const char *at = document, *open, *close;
+
+    while ((open = strstr(at, "<Bucket>")) != NULL &&
+           (close = strstr(open, "</Bucket>")) != NULL) {
+        buf_append(out, at, (size_t)(open - at));
+        write_arn(remote, bucket, out);
+        at = close + strlen("</Bucket>");
+    }
+    buf_str(out, at);
+    free(document);
 }
 
 /* ---- which ---- */

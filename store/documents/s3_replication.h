@@ -9,6 +9,10 @@
  *
  * If several rules match an object, the one with the highest priority applies.
  *
+ * The element Godwit has the settings of struct s3_link_options:
+ *
+ *     <Godwit><Both>true</Both><Rate>1048576</Rate><Hours>22-6</Hours></Godwit>
+ *
  * Source: AWS S3 User Guide, "Replication configuration file elements"; S3 API
  * Reference, PutBucketReplication.
  * Threads: any.
@@ -36,12 +40,26 @@ struct s3_replication_rule {
     struct s3_tags tags;
 };
 
+#define S3_REPLICATION_RATE_MIN 1024
+#define S3_REPLICATION_FORMAT 8 /* the first that knows the element Godwit */
+
+struct s3_link_options {
+    bool both;     /* the remote takes changes only while it replicates too */
+    bool group;    /* a site group keeps this link (store/jobs/site_state.h) */
+    uint64_t rate; /* bytes a second; 0: no limit */
+    /* It sends from the start of one hour to the start of the other, in UTC. If
+     * they are equal, it always does. */
+    unsigned from_hour, to_hour;
+};
+
 struct s3_replication {
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when the bucket was linked */
     uint64_t walk;     /* id of the scan for older objects; 0: none needed */
+    bool has_options;
+    struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;
 };
@@ -55,6 +73,23 @@ s3_config_judge s3_replication_judge;
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
+
+/* A link with one rule, which covers existing objects and delete markers. */
+struct s3_link_plan {
+    const char *remote, *bucket, *prefix;
+    bool removals;
+    struct s3_link_options options;
+};
+/* Appends the ReplicationConfiguration for @plan. */
+void s3_replication_write(const struct s3_link_plan *plan, struct buf *out);
+/* Appends the document of the stored @value, with another destination. */
+void s3_replication_redirect(const struct buf *value, const char *remote,
+                             const char *bucket, struct buf *out);
+
+/* Parses hours such as "22-6". Returns false if @text is invalid. */
+bool s3_link_hours_parse(const char *text, struct s3_link_options *out);
+/* Returns true if the link's hours let it send at @now_ms. */
+bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 
 /* Returns the rule for an object with these stored tags, or NULL if the object
  * is not replicated. */

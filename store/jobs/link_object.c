@@ -18,6 +18,8 @@
 
 #define HEADERS_MAX 90 /* of HTTP_HEADERS_MAX; the client adds some */
 #define LOCK "x-amz-object-lock-"
+#define NAP_US 100000     /* a wait for the rate limit can end this often */
+#define PIECES_A_SECOND 4 /* at least, so that no connection seems idle */
 
 const char *link_retention(const struct meta_object *o)
 {
@@ -31,7 +33,9 @@ const char *link_retention(const struct meta_object *o)
 
 /* Some bytes of the object, which may be read more than once. */
 struct source {
+    struct link_shared *shared;
     const struct link_naming *naming;
+    bool sending; /* the pass that computes the checksum is over */
     struct store_get reader;
     uint64_t begin, size;
     bool hashing; /* its ETag is no MD5 */
@@ -72,6 +76,13 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     struct object_bytes b;
     int rc;
 
+    if (s->shared->rate != 0 && atomic_load(&s->shared->ended)) {
+        return err_set(err, ERR_PRECONDITION, "the link has changed");
+    }
+    if (s->sending && s->shared->rate != 0 &&
+        max > s->shared->rate / PIECES_A_SECOND) {
+        max = (size_t)(s->shared->rate / PIECES_A_SECOND);
+    }
     if (s->reader.offset != s->begin + at || at == 0) {
         open_at(s, at);
     }
@@ -81,6 +92,7 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     }
     memcpy(p, b.p, b.len);
     *len = b.len;
+    s->sending = s->sending || at + b.len == s->size;
     if (s->hashing) {
         hash(s, p, b.len);
     }
@@ -88,13 +100,37 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     return 0;
 }
 
+/* The client calls this before it sends @bytes. */
+static void wait_for_rate(void *arg, int64_t bytes)
+{
+    struct link_shared *shared = arg;
+    uint64_t now_us = clock_mono_us(), end_us;
+
+    if (bytes <= 0 || shared->rate == 0) {
+        return;
+    }
+    pthread_mutex_lock(&shared->mutex);
+    end_us = now_us + pace_take(&shared->pace, (uint64_t)bytes, now_us);
+    pthread_mutex_unlock(&shared->mutex);
+    while (now_us < end_us && !atomic_load(&shared->ended)) {
+        uint64_t left_us = end_us - now_us;
+        clock_sleep_ms((left_us < NAP_US ? left_us : NAP_US) / 1000 + 1);
+        now_us = clock_mono_us();
+    }
+}
+
 static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
 {
     s->begin = begin;
     s->size = size;
+    s->sending = false;
     s->reader.offset = UINT64_MAX; /* to be opened */
-    return (struct s3_body){
-        .fd = -1, .size = size, .read = read_source, .read_arg = s};
+    return (struct s3_body){.fd = -1,
+                            .size = size,
+                            .read = read_source,
+                            .read_arg = s,
+                            .progress = wait_for_rate,
+                            .progress_arg = s->shared};
 }
 
 /* ---- what is said of it ---- */
@@ -220,6 +256,108 @@ static int put_whole(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
+/* ---- uploads that can be resumed ---- */
+
+static uint64_t upload_digest(const struct meta_owed *row)
+{
+    return crc64nvme(row->version & ~META_OWED_REMOVAL, row->key,
+                     strlen(row->key));
+}
+
+/* Takes the kept upload of the owed version. Its id is NULL if there is none.
+ */
+static struct link_upload take_upload(const struct link_transfer *t)
+{
+    struct link_upload taken = {.id = NULL};
+    uint64_t version = upload_digest(t->owed);
+
+    pthread_mutex_lock(&t->shared->mutex);
+    for (unsigned i = 0; i < LINK_UPLOADS && taken.id == NULL; i++) {
+        if (t->shared->uploads[i].version == version) {
+            taken = t->shared->uploads[i];
+            t->shared->uploads[i].id = NULL;
+        }
+    }
+    pthread_mutex_unlock(&t->shared->mutex);
+    return taken;
+}
+
+/* Returns false if there is no room for it. */
+static bool keep_upload(const struct link_transfer *t, uint64_t body,
+                        const char *id)
+{
+    bool kept = false;
+
+    pthread_mutex_lock(&t->shared->mutex);
+    for (unsigned i = 0; i < LINK_UPLOADS && !kept; i++) {
+        kept = t->shared->uploads[i].id == NULL;
+        if (kept) {
+            t->shared->uploads[i] = (struct link_upload){upload_digest(t->owed),
+                                                         body, mem_strdup(id)};
+        }
+    }
+    pthread_mutex_unlock(&t->shared->mutex);
+    return kept;
+}
+
+static void abort_upload(const struct link_transfer *t, const char *id)
+{
+    struct s3_client_upload u = {
+        .bucket = t->rules->bucket, .key = t->owed->key, .id = id};
+
+    s3_client_abort_upload(t->client, &u, NULL);
+}
+
+void link_abort_upload(const struct link_transfer *t)
+{
+    struct link_upload kept = take_upload(t);
+
+    if (kept.id != NULL) {
+        abort_upload(t, kept.id);
+    }
+    free(kept.id);
+}
+
+static bool is_of_line(int rc)
+{
+    return rc == ERR_CLOSED || rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT ||
+           rc == ERR_BUSY || rc == ERR_IO;
+}
+
+/* Starts an upload or resumes the kept one, whose parts go into @parts. The
+ * caller frees *@id, even after a failure. */
+static int begin_upload(const struct link_transfer *t, uint64_t body,
+                        const struct s3_put *p, struct s3_parts *parts,
+                        char **id, struct err *err)
+{
+    struct link_upload kept = take_upload(t);
+    struct s3_client_upload u = {
+        .bucket = p->bucket, .key = p->key, .id = kept.id};
+    struct s3_parts there = {.count = 0};
+    int rc = kept.id != NULL && kept.body == body
+                 ? s3_client_list_parts(t->client, &u, &there, err)
+                 : ERR_NO_UPLOAD;
+
+    for (size_t i = 0; i < there.count; i++) {
+        struct s3_part *part = &there.items[i];
+        if (part->number >= 1 && part->number <= parts->count &&
+            parts->items[part->number - 1].etag == NULL) {
+            parts->items[part->number - 1] = *part;
+            part->etag = NULL;
+        }
+    }
+    s3_parts_free(&there);
+    if (rc == 0 || is_of_line(rc)) {
+        *id = kept.id;
+        return rc;
+    }
+    if (kept.id != NULL) {
+        abort_upload(t, kept.id);
+    }
+    free(kept.id);
+    return s3_client_create_upload(t->client, p, id, err);
+}
+
 static int put_part(const struct link_transfer *t, const struct meta_object *o,
                     const struct s3_client_upload *u, uint32_t number,
                     struct source *s, struct s3_part *out, struct err *err)
@@ -231,10 +369,13 @@ static int put_part(const struct link_transfer *t, const struct meta_object *o,
     if (rc != 0) {
         return rc;
     }
-    body = body_of(s, part.offset, part.size_bytes);
-    out->number = number;
-    out->size = part.size_bytes;
-    rc = s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
+    if (out->etag == NULL || out->size != part.size_bytes) {
+        free(out->etag);
+        *out = (struct s3_part){.number = number, .size = part.size_bytes};
+        body = body_of(s, part.offset, part.size_bytes);
+        rc =
+            s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
+    }
     meta_part_free(&part);
     return rc;
 }
@@ -248,7 +389,7 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
         .count = o->parts};
     struct s3_info info;
     char *id = NULL;
-    int rc = s3_client_create_upload(t->client, p, &id, err);
+    int rc = begin_upload(t, o->body, p, &parts, &id, err);
 
     u.id = id;
     u.headers = s->naming->headers;
@@ -260,8 +401,9 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
         rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
                                        err);
     }
-    if (rc != 0 && id != NULL) {
-        s3_client_abort_upload(t->client, &u, NULL);
+    if (rc != 0 && id != NULL &&
+        !(is_of_line(rc) && keep_upload(t, o->body, id))) {
+        abort_upload(t, id);
     }
     s3_parts_free(&parts);
     free(id);
@@ -284,7 +426,8 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
                        .key = t->owed->key,
                        .headers = said.list,
                        .version = naming->version};
-    struct source s = {.naming = naming,
+    struct source s = {.shared = t->shared,
+                       .naming = naming,
                        .reader = {.store = t->store, .object = o}};
     uint8_t key[AEAD_KEY];
     struct sse_how how;

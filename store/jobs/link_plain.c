@@ -80,21 +80,20 @@ static int is_ours(const struct link_transfer *t, const char *version,
     return 0;
 }
 
-/* Looks through one page of versions. Sets *@more to false at the first version
- * of another key. */
-static int find_in_page(const struct link_transfer *t, const char *source,
-                        const struct s3_versions *page, char **id, bool *more,
-                        struct err *err)
+int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
+                       bool *more, struct err *err)
 {
-    int rc = 0;
+    struct s3_list_versions l = {.bucket = t->rules->bucket,
+                                 .prefix = t->owed->key,
+                                 .after_key = page->next_key,
+                                 .after_version = page->next_version};
+    struct s3_versions next;
+    int rc = s3_client_list_versions(t->client, &l, &next, err);
 
-    for (size_t i = 0; i < page->count && rc == 0 && *id == NULL; i++) {
-        const struct s3_version *v = &page->items[i];
-        if (strcmp(v->key, t->owed->key) != 0) {
-            *more = false;
-        } else if (!v->is_marker) {
-            rc = is_ours(t, v->version, source, id, err);
-        }
+    if (rc == 0) {
+        s3_versions_free(page);
+        *page = next;
+        *more = next.next_key != NULL && strcmp(next.next_key, l.prefix) == 0;
     }
     return rc;
 }
@@ -111,17 +110,12 @@ static int find_there(const struct link_transfer *t, const char *source,
     *id = NULL;
     rc = is_ours(t, NULL, source, id, err);
     while (rc == 0 && *id == NULL && more) {
-        struct s3_list_versions l = {.bucket = t->rules->bucket,
-                                     .prefix = t->owed->key,
-                                     .after_key = last.next_key,
-                                     .after_version = last.next_version};
-        struct s3_versions page;
-        rc = s3_client_list_versions(t->client, &l, &page, err);
-        if (rc == 0) {
-            s3_versions_free(&last);
-            last = page;
-            more = page.next_key != NULL;
-            rc = find_in_page(t, source, &page, id, &more, err);
+        rc = link_next_versions(t, &last, &more, err);
+        for (size_t i = 0; rc == 0 && i < last.count && *id == NULL; i++) {
+            const struct s3_version *v = &last.items[i];
+            if (!v->is_marker && strcmp(v->key, t->owed->key) == 0) {
+                rc = is_ours(t, v->version, source, id, err);
+            }
         }
     }
     s3_versions_free(&last);
@@ -177,8 +171,8 @@ static int send_lock(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
-static int send_set(const struct link_transfer *t, const struct meta_object *o,
-                    const char *id, struct err *err)
+int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
+                   const char *id, struct err *err)
 {
     int rc = 0;
 
@@ -219,7 +213,7 @@ static int send_object(const struct link_transfer *t,
         rc = is_ours(t, NULL, source, &id, err);
     }
     if (rc == 0 && id != NULL) {
-        rc = send_set(t, o, id, err);
+        rc = link_plain_set(t, o, id, err);
     } else if (rc == 0 && is_new) {
         struct link_naming naming = {.headers = {{LINK_SOURCE, source}},
                                      .count = 1};

@@ -50,6 +50,7 @@
 #define AGAIN_MIN_MS 1000
 #define AGAIN_MAX_MS 3600000
 #define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
+#define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
 #define WALK_PAGE 1000
 #define WALK_OWED_MAX 2000 /* a walk waits until less is owed */
 
@@ -65,11 +66,10 @@ struct lane {
     /* The looker's while nobody runs, else read by all. */
     struct s3_client *client; /* NULL: what is owed is let go of */
     struct s3_replication rules;
-    uint64_t own_site;
     uint64_t digest;      /* of the rules and the remote: read_target */
     uint64_t revision;    /* of the catalogue when that was read */
     uint64_t term, begun; /* others may have sent what is older */
-    atomic_ullong site;   /* see struct link_transfer */
+    struct link_shared shared;
 
     /* Under the mutex. */
     struct meta_owed *rows;
@@ -152,8 +152,7 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
                               .client = l->client,
                               .rules = &l->rules,
                               .bucket = l->bucket,
-                              .own_site = l->own_site,
-                              .site = &l->site,
+                              .shared = &l->shared,
                               .owed = row,
                               .tried = tried};
 
@@ -169,6 +168,11 @@ static uint64_t flight_of(const struct meta_owed *row)
     return command_replica_key(row->key, strlen(row->key)) | 1;
 }
 
+static bool is_open(const struct lane *l)
+{
+    return s3_link_is_open(&l->rules.options, clock_real_ms());
+}
+
 /* The next row, for a worker in @slot. False: there is none for now, or @go is;
  * the worker then is done with the lane. */
 static bool take_row(struct lane *l, bool go, unsigned *slot,
@@ -179,7 +183,7 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
 
     pthread_mutex_lock(&s->mutex);
     any = go && !s->stopping && l->taken < l->count &&
-          clock_mono_ms() >= l->next_ms;
+          clock_mono_ms() >= l->next_ms && is_open(l);
     if (any) {
         *row = l->rows[l->taken];
         l->rows[l->taken++].key = NULL;
@@ -270,7 +274,7 @@ static void close_target(struct lane *l)
     l->client = NULL;
     pthread_mutex_unlock(&l->sender->mutex);
     s3_client_free(c);
-    atomic_store(&l->site, LINK_SITE_UNKNOWN);
+    link_shared_reset(&l->shared);
     s3_replication_free(&l->rules);
 }
 
@@ -278,6 +282,7 @@ static void lane_free(struct lane *l)
 {
     close_target(l);
     drop_rows(l);
+    link_shared_close(&l->shared);
     free(l);
 }
 
@@ -288,6 +293,7 @@ struct target {
     struct s3_replication rules;
     struct meta_remote remote;
     uint64_t own_site;
+    char header[META_USER_MAX + 1];
     uint64_t digest; /* changes with the rules or the remote */
 };
 
@@ -309,6 +315,8 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
         t->digest = crc64nvme(crc64nvme(0, c->value, c->len), t->remote.secret,
                               t->remote.secret_len);
         t->own_site = replica_site(store->cluster_id, &bucket);
+        snprintf(t->header, sizeof t->header, "%s",
+                 link_header_value(store, &bucket, &t->rules));
     }
     meta_bucket_free(&bucket);
     return rc;
@@ -327,7 +335,11 @@ static int open_target(struct lane *l, struct target *t, struct err *err)
     }
     l->rules = t->rules;
     t->rules = (struct s3_replication){.count = 0};
-    l->own_site = t->own_site;
+    l->shared.own_site = t->own_site;
+    memcpy(l->shared.header, t->header, sizeof t->header);
+    /* Other servers may lead the other partitions, so each has its share. */
+    l->shared.rate = l->rules.options.rate / meta_partitions(s->store->meta);
+    l->shared.pace = (struct pace){.rate = l->shared.rate};
     l->digest = t->digest;
     pthread_mutex_lock(&s->mutex);
     l->client = client;
@@ -472,6 +484,7 @@ static struct lane *lane_of(struct link_sender *s, struct meta *part,
     if (l == NULL) {
         l = mem_alloc(sizeof *l);
         *l = (struct lane){.sender = s, .part = part, .id = link->id};
+        link_shared_init(&l->shared);
         memcpy(l->bucket, link->bucket, sizeof l->bucket);
         pthread_mutex_lock(&s->mutex);
         l->next = s->lanes;
@@ -534,8 +547,19 @@ static size_t rows_open(const struct lane *l)
     return open;
 }
 
-/* Starts a worker for each row, but only one while the remote accepts nothing.
- */
+/* Returns how many transfers may run: one while the remote accepts nothing. */
+static unsigned width_of(const struct lane *l)
+{
+    uint64_t by_rate = 1 + l->shared.rate / RATE_A_TRANSFER;
+
+    if (l->fails > 0) {
+        return 1;
+    }
+    return l->shared.rate != 0 && by_rate < l->sender->width ? (unsigned)by_rate
+                                                             : l->sender->width;
+}
+
+/* Starts a worker for each row. */
 static void start_workers(struct lane *l)
 {
     struct link_sender *s = l->sender;
@@ -544,7 +568,7 @@ static void start_workers(struct lane *l)
         s->workers = workers_new("links", SENDERS, SIZE_MAX / 2);
     }
     pthread_mutex_lock(&s->mutex);
-    while (l->running < (l->fails > 0 ? 1 : s->width) &&
+    while (l->running < width_of(l) && is_open(l) &&
            l->running < rows_open(l) && clock_mono_ms() >= l->next_ms) {
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
@@ -578,10 +602,13 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
         meta_position(l->part, &l->begun, NULL);
     }
     rc = follow_target(l, link->linked, running, &err);
+    pthread_mutex_lock(&l->sender->mutex);
+    atomic_store(&l->shared.ended, rc == ERR_BUSY || l->sender->stopping);
     if (rc != 0) {
-        pthread_mutex_lock(&l->sender->mutex);
         drop_rows(l);
-        pthread_mutex_unlock(&l->sender->mutex);
+    }
+    pthread_mutex_unlock(&l->sender->mutex);
+    if (rc != 0) {
         if (rc != ERR_BUSY) {
             log_errf(LOG_WARN, "a link does not work", "%s: %s", l->bucket,
                      err.text);
@@ -640,6 +667,9 @@ static void free_unseen(struct link_sender *s)
 
     while (*at != NULL) {
         struct lane *l = *at;
+        if (!l->seen) {
+            atomic_store(&l->shared.ended, true);
+        }
         if (l->seen || is_running(l)) {
             l->seen = false;
             at = &l->next;
@@ -713,6 +743,7 @@ static void sender_leave(void *state)
     pthread_mutex_lock(&s->mutex);
     s->stopping = true;
     for (struct lane *l = s->lanes; l != NULL; l = l->next) {
+        atomic_store(&l->shared.ended, true);
         if (l->client != NULL) {
             s3_client_break(l->client);
         }

@@ -25,6 +25,11 @@ struct named {
     struct link_naming naming;
 };
 
+static void add_header(struct named *n, const char *name, const char *value)
+{
+    n->naming.headers[n->naming.count++] = (struct http_header){name, value};
+}
+
 /* @o is the version, or NULL if it was removed. */
 static int read_name(const struct link_transfer *t, const struct meta_object *o,
                      struct named *n, struct err *err)
@@ -36,7 +41,7 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
         o != NULL ? version_id_shown(o->version, o->id, n->id)
                   : version_id_text(link_removed_name(t, &n->replica), n->id);
 
-    name.site = n->replica.site != 0 ? n->replica.site : t->own_site;
+    name.site = n->replica.site != 0 ? n->replica.site : t->shared->own_site;
     name.origin = n->replica.origin;
     n->transfer = t;
     n->naming = (struct link_naming){
@@ -44,6 +49,12 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
                     {REPLICA_ID_HEADER, id}},
         .count = 2,
         .replica = true};
+    if (o != NULL && !o->is_marker) {
+        add_header(n, REPLICA_ETAG_HEADER, o->etag);
+    }
+    if (t->rules->options.both) {
+        add_header(n, REPLICA_LINK_HEADER, t->shared->header);
+    }
     return rc;
 }
 

@@ -2,18 +2,24 @@
  *
  * It sends the present state of the version, so ten changes of its tags are one
  * request. Objects go in their own parts, which gives them the same ETag. The
- * remote is either another Godwit (link_site.c) or any S3 store (link_plain.c).
+ * remote is another Godwit (link_site.c), a MinIO (link_minio.c) or any other
+ * S3 store (link_plain.c).
  *
  * Threads: a worker's; it waits for the remote.
  */
 #ifndef GODWIT_STORE_LINK_TRANSFER_H
 #define GODWIT_STORE_LINK_TRANSFER_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/command/command.h"
+#include "object/pace.h"
+
 struct err;
+struct meta_bucket;
 struct meta_owed;
 struct s3_client;
 struct s3_replication;
@@ -21,16 +27,43 @@ struct store;
 
 #define LINK_SITE_UNKNOWN 0 /* the remote has not been asked yet */
 #define LINK_SITE_PLAIN 1   /* it only speaks S3 */
+#define LINK_SITE_MINIO UINT64_MAX
+#define LINK_UPLOADS 16 /* as many as a link has transfers */
+
+/* What the transfers of a link share. */
+struct link_shared {
+    /* The remote bucket's site (replica_name.h), or LINK_SITE_*. */
+    atomic_ullong site;
+    atomic_bool ended; /* transfers that wait for the rate limit must end */
+    uint64_t own_site; /* of the bucket here */
+    char header[META_USER_MAX + 1]; /* link_header_value */
+    uint64_t rate;                  /* bytes a second; 0: no limit */
+
+    pthread_mutex_t mutex; /* for the rest */
+    struct pace pace;
+    /* Multipart uploads that a later attempt may resume. */
+    struct link_upload {
+        uint64_t version; /* a digest of the key and the version's number */
+        uint64_t body;
+        char *id; /* NULL: the slot is free */
+    } uploads[LINK_UPLOADS];
+};
+void link_shared_init(struct link_shared *s);
+/* Forgets all that was learned of the remote. No transfer may be running. */
+void link_shared_reset(struct link_shared *s);
+void link_shared_close(struct link_shared *s);
+
+/* Returns the value of REPLICA_LINK_HEADER for a bucket with @rules. */
+const char *link_header_value(const struct store *store,
+                              const struct meta_bucket *bucket,
+                              const struct s3_replication *rules);
 
 struct link_transfer {
     struct store *store;
     struct s3_client *client;
     const struct s3_replication *rules;
     const char *bucket; /* here */
-    uint64_t own_site;  /* of that bucket */
-    /* The remote bucket's site (replica_name.h), or LINK_SITE_*. The transfers
-     * of a link share it, so that they need not each ask. */
-    atomic_ullong *site;
+    struct link_shared *shared;
     const struct meta_owed *owed;
     bool tried; /* it may have been sent before */
 };

@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "base/text.h"
 #include "base/wire.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -18,10 +17,10 @@
 #define INFO "godwit remote secret 1"
 #define HEAD (sizeof(uint32_t) + AEAD_NONCE)
 #define CONNECT_MS 5000
-#define TRY_MS 5000 /* that somebody waits for an answer */
+* /
 
-int remote_seal(struct store *store, const char *name, const char *secret,
-                struct buf *out, struct err *err)
+    int remote_seal(struct store *store, const char *name, const char *secret,
+                    struct buf *out, struct err *err)
 {
     uint8_t key[MASTER_KEY], sealed[HEAD + META_SECRET_KEY_MAX + AEAD_TAG];
     size_t len = strlen(secret);
@@ -107,45 +106,5 @@ int remote_client(struct store *store, const struct meta_remote *r,
         rc = s3_client_new(&o, out, err);
         mem_wipe(secret, sizeof secret);
     }
-    return rc;
-}
-
-int remote_try(struct store *store, const struct meta_remote *r,
-               struct err *err)
-{
-    struct s3_buckets buckets;
-    struct s3_client *client;
-    int rc = remote_client(store, r, TRY_MS, &client, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = s3_client_list_buckets(client, &buckets, err);
-    if (rc == 0) {
-        s3_buckets_free(&buckets);
-    } else if (text_starts(err->text, "AccessDenied")) {
-        rc = 0; /* a key that may not list them is good, too */
-    }
-    s3_client_free(client);
-    return rc;
-}
-
-int remote_try_bucket(struct store *store, const struct meta_remote *r,
-                      const char *bucket, struct err *err)
-{
-    struct s3_client *client;
-    char *document = NULL;
-    int rc = remote_client(store, r, TRY_MS, &client, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = s3_client_get_document(client, bucket, "versioning", &document, err);
-    if (rc == 0 && strstr(document, "<Status>Enabled</Status>") == NULL) {
-        rc = err_set(err, ERR_BUCKET_STATE,
-                     "Destination bucket must have versioning enabled.");
-    }
-    free(document);
-    s3_client_free(client);
     return rc;
 }

@@ -29,13 +29,4 @@ int remote_seal(struct store *store, const char *name, const char *secret,
 int remote_client(struct store *store, const struct meta_remote *r,
                   uint64_t answer_ms, struct s3_client **out, struct err *err);
 
-/* Checks that the remote store answers and accepts the key. Blocks for a few
- * seconds at most. */
-int remote_try(struct store *store, const struct meta_remote *r,
-               struct err *err);
-/* Like remote_try, and returns ERR_BUCKET_STATE if the remote @bucket is not
- * versioned, because overwritten objects would be lost there. */
-int remote_try_bucket(struct store *store, const struct meta_remote *r,
-                      const char *bucket, struct err *err);
-
 #endif

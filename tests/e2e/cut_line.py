@@ -12,6 +12,7 @@ class CutLine:
     down: connections are refused at once
     plain: the server does not say that it is a Godwit
     open: while this event is cleared, PUT requests wait; waiting counts them
+    requests: the first line of each PUT request
     """
 
     def __init__(self, port):
@@ -25,6 +26,7 @@ class CutLine:
         self.open = threading.Event()
         self.open.set()
         self.waiting = 0
+        self.requests = []
         self.lock = threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
@@ -47,7 +49,11 @@ class CutLine:
             if self.down:
                 client.close()
                 continue
-            server = socket.create_connection(("127.0.0.1", self.target))
+            try:
+                server = socket.create_connection(("127.0.0.1", self.target))
+            except OSError:  # the server was killed
+                client.close()
+                continue
             for a, b, answers in ((client, server, False),
                                   (server, client, True)):
                 threading.Thread(target=self.carry, args=(a, b, answers),
@@ -76,6 +82,9 @@ class CutLine:
                 passed += len(data)
                 if answers and self.plain:
                     data = data.replace(b"x-godwit-site", b"x-hidden-name")
+                    data = data.replace(b"Server: Godwit", b"Server: Hidden")
+                if data.startswith(b"PUT"):
+                    self.requests.append(data.partition(b"\r")[0])
                 if data.startswith(b"PUT") and not self.open.is_set():
                     self.waiting += 1
                     self.open.wait()

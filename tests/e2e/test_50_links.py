@@ -88,8 +88,8 @@ both_kinds = pytest.mark.parametrize("plain", [True, False], ids=["s3", "godwit"
 @both_kinds
 def test_changes_get_there(pair, plain):
     pair.line.plain = plain
-    refused = pair.add(check=False)
-    assert refused.returncode == 1 and b"ids,times" in refused.stderr
+    added = pair.add(check=False)
+    assert (added.returncode, b"ids,times" in added.stderr) == (plain, plain)
     pair.add("--accept", "ids,times")
     pair.link()
     s3, other = pair.s3, pair.other

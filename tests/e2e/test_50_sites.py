@@ -9,6 +9,7 @@ import datetime
 import json
 import os
 import random
+import time
 import uuid
 
 import pytest
@@ -28,14 +29,16 @@ class Site:
         self.s3.create_bucket(Bucket="both", ObjectLockEnabledForBucket=True)
         self.line = CutLine(server.port)  # the way to this site
 
-    def link_to(self, other, tmp):
+    def add_remote(self, other, tmp):
         secret = os.path.join(tmp, "secret")
         with open(secret, "w") as file:
             file.write(other.server.credentials[1])
         self.server.cli("remote", "add", "other", "--url",
                         f"http://127.0.0.1:{other.line.port}", "--access-key",
-                        other.server.credentials[0], "--secret-file", secret,
-                        "--accept", "ids,times")
+                        other.server.credentials[0], "--secret-file", secret)
+
+    def link_to(self, other, tmp):
+        self.add_remote(other, tmp)
         self.server.cli("link", "add", "both", "other", "--removals")
 
     def link(self):
@@ -198,6 +201,56 @@ def test_an_erasure_spares_a_later_write_that_arrives_late(make_server):
                                   LegalHold={"Status": "OFF"})
     eventually(lambda: erasure()["state"] == "done", timeout=120)
     assert [row["Key"] for row in site.rows()] == ["ann/new"] * 2
+
+
+def test_a_link_both_ways_ends_in_both_directions(make_server, tmp):
+    """R12."""
+    a, b = Site(make_server()), Site(make_server())
+    both = ("link", "add", "both", "other", "--both")
+    a.add_remote(b, tmp)
+    assert b"run godwit remote add there" in a.server.cli(*both, check=False).stderr
+    assert code(a.s3.get_bucket_replication, Bucket="both") != "OK"
+    b.add_remote(a, tmp)
+    a.server.cli(*both)
+    version = b.s3.put_object(Bucket="both", Key="k", Body=b"x")["VersionId"]
+    settle(a, b)
+    a.server.cli("link", "rm", "both")
+    b.s3.delete_object(Bucket="both", Key="k", VersionId=version)
+    b.s3.put_object(Bucket="both", Key="new", Body=b"x")
+    eventually(lambda: b.link()["failed"] == 2, timeout=120)
+    assert "does not link its bucket back" in b.link()["trouble"]
+    assert [row["VersionId"] for row in a.rows()] == [version]
+    a.line.close()
+    b.line.close()
+
+
+def test_a_link_keeps_its_hours_and_its_rate_and_resumes_uploads(make_server, tmp):
+    a, b = Site(make_server("--part-min", "1")), Site(make_server("--part-min", "1"))
+    a.add_remote(b, tmp)
+    add = ("link", "add", "both", "other")
+    for flag, bad in (("--hours", "7-7"), ("--hours", "25-1"), ("--rate", "10")):
+        assert flag[3:].encode() in a.server.cli(*add, flag, bad, check=False).stderr
+    far = (datetime.datetime.now(datetime.timezone.utc).hour + 12) % 24
+    a.server.cli(*add, "--hours", f"{far}-{far + 1}")
+    upload = {"Bucket": "both", "Key": "k"}
+    upload["UploadId"] = a.s3.create_multipart_upload(**upload)["UploadId"]
+    a.s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
+        {"PartNumber": n, "ETag": a.s3.upload_part(**upload, PartNumber=n, Body=os.urandom(
+            size))["ETag"]} for n, size in ((1, 50_000), (2, 150_000))]})
+    eventually(lambda: a.link()["existing"] == "done")
+    assert (a.link()["paused"], a.link()["owed"], b.rows()) == (True, 1, [])
+
+    b.line.cut_after = 100_000
+    began = time.monotonic()
+    a.server.cli(*add, "--rate", "128KiB")
+    eventually(lambda: b.line.cuts > 0, timeout=120)
+    b.line.cut_after = None
+    eventually(lambda: a.link()["owed"] == 0, timeout=120)
+    assert time.monotonic() - began > 1  # a slow machine only takes longer
+    assert a.content() == b.content()
+    assert sum(b"partNumber=1&" in line for line in b.line.requests) == 1
+    a.line.close()
+    b.line.close()
 
 
 def test_history_from_before_the_link_keeps_its_ids(make_server, tmp):

@@ -1,0 +1,174 @@
+/* Accepts what a MinIO sends by its own bucket replication
+ * (store/documents/minio_replica.h). It removes versions by DeleteObject, which
+ * needs nothing special. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text.h"
+#include "gateway/access/s3_access.h"
+#include "gateway/access/s3_version.h"
+#include "gateway/http/request.h"
+#include "gateway/s3/s3_more.h"
+#include "gateway/s3/s3_replica.h"
+#include "meta/command/command_link.h"
+#include "store/documents/minio_replica.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_attrs.h"
+#include "store/documents/s3_xml.h"
+#include "store/store.h"
+
+#define UPLOAD_ID_ATTR S3_ATTRS_HIDDEN "version-id"
+
+bool s3_minio_asked(const struct request *r)
+{
+    return request_header(r, MINIO_REPLICATION) != NULL;
+}
+
+bool s3_minio_take(struct request *r, const char *id, struct command_more *more)
+{
+    const char *time = request_header(r, MINIO_TIME);
+    uint64_t ms = 0, here;
+
+    if (!s3_replica_site(r, &here)) {
+        return false;
+    }
+    if (time == NULL || !text_parse_iso8601(time, &ms) ||
+        !replica_foreign(here, id != NULL && id[0] != '\0' ? id : "null", ms,
+                         &more->replica)) {
+        reply_error(r, S3_InvalidArgument,
+                    "a replica needs a valid versionId and " MINIO_TIME);
+        return false;
+    }
+    return s3_replica_judge_time(r, MINIO_TIME, ms);
+}
+
+/* ---- multipart uploads ---- */
+
+bool s3_minio_upload_begin(struct request *r, struct buf *attrs)
+{
+    const char *id = request_param(r, "versionId");
+    uint64_t name;
+
+    if (id == NULL || id[0] == '\0' || !s3_minio_asked(r)) {
+        return true;
+    }
+    if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
+        !s3_version_param(r, &name)) {
+        return false;
+    }
+    s3_attrs_add(attrs, UPLOAD_ID_ATTR, id);
+    return true;
+}
+
+char *s3_minio_upload_id(const struct meta_upload *u)
+{
+    return s3_attrs_get(u->attrs, u->attrs_len, UPLOAD_ID_ATTR);
+}
+
+/* ---- delete markers ---- */
+
+bool s3_minio_is_marker(const struct request *r)
+{
+    const char *marker = request_header(r, MINIO_MARKER);
+
+    return marker != NULL && strcmp(marker, "true") == 0;
+}
+
+void s3_minio_marker(struct request *r)
+{
+    struct command_more more = {.version = META_VERSION_CURRENT};
+    struct err err = {{0}};
+    int rc;
+
+    if (s3_require(r, "s3:ReplicateDelete", r->bucket, r->key) &&
+        s3_minio_take(r, request_param(r, "versionId"), &more)) {
+        more.replica.how = REPLICA_MARKER;
+        command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
+        command_add_more(&r->command, 0, &more);
+        rc = request_change_wait(r, &r->proposal, &err);
+        if (rc == 0 || rc == ERR_EXISTS) {
+            reply(r, 204);
+            s3_version_reply_deleted(r,
+                                     more.replica.name | META_VERSION_MARKER);
+        } else {
+            reply_err(r, rc, &err);
+        }
+    }
+    request_done(r);
+}
+
+/* ---- tags, retention and hold ---- */
+
+/* Returns false if an error reply was sent. */
+static bool set(struct request *r, enum command_type type, const char *action,
+                const struct command_more *more)
+{
+    struct err err = {{0}};
+    int rc;
+
+    if (!s3_require(r, action, r->bucket, r->key)) {
+        return false;
+    }
+    buf_clear(&r->command);
+    command_object_set(&r->command, type, r->bucket, r->key, more, r->time_ms);
+    rc = request_change_wait(r, &r->proposal, &err);
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    }
+    return rc == 0;
+}
+
+/* Sets only what differs, or a change would go back and forth between two
+ * stores that replicate to each other. A retention can only be extended. */
+static bool set_changed(struct request *r, const struct meta_object *o,
+                        const struct command_more *m)
+{
+    const struct command_more tags = {
+        .version = o->version, .tags = m->tags, .tags_len = m->tags_len};
+    const struct command_more hold = {.version = o->version, .hold = m->hold};
+    const struct command_more lock = {
+        .version = o->version, .lock = m->lock, .retain_ms = m->retain_ms};
+    bool same_tags =
+        m->tags_len == o->tags_len &&
+        (o->tags_len == 0 || memcmp(m->tags, o->tags, o->tags_len) == 0);
+    bool same_hold =
+        request_header(r, "x-amz-object-lock-legal-hold") == NULL ||
+        m->hold == o->hold;
+
+    return (same_tags ||
+            set(r, COMMAND_OBJECT_TAGS, "s3:ReplicateTags", &tags)) &&
+           (same_hold ||
+            set(r, COMMAND_OBJECT_HOLD, "s3:PutObjectLegalHold", &hold)) &&
+           (m->retain_ms <= o->retain_ms ||
+            set(r, COMMAND_OBJECT_RETAIN, "s3:PutObjectRetention", &lock));
+}
+
+void s3_minio_copy(struct request *r)
+{
+    struct s3_more more = {.tags = {0}};
+    struct meta_object o = {0};
+    struct err err = {{0}};
+    struct buf *b;
+    uint64_t which;
+    int rc;
+
+    if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
+        !s3_version_param(r, &which) || !s3_more_from(r, &more)) {
+        return;
+    }
+    rc = meta_version_get(r->store->meta, r->bucket, r->key,
+                          which != 0 ? which : META_VERSION_NULL, false, &o,
+                          &err);
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else if (set_changed(r, &o, &more.more)) {
+        b = reply_xml(r, 200, "CopyObjectResult");
+        s3_version_reply_read(r, &o);
+        xml_time(b, "LastModified", o.modified_ms);
+        xml_etag(b, "ETag", o.etag);
+        xml_close(b, "CopyObjectResult");
+    }
+    meta_object_free(&o);
+    s3_more_free(&more);
+}

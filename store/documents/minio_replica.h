@@ -1,0 +1,21 @@
+/* minio_replica.h: the headers of MinIO's bucket replication.
+ *
+ * With them and the query parameter versionId, a PutObject, a multipart upload
+ * or a DeleteObject makes a version with a given id, time and ETag. The id must
+ * be a UUID or "null".
+ *
+ * Source: the requests of a MinIO server that replicates to another one.
+ */
+#ifndef GODWIT_STORE_MINIO_REPLICA_H
+#define GODWIT_STORE_MINIO_REPLICA_H
+
+#define MINIO_SERVER "MinIO" /* starts its Server header */
+#define MINIO_REPLICATION "x-minio-source-replication-request"
+#define MINIO_TIME "x-minio-source-mtime"
+#define MINIO_ETAG "x-minio-source-etag"
+#define MINIO_MARKER "x-minio-source-deletemarker"
+/* With "false", MinIO does not ask its own targets for a version it lacks. */
+#define MINIO_PROXY "x-minio-source-proxy-request"
+#define MINIO_STATUS "x-amz-replication-status"
+
+#endif
