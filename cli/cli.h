@@ -69,6 +69,7 @@ extern const struct cli_command cli_event;
 extern const struct cli_command cli_remote;
 extern const struct cli_command cli_provider;
 extern const struct cli_command cli_link;
+extern const struct cli_command cli_site;
 extern const struct cli_command cli_usage_command;
 extern const struct cli_command cli_limit;
 extern const struct cli_command cli_move;

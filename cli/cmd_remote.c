@@ -2,17 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <termios.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
-#include "base/mem.h"
-#include "base/text_file.h"
 #include "cli/cli.h"
-
-#define SECRET_MAX 4096
+#include "cli/remote_secret.h"
 
 struct options {
     struct cli_options common;
@@ -79,32 +74,6 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
-/* From a terminal it is not shown. */
-static int ask_secret(struct buf *out, struct err *err)
-{
-    char line[SECRET_MAX] = "";
-    struct termios before, quiet;
-    bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
-
-    if (terminal) {
-        quiet = before;
-        quiet.c_lflag &= ~(tcflag_t)ECHO;
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
-        fputs("secret key: ", stderr);
-    }
-    if (fgets(line, sizeof line, stdin) != NULL) {
-        line[strcspn(line, "\r\n")] = '\0';
-        buf_str(out, line);
-    }
-    if (terminal) {
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
-        fputc('\n', stderr);
-    }
-    mem_wipe(line, sizeof line);
-    return out->len > 0 ? 0
-                        : err_set(err, ERR_BAD_INPUT, "no secret was given");
-}
-
 static int add(const struct options *o, const char *name, struct err *err)
 {
     struct buf json = {0}, secret = {0}, body = {0};
@@ -113,11 +82,8 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (o->url == NULL || o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
-    rc = o->secret_file != NULL
-             ? text_file_value(o->secret_file, SECRET_MAX, &secret, err)
-             : ask_secret(&secret, err);
+    rc = remote_secret_read(o->secret_file, &secret, err);
     if (rc == 0) {
-        buf_char(&secret, '\0');
         buf_char(&body, '{');
         put_json_member(&body, "name", name, false);
         put_json_member(&body, "url", o->url, false);

@@ -42,17 +42,21 @@ static const struct cli_command verify_command = {
 };
 
 static const struct cli_command *const commands[] = {
-    &server_command,    &cli_status,   &cli_mb,       &cli_ls,
-    &cli_find,          &cli_cp,       &cli_cat,      &cli_rm,
-    &cli_stat,          &cli_share,    &cli_explain,  &cli_account,
-    &cli_user,          &cli_key,      &cli_group,    &cli_kms,
-    &cli_event,         &cli_erase,    &cli_receipt,  &cli_audit,
-    &cli_edge,          &cli_token,    &cli_node,     &cli_drive,
-    &cli_catalogue,     &cli_bucket,   &cli_clock,    &cli_cluster,
-    &cli_job,           &cli_identity, &cli_seal,     &cli_open_command,
-    &verify_command,    &cli_bench,    &cli_simulate, &cli_policy,
-    &cli_remote,        &cli_link,     &cli_move,     &cli_provider,
-    &cli_usage_command, &cli_limit,    &cli_class,
+    &server_command, &cli_status,       &cli_mb,
+    &cli_ls,         &cli_find,         &cli_cp,
+    &cli_cat,        &cli_rm,           &cli_stat,
+    &cli_share,      &cli_explain,      &cli_account,
+    &cli_user,       &cli_key,          &cli_group,
+    &cli_kms,        &cli_event,        &cli_erase,
+    &cli_receipt,    &cli_audit,        &cli_edge,
+    &cli_token,      &cli_node,         &cli_drive,
+    &cli_catalogue,  &cli_bucket,       &cli_clock,
+    &cli_cluster,    &cli_job,          &cli_identity,
+    &cli_seal,       &cli_open_command, &verify_command,
+    &cli_bench,      &cli_simulate,     &cli_policy,
+    &cli_remote,     &cli_link,         &cli_site,
+    &cli_move,       &cli_provider,     &cli_usage_command,
+    &cli_limit,      &cli_class,
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])

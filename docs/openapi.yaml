@@ -876,6 +876,105 @@ paths:
         "200": {$ref: "#/components/responses/Done"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/site:
+    get:
+      operationId: AdminSite
+      tags: [buckets]
+      summary: The sites of this cluster's group, and how far they agree
+      parameters:
+        - {name: alone, in: query, description: "Report only on this cluster", schema: {type: boolean}}
+      responses:
+        "200":
+          description: "docs/LINKS.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [cluster, digest, owed, trouble, sites]
+                properties:
+                  cluster: {type: string}
+                  digest: {type: integer, description: "Equal at sites that know the same changes"}
+                  owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
+                  trouble: {type: string}
+                  sites:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, url, own, state, owed, trouble]
+                      properties:
+                        id: {type: string}
+                        url: {type: string}
+                        own: {type: boolean}
+                        state: {type: string, enum: [synced, syncing, failing, unreachable]}
+                        owed: {type: integer}
+                        trouble: {type: string}
+    post:
+      operationId: AdminSiteJoin
+      tags: [buckets]
+      summary: Join the site group of another cluster; only root may
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url, region, access_key, secret, own_url]
+              properties:
+                url: {type: string, maxLength: 1024}
+                region: {type: string, maxLength: 63}
+                access_key: {type: string, maxLength: 128, description: "Of root at the other cluster"}
+                secret: {type: string, maxLength: 128}
+                own_url: {type: string, maxLength: 1024, description: "Where the other sites reach this cluster"}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminSiteLeave
+      tags: [buckets]
+      summary: Take a site out of the group; only root may
+      parameters:
+        - {name: id, in: query, description: "Default: this cluster", schema: {type: string}}
+        - {name: force, in: query, description: "Even if a site is behind or unreachable", schema: {type: boolean}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/site/items:
+    get:
+      operationId: AdminSiteOffer
+      tags: [buckets]
+      summary: "Between sites: everything that the group shares, with secret keys"
+      responses:
+        "200":
+          description: "docs/WIRE.md"
+          content:
+            application/octet-stream: {}
+        "412": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminSiteTake
+      tags: [buckets]
+      summary: "Between sites: changed items"
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+  /-/site/invite:
+    post:
+      operationId: AdminSiteInvite
+      tags: [buckets]
+      summary: "Between sites: accept the key of a cluster that joins"
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
   /-/usage:
     get:
       operationId: AdminUsage

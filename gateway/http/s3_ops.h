@@ -89,6 +89,15 @@
     X(AdminClassCheck, NONE, admin_class_check) \
     X(AdminClassRemove, NONE, admin_class_remove)
 
+/* The site group: admin_sites.c. */
+#define ADMIN_SITE_OPS(X)                     \
+    X(AdminSite, NONE, admin_site)            \
+    X(AdminSiteJoin, XML, admin_site_join)    \
+    X(AdminSiteLeave, NONE, admin_site_leave) \
+    X(AdminSiteOffer, NONE, admin_site_offer) \
+    X(AdminSiteTake, XML, admin_site_take)    \
+    X(AdminSiteInvite, XML, admin_site_invite)
+
 /* Usage and limits: admin_usage.c. */
 #define ADMIN_USAGE_OPS(X)           \
     X(AdminUsage, NONE, admin_usage) \
@@ -267,6 +276,7 @@
     ADMIN_DEVICE_OPS(X)                                     \
     ADMIN_ERASE_OPS(X)                                      \
     ADMIN_EVENT_OPS(X)                                      \
+    ADMIN_SITE_OPS(X)                                       \
     ADMIN_LINK_OPS(X)                                       \
     ADMIN_CLASS_OPS(X)                                      \
     ADMIN_USAGE_OPS(X)                                      \

@@ -18,6 +18,7 @@
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_absent.h"
+#include "gateway/s3/s3_link.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tags.h"
@@ -326,6 +327,9 @@ void s3_delete_bucket(struct request *r)
     struct err err = {{0}};
     int rc;
 
+    if (!s3_link_may_delete(r)) {
+        return;
+    }
     do {
         buf_clear(&r->command);
         command_bucket_delete(&r->command, r->bucket);

@@ -273,5 +273,7 @@ void s3_delete_bucket_config(struct request *r)
 {
     const struct buf none = {0};
 
-    set_config(r, config_of(r->op), &none, 204);
+    if (r->op != S3_OP_DeleteBucketReplication || s3_link_may_end(r)) {
+        set_config(r, config_of(r->op), &none, 204);
+    }
 }

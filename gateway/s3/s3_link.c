@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -17,10 +18,13 @@
 #include "store/identity/access.h"
 #include "store/jobs/link_remote.h"
 #include "store/jobs/link_status.h"
+#include "store/jobs/site_state.h"
 #include "store/store.h"
 
 #define STATUS "x-amz-replication-status"
 #define BACK "back-to-" /* and a site, in the place of a remote's name */
+#define DRAIN_MS 5000   /* that DeleteBucket waits for the backlog */
+#define DRAIN_LOOK_MS 50
 #define GROUP_KEEPS_IT "only the site group links the buckets of its sites"
 
 /* ---- linking ---- */
@@ -243,6 +247,60 @@ bool s3_link_fits(struct request *r, struct buf *value)
     meta_remote_free(&l.remote);
     meta_bucket_free(&l.bucket);
     return good;
+}
+
+/* ---- in a site group ---- */
+
+static bool is_of_group(const struct request *r)
+{
+    return r->target != NULL && r->target->links != NULL &&
+           r->target->links->options.group;
+}
+
+bool s3_link_may_end(struct request *r)
+{
+    if (is_of_group(r)) {
+        reply_error(r, S3_InvalidRequest, GROUP_KEEPS_IT);
+    }
+    return !is_of_group(r);
+}
+
+static bool is_empty(struct request *r)
+{
+    const struct meta_list_query q = {.bucket = r->bucket,
+                                      .prefix = "",
+                                      .delimiter = "",
+                                      .after = "",
+                                      .max = 1};
+    struct meta_list page = {0};
+    bool empty = meta_list_versions(r->store->meta, &q, &page, NULL) == 0 &&
+                 page.count == 0;
+
+    meta_list_free(&page);
+    return empty;
+}
+
+bool s3_link_may_delete(struct request *r)
+{
+    uint64_t owed = 0, end_ms = clock_mono_ms() + DRAIN_MS;
+    struct err err = {{0}};
+    int rc;
+
+    if (!is_of_group(r) || !is_empty(r)) {
+        return true;
+    }
+    while ((rc = site_bucket_owes(r->store, r->bucket, &owed, &err)) == 0 &&
+           owed > 0 && clock_mono_ms() < end_ms) {
+        clock_sleep_ms(DRAIN_LOOK_MS);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else if (owed > 0) {
+        reply_error(r, S3_BucketNotEmpty,
+                    "the bucket's last deletions have not reached the next "
+                    "site yet; try again later");
+    }
+    return rc == 0 && owed == 0;
 }
 
 /* ---- telling ---- */

@@ -17,6 +17,12 @@ struct request;
  * False: a reply was made. */
 bool s3_link_fits(struct request *r, struct buf *value);
 
+/* These return false, after an error reply, if a site group forbids removing
+ * the bucket's link, or deleting the bucket. An empty bucket may be deleted
+ * once it has sent its last changes; the second waits a while for that. */
+bool s3_link_may_end(struct request *r);
+bool s3_link_may_delete(struct request *r);
+
 /* x-amz-replication-status: PENDING, FAILED or COMPLETED, if the object is to
  * go to another store. */
 void s3_link_reply(struct request *r, const struct meta_object *o);

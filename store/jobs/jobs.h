@@ -27,6 +27,7 @@ struct jobs;
     X(away)       \
     X(eraser)     \
     X(events)     \
+    X(sites)      \
     X(links)      \
     X(inventory)  \
     X(usage)      \

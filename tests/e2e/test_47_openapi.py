@@ -103,6 +103,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "classes/empty", "name=COLD", None),
     ("GET", "usage", "", None),
     ("GET", "moves", "", None),
+    ("GET", "site", "", None),
     ("GET", "clock", "", None),
     ("POST", "clock", "", None),
     ("POST", "buckets", "bucket=sensors&compression=zstd", None),

@@ -1,0 +1,62 @@
+/* site_group.h: joins, leaves and inspects a site group (site_state.h).
+ *
+ * A cluster joins in three steps, so that it joins wholly or not at all:
+ *
+ * 1. It fetches the items of a site, and checks that they fit its own.
+ * 2. That site checks that it can reach the cluster, and accepts its key.
+ * 3. The cluster stores the list of sites, in one command.
+ *
+ * Up to step 3 no user, bucket or object has changed anywhere. From then on the
+ * job "sites" does the rest, whatever crashes. docs/WIRE.md has the requests.
+ *
+ * Functions return ERR_PRECONDITION or ERR_BAD_INPUT with a message for the
+ * operator, or an error of the catalogue.
+ *
+ * Threads: any that may block; they wait for other sites.
+ */
+#ifndef GODWIT_STORE_SITE_GROUP_H
+#define GODWIT_STORE_SITE_GROUP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct buf;
+struct err;
+struct s3_client;
+struct site;
+struct store;
+
+#define SITE_PATH "/-/site"
+#define SITE_ITEMS_PATH SITE_PATH "/items"
+#define SITE_INVITE_PATH SITE_PATH "/invite"
+
+struct site_join {
+    const char *url, *region;        /* of the other cluster */
+    const char *access_key, *secret; /* of its root; they are not stored */
+    const char *own_url;             /* by which the others reach this one */
+};
+/* Joins the group of another cluster, or forms one with it. */
+int site_join(struct store *store, const struct site_join *j, struct err *err);
+/* Appends the encoded items for step 1, unless no cluster can join this one. */
+int site_offer(struct store *store, struct buf *out, struct err *err);
+/* Step 2, for the encoded item of the new site. */
+int site_invite(struct store *store, const void *p, size_t len,
+                struct err *err);
+/* Stores the encoded items that another site has sent. */
+int site_take(struct store *store, const void *p, size_t len, struct err *err);
+
+/* Removes the site @id from the group, or this cluster if @id is NULL. Unless
+ * @force is set, it refuses while any site is behind or cannot be reached. */
+int site_leave(struct store *store, const char *id, bool force,
+               struct err *err);
+
+/* Appends the JSON of GET /-/site. With @alone it asks no other site. */
+int site_status(struct store *store, bool alone, struct buf *out,
+                struct err *err);
+
+/* Creates a client for another site of the group. ERR_NOT_FOUND if this cluster
+ * has no remote for it. */
+int site_client(struct store *store, const struct site *site,
+                struct s3_client **out, struct err *err);
+
+#endif

@@ -1,0 +1,164 @@
+/* site_state.h: what a cluster knows of its site group.
+ *
+ * A *site group* is up to three clusters, its *sites*, that keep their buckets,
+ * bucket settings, users, groups, policies and keys alike. Each such thing is
+ * an *item* (meta/command/command_site.h), named as in meta/read/meta_site.h.
+ * So is each site:
+ *
+ *     site ID  + CLUSTER URL REGION SECRET
+ *
+ * The stored items say what should be, and the sites send them to each other.
+ * The job "sites" compares them with what is present. What has changed here
+ * since it last looked becomes the item's new value; any other difference is
+ * removed by the catalogue's ordinary commands (site_apply.c). Objects travel
+ * by links, which form a ring in the order of the sites' ids.
+ *
+ * Each cluster has its own root account. Items call it META_ROOT_USER, and have
+ * placeholders for its ids.
+ *
+ * Threads: any that may block; a state belongs to its caller.
+ */
+#ifndef GODWIT_STORE_SITE_STATE_H
+#define GODWIT_STORE_SITE_STATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "meta/command/command_site.h"
+
+struct err;
+struct meta_bucket;
+struct s3_client;
+struct store;
+
+#define SITES_MAX 3 /* a change passes through each site of the ring */
+#define SITE_ID_TEXT 17
+#define SITE_CLUSTER_TEXT 33
+#define SITE_KEY_PREFIX \
+    "GODWITSITE" /* and its id: a site's key at the others */
+#define SITE_REMOTE_PREFIX                             \
+    "site-" /* and its id: the remote that leads to it \
+             */
+#define SITE_FIELDS_MAX 4
+
+/* The kinds of items, in an order in which they can be created. */
+enum site_kind {
+    SITE_USER,
+    SITE_GROUP,
+    SITE_MEMBER,
+    SITE_KEY,
+    SITE_BUCKET,
+    SITE_SETTING,
+    SITE_SITE,
+    SITE_KINDS /* of a later version: it is passed on, but has no effect here */
+};
+enum site_kind site_kind_of(const char *name);
+
+/* The fields of a name after its kind, or of a value after its '+'. Missing
+ * fields are "". The last of @count fields has all the rest. */
+struct site_fields {
+    char *copy;
+    size_t len;
+    const char *at[SITE_FIELDS_MAX];
+};
+void site_split_name(const char *name, struct site_fields *out);
+void site_split_value(const struct buf *value, size_t count,
+                      struct site_fields *out);
+void site_fields_free(struct site_fields *f); /* wipes them */
+
+/* A site, or one that has left; then all strings but @id are "". */
+struct site {
+    char id[SITE_ID_TEXT];
+    bool member;
+    struct site_fields fields;
+    const char *cluster, *url, *region, *secret;
+};
+/* Returns false, with nothing to free, if @item is no valid site. */
+bool site_read(const struct site_item *item, struct site *out);
+/* Appends the item of a new site with a random id and secret. */
+void site_make(const char *cluster, const char *url, const char *region,
+               uint64_t stamp, struct site_items *out);
+void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
+
+struct site_state {
+    struct site_items stored;
+    struct site_items present; /* in the form of items; without sites */
+    struct site *sites;        /* by id, with those that have left */
+    size_t site_count, members;
+    const struct site *own;  /* NULL: this cluster is in no group */
+    const struct site *next; /* in the ring; NULL: there is no other */
+};
+/* Reads the state into the zeroed @out, which must be freed even after a
+ * failure. Outside a group it reads what is present only with @always. */
+int site_state_read(struct store *store, bool always, struct site_state *out,
+                    struct err *err);
+void site_state_free(struct site_state *s);
+
+/* ---- comparing: pure ---- */
+
+/* Finds an item in a list that is in name order, or returns NULL. */
+struct site_item *site_find(const struct site_items *items, const char *name);
+void site_sort(struct site_items *items);
+/* Returns the digest of what is @present; 0 if that is NULL or deleted. */
+uint64_t site_digest(const struct site_item *present);
+/* Appends a copy of the name, stamp and value of @item. */
+struct site_item *site_copy(const struct site_item *item,
+                            struct site_items *out);
+
+/* Compares the stored items with what is present. @record gets the items to be
+ * stored: the changes made here, stamped @now_ms or later, and those that have
+ * arrived at their value. @wanted gets the items that must be applied. */
+void site_compare(const struct site_state *s, uint64_t now_ms,
+                  struct site_items *record, struct site_items *wanted);
+
+/* ---- site_root.c ---- */
+
+/* Turns what meta_site_present has read into items. It drops what stays local.
+ */
+void site_export(const struct store *store, struct site_items *present);
+/* Appends the value of @item, with this cluster's root in it. */
+void site_import(const struct store *store, const struct site_item *item,
+                 struct buf *out);
+/* Returns true if the sites share the bucket setting @kind. */
+bool site_shares_setting(uint64_t kind);
+
+/* ---- site_apply.c ---- */
+
+/* Stores @items, in as many commands as it takes. */
+int site_store(struct store *store, const struct site_items *items,
+               struct err *err);
+/* Makes this cluster have @item. */
+int site_apply(struct store *store, const struct site_state *s,
+               const struct site_item *item, struct err *err);
+/* Creates the access key of @site here, or removes it unless @valid. */
+int site_set_key(struct store *store, const struct site *site, bool valid,
+                 struct err *err);
+/* Creates the remote that leads from @own to @site; removes it if @own is NULL.
+ */
+int site_set_remote(struct store *store, const struct site *own,
+                    const struct site *site, struct err *err);
+
+/* ---- site_link.c ---- */
+
+/* Enables the versioning of @bucket, if it is not enabled yet. */
+int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
+                       struct err *err);
+/* Links @bucket to the site @next. With NULL, it removes the group's link. */
+int site_link(struct store *store, const char *bucket, const struct site *next,
+              struct err *err);
+/* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be linked. */
+int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
+
+struct site_backlog {
+    uint64_t owed; /* changes, scans, and buckets that are not linked yet */
+    char trouble[320];
+};
+/* Adds up what the buckets have yet to send to the next site. */
+int site_backlog(struct store *store, const struct site_state *s,
+                 struct site_backlog *out, struct err *err);
+/* Sets *@owed to the number of changes that @bucket has yet to send. */
+int site_bucket_owes(struct store *store, const char *bucket, uint64_t *owed,
+                     struct err *err);
+
+#endif

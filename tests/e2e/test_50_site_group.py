@@ -1,0 +1,136 @@
+"""Goal: the sites of a group have the same users, buckets, settings and objects; a
+cluster joins wholly or not at all; one that has left hears nothing more.
+
+Method: three stores with different roots, each behind a line that can go down. The
+tests build on each other. tests/soak/site_histories.py tries random histories.
+"""
+import json
+
+import boto3
+import pytest
+
+from server import Server
+from site_group import Site, settle
+from users import KEYS, code
+from util import eventually
+
+READ = json.dumps({"Version": "2012-10-17", "Statement": [{
+    "Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::shared/*"}]})
+
+
+@pytest.fixture(scope="module")
+def sites():
+    made = [Site(Server(flags=flags)) for flags in ((), ("--partitions", "2"), ())]
+    yield made
+    for site in made:
+        site.line.close()
+        site.server.close()
+
+
+def add_user(site, name):
+    site.cli("user", "add", name, "--access-key", KEYS[name][0], "--secret-key", KEYS[name][1])
+    return site.server.client(*KEYS[name])
+
+
+def iam(site):
+    return boto3.client("iam", endpoint_url=site.server.endpoint, region_name="us-east-1",
+                        aws_access_key_id=site.server.credentials[0],
+                        aws_secret_access_key=site.server.credentials[1])
+
+
+def tag(site, value):
+    site.s3.put_bucket_tagging(Bucket="shared", Tagging={"TagSet": [{"Key": "k", "Value": value}]})
+
+
+def tags(sites):
+    return {site.s3.get_bucket_tagging(Bucket="shared")["TagSet"][0]["Value"] for site in sites}
+
+
+def test_a_join_that_cannot_be_whole_changes_nothing(sites):
+    a, b, _ = sites
+    add_user(a, "alice").create_bucket(Bucket="hers")
+    b.s3.create_bucket(Bucket="hers")
+    before = a.content(), b.content()
+    assert b"bucket hers has different owners" in b.join(a, check=False).stderr
+    assert (a.content(), b.content()) == before
+    b.s3.delete_bucket(Bucket="hers")
+    b.line.down = True
+    assert b"cannot reach the new site" in b.join(a, check=False).stderr
+    b.line.down = False
+    assert b"that is this cluster" in a.join(a, check=False).stderr
+    for site in (a, b):
+        assert site.sites() == [] and b"GODWITSITE" not in site.cli("key", "ls").stdout
+    assert "Status" not in a.s3.get_bucket_versioning(Bucket="hers")
+
+
+def test_clusters_that_join_share_what_each_had(sites):
+    a, b, c = sites
+    a.server.client(*KEYS["alice"]).put_object(Bucket="hers", Key="k", Body=b"private")
+    for name, site in (("a", a), ("b", b)):
+        site.s3.create_bucket(Bucket="shared")
+        site.s3.put_object(Bucket="shared", Key=name, Body=name.encode())
+        tag(site, name)
+    users = iam(a)
+    users.create_user(UserName="reader")
+    users.create_group(GroupName="readers")
+    users.add_user_to_group(GroupName="readers", UserName="reader")
+    users.attach_group_policy(GroupName="readers", PolicyArn=users.create_policy(
+        PolicyName="read", PolicyDocument=READ)["Policy"]["Arn"])
+    key = users.create_access_key(UserName="reader")["AccessKey"]
+    b.join(a)
+    b.server.restart(kill=True)  # the join goes on by itself
+    settle(a, b)
+    c.join(b)
+    assert len(settle(*sites)["s3://shared"]) == 2
+    assert tags(sites) == {"a"}
+    reader = c.server.client(key["AccessKeyId"], key["SecretAccessKey"])
+    assert reader.get_object(Bucket="shared", Key="b")["Body"].read() == b"b"
+    assert code(reader.get_object, Bucket="hers", Key="k") == "AccessDenied"
+    alice = c.server.client(*KEYS["alice"])
+    assert alice.get_object(Bucket="hers", Key="k")["Body"].read() == b"private"
+    assert code(alice.delete_bucket_replication, Bucket="hers") == "InvalidRequest"
+    assert c.server.cli("site", "leave", "--force", check=False, env={
+        "AWS_ACCESS_KEY_ID": KEYS["alice"][0],
+        "AWS_SECRET_ACCESS_KEY": KEYS["alice"][1]}).returncode == 1
+
+
+def test_sites_that_were_cut_off_agree_on_the_later_change(sites):
+    a, b, c = sites
+    for site in sites:
+        site.line.down = True
+    for site, value in ((c, "earlier"), (b, "later")):
+        before = site.admin("GET", "site", {"alone": "true"})["digest"]
+        tag(site, value)
+        eventually(lambda: site.admin("GET", "site", {"alone": "true"})["digest"] != before)
+        site.s3.put_object(Bucket="shared", Key="k", Body=value.encode())
+    add_user(c, "bob")
+    iam(a).update_user(UserName="reader", NewUserName="renamed")
+    assert b"not all sites are synced" in a.cli("site", "leave", check=False).stderr
+    for site in sites:
+        site.line.down = False
+    assert "bob" in settle(*sites)
+    assert tags(sites) == {"later"}
+    assert a.s3.get_object(Bucket="shared", Key="k")["Body"].read() == b"later"
+    assert len(iam(c).list_access_keys(UserName="renamed")["AccessKeyMetadata"]) == 1
+
+    # R5: a bucket and its owner are deleted at once, and do not return.
+    (row,) = b.s3.list_object_versions(Bucket="hers")["Versions"]
+    b.s3.delete_object(Bucket="hers", Key="k", VersionId=row["VersionId"])
+    eventually(lambda: code(b.s3.delete_bucket, Bucket="hers") == "OK", timeout=120)
+    b.cli("user", "rm", "alice")
+    assert not {"alice", "s3://hers"} & set(settle(*sites))
+
+
+def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
+    """R12."""
+    a, b, c = sites
+    before = c.content()
+    c.cli("site", "leave")
+    eventually(lambda: c.admin("GET", "remotes")["remotes"] == [], timeout=120)
+    settle(a, b)
+    a.s3.delete_object(Bucket="shared", Key="k")
+    a.cli("user", "rm", "bob")
+    assert "bob" not in settle(a, b)
+    assert c.content() == before and c.admin("GET", "links")["links"] == []
+    assert b"no site group" in c.cli("site", "ls").stdout
+    assert b"GODWITSITE" not in c.cli("key", "ls").stdout
