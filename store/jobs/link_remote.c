@@ -11,51 +11,50 @@
 #include "store/documents/replica_name.h"
 #include "store/keys/remote.h"
 
-#define TRY_MS 5000 /* that somebody waits for an answer */
-#define RULES_MS                                                       \
-    45000 /* the other store may try several remotes of its own        \
-                                                                       \
-const char *remote_kind_name(enum remote_kind kind)                    \
-{                                                                      \
-return kind == REMOTE_GODWIT  ? "Godwit"                               \
-: kind == REMOTE_MINIO ? "MinIO"                                       \
-                     : "S3";                                           \
-}                                                                      \
-                                                                       \
-static bool server_is(const struct http_response *r, const char *name) \
-{                                                                      \
-const char *server = http_response_header(r, "server");                \
-                                                                       \
-return server != NULL && strncasecmp(server, name, strlen(name)) == 0; \
-}                                                                      \
-                                                                       \
-int remote_try(struct store *store, const struct meta_remote *r,       \
-  enum remote_kind *kind, struct err *err)                             \
-{                                                                      \
-const struct s3_put list = {.bucket = NULL};                           \
-struct http_response response = {0};                                   \
-struct s3_client *client;                                              \
-int rc = remote_client(store, r, TRY_MS, &client, err);                \
-                                                                       \
-*kind = REMOTE_PLAIN;                                                  \
-if (rc != 0) {                                                         \
-return rc;                                                             \
-}                                                                      \
-rc = s3_client_call(client, "GET", &list, NULL, &response, err);       \
-if (rc == 0) {                                                         \
-*kind = server_is(&response, MINIO_SERVER) ? REMOTE_MINIO              \
-   : server_is(&response, "Godwit")   ? REMOTE_GODWIT                  \
-                                      : REMOTE_PLAIN;                  \
-if (response.body.len == 0 ||                                          \
-strstr((char *)response.body.data, "ListAllMyBuckets") == NULL) {      \
-rc = err_set(err, ERR_CORRUPT, "its answer is not that of S3");        \
-}                                                                      \
-http_response_free(&response);                                         \
-} else if (text_starts(err->text, "AccessDenied")) {                   \
-rc = 0; /* a key that may not list them is good, too */
+#define TRY_MS 5000    /* that somebody waits for an answer */
+#define RULES_MS 45000 /* the other store may try several remotes */
+
+const char *remote_kind_name(enum remote_kind kind)
+{
+    return kind == REMOTE_GODWIT  ? "Godwit"
+           : kind == REMOTE_MINIO ? "MinIO"
+                                  : "S3";
 }
-s3_client_free(client);
-return rc;
+
+static bool server_is(const struct http_response *r, const char *name)
+{
+    const char *server = http_response_header(r, "server");
+
+    return server != NULL && strncasecmp(server, name, strlen(name)) == 0;
+}
+
+int remote_try(struct store *store, const struct meta_remote *r,
+               enum remote_kind *kind, struct err *err)
+{
+    const struct s3_put list = {.bucket = NULL};
+    struct http_response response = {0};
+    struct s3_client *client;
+    int rc = remote_client(store, r, TRY_MS, &client, err);
+
+    *kind = REMOTE_PLAIN;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = s3_client_call(client, "GET", &list, NULL, &response, err);
+    if (rc == 0) {
+        *kind = server_is(&response, MINIO_SERVER) ? REMOTE_MINIO
+                : server_is(&response, "Godwit")   ? REMOTE_GODWIT
+                                                   : REMOTE_PLAIN;
+        if (response.body.len == 0 ||
+            strstr((char *)response.body.data, "ListAllMyBuckets") == NULL) {
+            rc = err_set(err, ERR_CORRUPT, "its answer is not that of S3");
+        }
+        http_response_free(&response);
+    } else if (text_starts(err->text, "AccessDenied")) {
+        rc = 0; /* a key that may not list them is good, too */
+    }
+    s3_client_free(client);
+    return rc;
 }
 
 int remote_ask_bucket(struct s3_client *client, const char *bucket,

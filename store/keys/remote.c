@@ -17,10 +17,9 @@
 #define INFO "godwit remote secret 1"
 #define HEAD (sizeof(uint32_t) + AEAD_NONCE)
 #define CONNECT_MS 5000
-* /
 
-    int remote_seal(struct store *store, const char *name, const char *secret,
-                    struct buf *out, struct err *err)
+int remote_seal(struct store *store, const char *name, const char *secret,
+                struct buf *out, struct err *err)
 {
     uint8_t key[MASTER_KEY], sealed[HEAD + META_SECRET_KEY_MAX + AEAD_TAG];
     size_t len = strlen(secret);
