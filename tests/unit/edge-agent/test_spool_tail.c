@@ -202,6 +202,38 @@ static void segments_keep_their_size_when_the_limit_changes(void **state)
     world_free(w);
 }
 
+/* The file has the blocks that are not all zeros, each after the number of its
+ * file and its own. The first segment has a footer, an object, two pieces and
+ * their whole. The second has three pieces and a void whole, and tails. */
+static void the_golden_spool_is_read(void **state)
+{
+    static const uint32_t held[] = {0, 11, 16, 19, 22};
+    struct world *w = world_new(1, 8);
+    FILE *golden = fopen("tests/golden/spool-v3.bin", "rb");
+    uint8_t place[2];
+
+    (void)state;
+    assert_non_null(golden);
+    spool_close(w->spool);
+    while (fread(place, 2, 1, golden) == 1) {
+        struct sim_file *f = &w->sim->files[place[0]];
+        assert_int_equal(
+            fread(f->now + place[1] * SPOOL_BLOCK, SPOOL_BLOCK, 1, golden), 1);
+        f->exists = true;
+        f->size = place[0] < FILES - 1 ? SPOOL_SEGMENT / 2 : 2 * SPOOL_BLOCK;
+    }
+    fclose(golden);
+    for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) {
+        w->fates[held[i]] = ACKED;
+    }
+    w->options.may_halve = false;
+    world_open(w);
+    world_check(w, true);
+    assert_int_equal(status_of(w).counters.damaged_objects, 0);
+    assert_int_equal(spool_mark(w->spool, SPOOL_MARKS - 1), 0x123456789abc);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +241,7 @@ int main(void)
         cmocka_unit_test(no_torn_write_harms_a_shared_block),
         cmocka_unit_test(a_tail_is_read_from_a_read_only_disk),
         cmocka_unit_test(a_flipped_bit_among_shared_blocks_costs_one_object),
+        cmocka_unit_test(the_golden_spool_is_read),
         cmocka_unit_test(segments_keep_their_size_when_the_limit_changes),
     };
 
