@@ -1,0 +1,94 @@
+"""Goal: a device delivers over IPv6 and from a read-only disk, and costs little
+when it is idle.
+
+Method: an agent at a real store, with a relay between them that counts bytes, or
+with its data on a file system of its own.
+"""
+import os
+import select
+import shutil
+import socket
+import socketserver
+import threading
+
+import pytest
+
+import test_26_edge_store
+import test_66_full_disk
+import util
+from test_85_edge_faults import offline
+
+store = test_26_edge_store.store
+make_device = test_26_edge_store.make_device
+make_disk = test_66_full_disk.make_disk
+
+
+class Relay(socketserver.BaseRequestHandler):
+    def handle(self):
+        count, last = 0, None
+        with socket.create_connection(("127.0.0.1", self.server.to)) as far:
+            other = {far: self.request, self.request: far}
+            try:
+                while data := (end := select.select(list(other), [], [])[0][0]
+                               ).recv(65536):
+                    count += len(data)
+                    self.server.answers += end is far and last is not far
+                    last = end
+                    other[end].sendall(data)
+            except OSError:
+                pass
+        self.server.counts.append(count)
+
+
+class RelayServer(socketserver.ThreadingTCPServer):
+    address_family = socket.AF_INET6
+    daemon_threads = True
+
+
+@pytest.fixture
+def relay(store):
+    """Leads from [::1] to the store, and counts each connection's bytes."""
+    try:
+        server = RelayServer(("::1", 0), Relay)
+    except OSError:
+        pytest.skip("this machine has no IPv6")
+    with server:
+        server.to, server.counts, server.answers = store.port, [], 0
+        server.url = f"https://[::1]:{server.server_address[1]}"
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        yield server
+        server.shutdown()
+
+
+def test_an_idle_month_costs_less_than_a_megabyte_over_ipv6(make_device, relay):
+    """A start also fetches the settings, so it costs more than an idle report."""
+    d = make_device()
+    d.stop()
+    d.flags = ["--gateway", relay.url, "--report", "6h"]
+    d.start()
+    util.eventually(lambda: relay.answers >= 3)  # handshake, settings, report
+    d.stop()
+    util.eventually(lambda: relay.counts)
+    assert 4 * 31 * max(relay.counts) < 1_000_000
+    d.start()
+    d.give("a", b"x")
+    d.flush()
+    d.proper({"a": b"x"})
+
+
+def test_a_read_only_disk_is_delivered_from(make_disk, make_device):
+    disk = make_disk(16)
+    d = make_device()
+    offline(d)
+    sent = {"small": b"x", "large": util.blob(300_000)}
+    for name, body in sent.items():
+        d.give(name, body)
+    d.stop()
+    shutil.move(d.data, disk.path)
+    os.symlink(os.path.join(disk.path, "data"), d.data)
+    disk.remount("ro")
+    d.flags = []
+    d.start(wait=False)
+    util.eventually(lambda: len(d.versions()) == 2)
+    assert {name: d.read(name)[0] for name in sent} == sent
+    d.stop()
