@@ -60,6 +60,7 @@ struct uplink {
     size_t out_held; /* handed to TLS, which wants the same again */
     bool reused;     /* the connection served an exchange before */
     bool again;      /* it was sent over another one before */
+    bool greeted;    /* the server has begun its part of the handshake */
     bool answering;  /* a byte of the answer came */
 
     bool has_head;
@@ -533,6 +534,7 @@ static void reached(struct uplink *l)
         return;
     }
     l->phase = HANDSHAKE;
+    l->greeted = false;
     shake_hands(l);
 }
 
@@ -642,6 +644,12 @@ static void run(struct uplink *l)
             hear_proxy(l);
             break;
         case HANDSHAKE:
+            /* The server is there. Its certificates and ours take half a minute
+             * on a link of 100 bytes a second. */
+            if (!l->greeted && l->answer_ms > UPLINK_CONNECT_MS) {
+                loop_timer_set(l->loop, &l->timer, l->answer_ms);
+            }
+            l->greeted = true;
             shake_hands(l);
             break;
         case EXCHANGE:

@@ -33,7 +33,7 @@ struct edge_tls_trust;
 #define UPLINK_BODY_MAX (1024U * 1024) /* of an answer */
 #define UPLINK_URLS_MAX 8
 #define UPLINK_HOST_MAX 253           /* RFC 1035 */
-#define UPLINK_CONNECT_MS (20 * 1000) /* name, TCP and TLS; each address */
+#define UPLINK_CONNECT_MS (20 * 1000) /* until each address responds */
 #define UPLINK_STALL_MS (30 * 1000)   /* without a byte sent */
 #define UPLINK_ANSWER_MS                                                   \
     (60 * 1000)                    /* for a whole answer, once all is sent \

@@ -377,6 +377,11 @@ static void judge_link(const struct flight *f, int code)
         resize(s, sync_request_size(s->request_max, SYNC_BATCH_BYTES, f->bytes,
                                     clock_mono_ms() - f->begun_ms, code == 0));
     }
+    /* Two handshakes at once may be too much. A slow link gets one flight. */
+    if (code != 0 && !sync_is_slow(s) &&
+        clock_mono_ms() - f->begun_ms >= UPLINK_CONNECT_MS) {
+        resize(s, SYNC_BATCH_BYTES / 2);
+    }
 }
 
 /* A --rate is a link's, too. */
