@@ -75,6 +75,30 @@ def test_usage_includes_the_last_write(store, name):
     assert f'godwit_bucket_bytes{{bucket="(others)"}} {others}\n' in page
 
 
+def test_usage_and_limits_outlive_a_crash_and_a_restore(make_server, tmp_path):
+    s, backup = make_server("--partitions", "3"), str(tmp_path / "backup")
+    raw = s.raw()
+
+    def holds(size):
+        assert counts(usage(s, "kept")) == recount(raw, "kept")
+        assert usage(s, "kept")["bytes"] == size
+        assert raw.put("kept", "over", bytes(1001 - size)).code == "QuotaExceeded"
+    raw.request("PUT", "kept")
+    eventually(lambda: usage(s, "kept")["counted"], 120)
+    limit(s, "s3://kept", "--bytes", "1000")
+    for i in range(9):
+        if i == 6:
+            s.cli("catalogue", "backup", "--output", backup)
+        assert raw.put("kept", f"k{i}", bytes(100)).status == 200
+    s.restart(kill=True)
+    holds(900)
+    s.stop()
+    s.cli("catalogue", "restore", "--data", s.data, "--from", backup, "--force")
+    s.start()
+    holds(600)
+    assert raw.put("kept", "rest", bytes(400)).status == 200
+
+
 def test_a_full_bucket_refuses_every_way_in(store, name):
     s3 = store.boto
     limit(store, f"s3://{name}", "--bytes", "100KiB", "--objects", "3")
