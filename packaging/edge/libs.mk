@@ -11,6 +11,9 @@ FLAGS_mbedtls := -I$(SRC)/mbedtls/library
 FLAGS_libzstd := -DZSTD_LEGACY_SUPPORT=0 -DZSTD_DISABLE_ASM -DDYNAMIC_BMI2=0 \
                  -DHUF_FORCE_DECOMPRESS_X1 -DZSTD_NO_INLINE \
                  -DZSTD_FORCE_DECOMPRESS_SEQUENCES_SHORT
+# Level 1 uses only the strategy "fast".
+FLAGS_libzstd += $(patsubst %,-DZSTD_EXCLUDE_%_BLOCK_COMPRESSOR, \
+                   DFAST GREEDY LAZY LAZY2 BTLAZY2 BTOPT BTULTRA)
 
 objs = $(patsubst $(SRC)/%.c,$(OUT)/%.o,$(wildcard $(SRC)/$(1)))
 MBEDTLS := $(call objs,mbedtls/library/*.c)

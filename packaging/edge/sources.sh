@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fetch the sources of packages of Debian 12, each unpacked in DIR/PACKAGE: in the
+# Fetch the sources of packages of Debian, each unpacked in DIR/PACKAGE: in the
 # version that Debian has now, with its security updates, or not at all. apt asks
 # the archives that this machine's own packages come from and checks their
 # signatures. It works in DIR/apt alone, so it needs neither root nor deb-src
@@ -10,7 +10,7 @@
 set -eu
 dir=$1
 shift
-mkdir -p "$dir/apt/lists/partial"
+mkdir -p "$dir/apt"
 cd "$dir/apt"
 
 fail() {
@@ -30,29 +30,41 @@ if ! archives | grep -q .; then
     [ "$(id -u)" = 0 ] || sudo=sudo
     $sudo apt-get update -q >/dev/null
 fi
-archives | sed -n \
-    -e 's/^Debian \(.*\)/deb-src \1 bookworm main/p' \
-    -e 's/^Debian-Security \(.*\)/deb-src \1 bookworm-security main/p' >sources.list
-grep -q ' bookworm main' sources.list &&
-    grep -q ' bookworm-security main' sources.list ||
-    fail "apt must be set up with Debian's packages and with its security" \
-        "updates, to know which versions are the present ones"
+
+# zstd comes from Debian 13, because that version can be built without the
+# compression strategies that the agent does not use.
+suite_of() {
+    [ "$1" = libzstd ] && echo trixie || echo bookworm
+}
 
 apt() {
     program=$1
     shift
     # The system's own choice of a release must not hide an update.
-    "$program" -q -o "Dir::Etc::SourceList=$PWD/sources.list" \
-        -o Dir::Etc::SourceParts=/dev/null -o "Dir::State::Lists=$PWD/lists" \
-        -o "Dir::Cache=$PWD" -o APT::Default-Release= \
+    "$program" -q -o "Dir::Etc::SourceList=$PWD/$suite/sources.list" \
+        -o Dir::Etc::SourceParts=/dev/null -o "Dir::State::Lists=$PWD/$suite/lists" \
+        -o "Dir::Cache=$PWD/$suite" -o APT::Default-Release= \
         -o "APT::Sandbox::User=$(id -un)" -o APT::Update::Error-Mode=any "$@"
 }
 
-# Debian deletes an old version when there is a newer one, so each look begins
-# with new lists.
-apt apt-get update >update.log 2>&1 || {
-    cat update.log >&2
-    fail "Debian's lists of sources cannot be renewed (see above)"
+# Makes apt look at the release $1. Debian deletes an old version when there is a
+# newer one, so each look begins with new lists.
+use_suite() {
+    [ "$1" != "${suite:-}" ] || return 0
+    suite=$1
+    mkdir -p "$suite/lists/partial"
+    archives | sed -n \
+        -e "s/^Debian \(.*\)/deb-src \1 $suite main/p" \
+        -e "s/^Debian-Security \(.*\)/deb-src \1 $suite-security main/p" \
+        >"$suite/sources.list"
+    grep -q " $suite main" "$suite/sources.list" &&
+        grep -q " $suite-security main" "$suite/sources.list" ||
+        fail "apt must be set up with Debian's packages and with its security" \
+            "updates, to know which versions are the present ones"
+    apt apt-get update >update.log 2>&1 || {
+        cat update.log >&2
+        fail "Debian's lists of sources cannot be renewed (see above)"
+    }
 }
 
 # The newest version of package $1 in all of these archives.
@@ -62,7 +74,7 @@ newest() {
         sed -n 's/^Version: //p'); do
         dpkg --compare-versions "$version" le "${newest:-0~}" || newest=$version
     done
-    [ -n "$newest" ] || fail "Debian 12 has no source of $1"
+    [ -n "$newest" ] || fail "Debian $suite has no source of $1"
     echo "$newest"
 }
 
@@ -81,11 +93,12 @@ get() {
 }
 
 for package in "$@"; do
+    use_suite "$(suite_of "$package")"
     version=$(newest "$package")
     if [ "$(version_in "../$package")" = "$version" ] ||
         get "$package" "$package=$version"; then
         echo "  SOURCE $package $version, which is Debian's present version"
-    elif [ -n "${OLD_SOURCES:-}" ] && get "$package" "$package/bookworm"; then
+    elif [ -n "${OLD_SOURCES:-}" ] && get "$package" "$package/$suite"; then
         echo "  SOURCE $package $(version_in "../$package"), WITHOUT the security" \
             "updates up to $version: for tests only"
     else
