@@ -203,6 +203,9 @@ def main():
                   f"{held} | {full:.1f} | {started} | {after:.1f} |",
                   flush=True)
         sizes()
+    print("\n## A fleet\n\n`bench/edge/fleet.py`, on one server:\n", flush=True)
+    subprocess.run([os.path.join(ROOT, "bench", "edge", "fleet.py")], check=True,
+                   env={**os.environ, "GODWIT": GODWIT})
 
 
 main()
