@@ -344,7 +344,8 @@ void sync_update_reported(struct sync *s, const struct http_head *head)
         return;
     }
     if (line == NULL || !text_u64_n(text, (size_t)(line - text), &offer) ||
-        release_parse(line + 1, &r, NULL) != 0) {
+        release_parse(line + 1, &r, NULL) != 0 ||
+        strcmp(r.version, u->version) == 0) {
         u->offered = false;
         if (u->state.phase != UPDATE_NONE) { /* the offer was withdrawn */
             u->state.phase = UPDATE_NONE;
