@@ -269,8 +269,7 @@ static void print_row(const char *d, uint64_t now_ms)
            version[0] != '\0' ? version : "-",
            (unsigned long long)json_u64(d, "report.rejected"),
            (unsigned long long)json_u64(d, "report.damaged"));
-    (void)print_update("  ", d);
-    printf("\n");
+    fputs(print_update("  ", d) ? "\n" : "  -\n", stdout);
     free(name);
     free(state);
     free(version);
