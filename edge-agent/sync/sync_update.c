@@ -118,6 +118,18 @@ static bool is_link_free(const struct sync *s)
            sync_hours_open(&s->hours, sync_now(s, &known));
 }
 
+/* Readings that are still being gathered do not count. */
+static bool has_deliverable(const struct sync *s)
+{
+    struct spool_index *held = spool_held(s->spool);
+    const struct index_entry *e = spool_index_after(held, 0);
+
+    while (e != NULL && e->withheld) {
+        e = spool_index_after(held, e->id);
+    }
+    return e != NULL;
+}
+
 void sync_update_prove(struct sync *s)
 {
     struct sync_update *u = s->update;
@@ -134,7 +146,7 @@ void sync_update_prove(struct sync *s)
         .reported = u->reported,
         .delivered = st.counters.delivered_objects > u->delivered_before,
         /* A large object may take longer than any trial. */
-        .waiting = st.objects > 0 && is_link_free(s) &&
+        .waiting = has_deliverable(s) && is_link_free(s) &&
                    (s->large == NULL || s->failures > 0),
         .elapsed_ms = clock_mono_ms() - u->started_ms};
     if (!update_is_proven(&e, u->o.trial_ms)) {

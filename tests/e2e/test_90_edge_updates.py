@@ -217,7 +217,7 @@ def test_a_failed_update_goes_back_to_the_last_good_one(store, member, owner,
                                                         tmp_path):
     device = member("back")
     offer(store, "back", owner.sign(compiled(tmp_path / "good", the_agent()), "2"))
-    device.reports(update="trial")
+    device.reports(update="trial", version="2")
     device.delivers("first")
     device.reports(update="none", version="2")
     bad = owner.sign(compiled(tmp_path / "bad", "return 3;"), "3")
@@ -406,6 +406,25 @@ def test_a_trial_ends_even_if_each_start_brings_the_device_down(
         kill(device)
         device.start(wait=False)
     assert "in 5 starts" in error_of(device)
+
+
+def test_an_agent_with_nothing_to_send_passes_its_trial(gateway, make_device, owner,
+                                                        tmp_path, monkeypatch):
+    """The test plays the launcher, so that no deadline can end the trial."""
+    line = owner.line(b"x", "2")
+    (tmp_path / "data/update").mkdir(parents=True)
+    (tmp_path / "data/update/state.json").write_text(
+        json.dumps({"next": line, "phase": "trial", "offer": 1, "starts": 1}))
+    monkeypatch.setenv("GODWIT_EDGE_RELEASE", "2")
+    gateway.order_policy(1, {"gather": [{"wait": "24h"}]})
+    gateway.fault = lambda _, path: cut if path.endswith("report") else None
+    device = make_device("--update-key", owner.public, "--update-trial", "1s",
+                         "--report", "1s")
+    device.put("inbox/gathered", b"1")
+    assert device.status()["update"] == "trial"  # no report has arrived
+    gateway.fault = None
+    wait(lambda: device.status()["update"] == "none")
+    assert state_of(device)["current"] == line and gateway.objects == {}
 
 
 @pytest.mark.parametrize("torn", [b"", b"torn by a power cut"])
