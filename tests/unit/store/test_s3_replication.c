@@ -146,6 +146,56 @@ static void what_is_not_there_is_refused(void **state)
     }
 }
 
+static void a_link_sends_within_its_hours(void **state)
+{
+    static const struct {
+        const char *hours, *open; /* a character for each hour of the day */
+    } cases[] = {{"9-17", ".........########......."},
+                 {"22-6", "######................##"},
+                 {"18-24", "..................######"},
+                 {"0-24", "########################"}};
+    static const char *const bad[] = {"", "7", "7-7", "24-1", "1-25", "1-2-3"};
+    struct s3_link_options o = {.rate = 0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        assert_false(s3_link_hours_parse(bad[i], &o));
+    }
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_true(s3_link_hours_parse(cases[i].hours, &o));
+        for (uint64_t hour = 0; hour < 48; hour++) {
+            assert_int_equal(s3_link_is_open(&o, hour * 3600000 + 3599999),
+                             cases[i].open[hour % 24] == '#');
+        }
+    }
+}
+
+static void the_way_back_has_the_same_rules(void **state)
+{
+    struct buf value = {0}, back = {0};
+    struct err err = {{0}};
+    struct s3_replication r;
+
+    (void)state;
+    assert_int_equal(
+        judge(RULE("<Prefix>&lt;Bucket></Prefix>" DR) RULE(
+                  DR) "<Godwit><Both>true</Both><Rate>4096</Rate></Godwit>",
+              &value, &err),
+        S3_OK);
+    s3_replication_redirect(&value, "home", "photos", &back);
+    buf_clear(&value);
+    assert_int_equal(s3_replication_judge(back.data, back.len, &value, &err),
+                     S3_OK);
+    assert_true(s3_replication_read(value.data, value.len, &r));
+    assert_string_equal(r.remote, "home");
+    assert_string_equal(r.bucket, "photos");
+    assert_string_equal(r.rules[0].prefix, "<Bucket>");
+    assert_true(r.count == 2 && r.options.both && r.options.rate == 4096);
+    s3_replication_free(&r);
+    buf_free(&value);
+    buf_free(&back);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +204,8 @@ int main(void)
         cmocka_unit_test(
             erasures_are_sent_under_any_rule_and_removals_if_asked),
         cmocka_unit_test(what_is_not_there_is_refused),
+        cmocka_unit_test(a_link_sends_within_its_hours),
+        cmocka_unit_test(the_way_back_has_the_same_rules),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,149 @@
+/* test_site_state.c: what a site does with the items of its group.
+ *
+ * Goal: a change made here is never undone by an older item, whatever the clock
+ * says, and a change from elsewhere is never mistaken for one made here. Sites
+ * that store the same items in any order end equal.
+ * Method: one item in every state; a catalogue in memory.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "store/jobs/site_state.h"
+#include "tests/lib/apply_base.h"
+
+#define NAME "user\nalice"
+#define STAMP 5000
+
+static struct site_item *add(struct site_items *items, const char *value)
+{
+    struct site_item *item = site_items_add(items, NAME);
+
+    buf_str(&item->value, value);
+    item->stamp = STAMP;
+    return item;
+}
+
+static uint64_t digest_of_text(const char *value)
+{
+    struct site_items items = {.count = 0};
+    uint64_t digest = site_digest(add(&items, value));
+
+    site_items_free(&items);
+    return digest;
+}
+
+static void assert_value(const struct site_items *items, const char *value)
+{
+    assert_int_equal(items->count, value != NULL);
+    if (value != NULL) {
+        assert_int_equal(site_digest(&items->list[0]), digest_of_text(value));
+    }
+}
+
+static void each_state_of_an_item_has_its_consequence(void **state)
+{
+    static const struct {
+        const char *stored, *seen, *present; /* "": deleted; NULL: unknown */
+        uint64_t now_ms;
+        const char *recorded, *wanted;
+        uint64_t stamp;
+    } cases[] = {
+        {"+a", "+a", "+a", 9000, NULL, NULL, 0},
+        {NULL, "", "+a", 9000, "+a", NULL, 9000},      /* created here */
+        {"+a", "+a", "+b", 9000, "+b", NULL, 9000},    /* changed here */
+        {"+a", "+a", "", 100, "", NULL, STAMP + 1},    /* by a slow clock */
+        {"+b", "+a", "+a", 9000, NULL, "+b", 0},       /* changed there */
+        {"", "+a", "+a", 9000, NULL, "", 0},           /* deleted there */
+        {"+b", "+a", "+b", 9000, "+b", NULL, STAMP},   /* applied; a crash */
+        {"+b", "+a", "+c", 100, "+c", NULL, STAMP + 1} /* changed at both */
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct site_items record = {.count = 0}, wanted = {.count = 0};
+        struct site_state s = {.own = NULL};
+        if (cases[i].stored != NULL) {
+            add(&s.stored, cases[i].stored)->seen =
+                digest_of_text(cases[i].seen);
+        }
+        if (cases[i].present[0] != '\0') {
+            add(&s.present, cases[i].present);
+        }
+        site_compare(&s, cases[i].now_ms, &record, &wanted);
+        assert_value(&record, cases[i].recorded);
+        assert_value(&wanted, cases[i].wanted);
+        if (record.count > 0) {
+            assert_int_equal(record.list[0].stamp, cases[i].stamp);
+            assert_int_equal(record.list[0].seen,
+                             digest_of_text(cases[i].present));
+        }
+        site_items_free(&record);
+        site_items_free(&wanted);
+        site_state_free(&s);
+    }
+}
+
+static void items_in_any_order_end_equal(void **state)
+{
+    struct site_items items = {.count = 0};
+
+    (void)state;
+    add(&items, "+z")->stamp = STAMP - 1;
+    add(&items, "");
+    add(&items, "+b");
+    add(&items, "+a");
+    for (size_t first = 0; first < items.count; first++) {
+        struct base b;
+        base_init(&b);
+        for (size_t i = 0; i < items.count; i++) {
+            struct buf encoded = {0};
+            site_item_encode(&items.list[(first + i) % items.count], &encoded);
+            command_site_items(&b.command, false, &encoded);
+            assert_int_equal(go(&b), 0);
+            buf_free(&encoded);
+        }
+        assert_int_equal(
+            number(&b, "SELECT CAST(value AS TEXT) = '+b' FROM site_item"), 1);
+        base_close(&b);
+    }
+    site_items_free(&items);
+}
+
+static void an_item_that_is_cut_short_is_refused(void **state)
+{
+    struct site_items items = {.count = 0};
+    struct buf encoded = {0};
+    struct site site;
+
+    (void)state;
+    site_make("cluster", "https://there", "eu", STAMP, &items);
+    items.list[0].local = true;
+    site_item_encode(&items.list[0], &encoded);
+    for (size_t len = 1; len <= encoded.len; len++) {
+        site_items_free(&items);
+        assert_int_equal(site_items_decode(encoded.data, len, &items),
+                         len == encoded.len);
+    }
+    assert_true(site_read(&items.list[0], &site));
+    assert_string_equal(site.url, "https://there");
+    site_fields_free(&site.fields);
+    items.list[0].value.len = strlen("+cluster\nhttps://there\neu");
+    assert_false(site_read(&items.list[0], &site));
+    site_items_free(&items);
+    buf_free(&encoded);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_state_of_an_item_has_its_consequence),
+        cmocka_unit_test(items_in_any_order_end_equal),
+        cmocka_unit_test(an_item_that_is_cut_short_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
