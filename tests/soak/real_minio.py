@@ -50,7 +50,7 @@ def agree(stores, what):
             return False
 
     try:
-        eventually(equal, timeout=int(os.environ.get("WAIT", 60)), every=0.5)
+        eventually(equal, timeout=60, every=0.5)
     except AssertionError:
         for s3 in stores:
             print(*content(s3), "", sep="\n")
