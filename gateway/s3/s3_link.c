@@ -88,6 +88,13 @@ static bool judge_bucket(struct linking *l)
                       "Both, Rate and Hours need all servers of the "
                       "cluster to be upgraded");
     }
+    /* The way back would let any user of the remote read its buckets. */
+    if (l->rules.options.both && l->back == 0 &&
+        (l->request->user == NULL || !l->request->user->root)) {
+        reply_error(l->request, S3_AccessDenied,
+                    "only root may link buckets in both directions");
+        return false;
+    }
     if (l->rules.options.both && has_residency(l)) {
         return refuse(l, "the bucket's policy restricts its residency");
     }

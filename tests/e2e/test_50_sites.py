@@ -15,7 +15,7 @@ import uuid
 import pytest
 
 from cut_line import CutLine
-from users import code
+from users import KEYS, code
 from util import eventually
 
 NAME = "x-amz-godwit-replica"
@@ -211,6 +211,11 @@ def test_a_link_both_ways_ends_in_both_directions(make_server, tmp):
     assert b"run godwit remote add there" in a.server.cli(*both, check=False).stderr
     assert code(a.s3.get_bucket_replication, Bucket="both") != "OK"
     b.add_remote(a, tmp)
+    key, secret = KEYS["alice"]
+    a.server.cli("user", "add", "alice", "--access-key", key, "--secret-key", secret)
+    a.server.client(key, secret).create_bucket(Bucket="hers", ObjectLockEnabledForBucket=True)
+    assert b"only root" in a.server.cli("link", "add", "hers", "other/both", "--both", env={
+        "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret}, check=False).stderr
     a.server.cli(*both)
     version = b.s3.put_object(Bucket="both", Key="k", Body=b"x")["VersionId"]
     settle(a, b)
