@@ -84,9 +84,10 @@ static bool judge_bucket(struct linking *l)
     }
     if (l->rules.has_options &&
         meta_format(l->request->store->meta) < S3_REPLICATION_FORMAT) {
-        return refuse(l,
-                      "Both, Rate and Hours need all servers of the "
-                      "cluster to be upgraded");
+        return refuse(
+            l,
+            "Both, Rate, Hours and ReplicaKmsKeyID need all servers of the "
+            "cluster to be upgraded");
     }
     /* The way back would let any user of the remote read its buckets. */
     if (l->rules.options.both && l->back == 0 &&

@@ -15,6 +15,7 @@
 
 #define ROOT "ReplicationConfiguration"
 #define HOUR_MS 3600000
+#define KMS_KEY_MAX 2048 /* as in AWS */
 
 static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
 {
@@ -152,7 +153,27 @@ static enum s3_error take_arn(const char *arn, struct s3_replication *out,
     return e;
 }
 
+static enum s3_error take_kms_key(const struct s3_node *n,
+                                  struct s3_replication_rule *r,
+                                  struct err *err)
+{
+    static const char *const names[] = {"!ReplicaKmsKeyID", NULL};
+    size_t len;
+
+    if (s3_node_check(n, names, err) != 0 ||
+        s3_node_word(n->first, &r->kms_key, err) != 0) {
+        return s3_config_malformed(err);
+    }
+    len = strlen(r->kms_key);
+    return len == 0 || len > KMS_KEY_MAX || text_has_control(r->kms_key, len)
+               ? refuse(err, S3_InvalidArgument,
+                        "ReplicaKmsKeyID: must have 1 to 2048 printable "
+                        "characters")
+               : S3_OK;
+}
+
 static enum s3_error take_destination(const struct s3_node *n,
+                                      struct s3_replication_rule *r,
                                       struct s3_replication *out,
                                       struct err *err)
 {
@@ -171,8 +192,15 @@ static enum s3_error take_destination(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     for (const struct s3_node *c = n->first; c != NULL; c = c->next) {
-        if (strcmp(c->name, "Bucket") != 0) {
-            return not_there(err, c->name);
+        enum s3_error e = S3_OK;
+        if (strcmp(c->name, "EncryptionConfiguration") == 0) {
+            out->has_options = true;
+            e = take_kms_key(c, r, err);
+        } else if (strcmp(c->name, "Bucket") != 0) {
+            e = not_there(err, c->name);
+        }
+        if (e != S3_OK) {
+            return e;
         }
     }
     return take_arn(arn, out, err);
@@ -298,7 +326,7 @@ static enum s3_error take_rule(const struct s3_node *n,
         e = judge_criteria(n, err);
     }
     return e == S3_OK
-               ? take_destination(s3_node_child(n, "Destination"), out, err)
+               ? take_destination(s3_node_child(n, "Destination"), r, out, err)
                : e;
 }
 
@@ -332,6 +360,7 @@ void s3_replication_free(struct s3_replication *r)
 {
     for (size_t i = 0; i < r->count; i++) {
         free(r->rules[i].prefix);
+        free(r->rules[i].kms_key);
         s3_tags_free(&r->rules[i].tags);
     }
     free(r->rules);

@@ -36,12 +36,14 @@ struct s3_replication_rule {
     bool removals; /* also replicate deletes by version id */
     bool existing; /* also replicate objects older than the rules */
     uint64_t priority;
-    char *prefix; /* "" for none */
+    char *prefix;  /* "" for none */
+    char *kms_key; /* the remote's key for encrypted objects; NULL: AES256 */
     struct s3_tags tags;
 };
 
 #define S3_REPLICATION_RATE_MIN 1024
-#define S3_REPLICATION_FORMAT 8 /* the first that knows the element Godwit */
+#define S3_REPLICATION_FORMAT \
+    8 /* for the elements Godwit and ReplicaKmsKeyID */
 
 struct s3_link_options {
     bool both;     /* the remote takes changes only while it replicates too */
@@ -58,7 +60,7 @@ struct s3_replication {
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when the bucket was linked */
     uint64_t walk;     /* id of the scan for older objects; 0: none needed */
-    bool has_options;
+    bool has_options;  /* it needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;

@@ -192,6 +192,19 @@ static void say_all(const struct meta_object *o, struct said *s)
     }
 }
 
+static void say_encryption(const struct link_transfer *t,
+                           const struct meta_object *o, struct said *s)
+{
+    const struct s3_replication_rule *rule =
+        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
+    const char *key = rule != NULL ? rule->kms_key : NULL;
+
+    say(s, "x-amz-server-side-encryption", key != NULL ? "aws:kms" : "AES256");
+    if (key != NULL) {
+        say(s, "x-amz-server-side-encryption-aws-kms-key-id", key);
+    }
+}
+
 static void said_free(struct said *s)
 {
     for (size_t i = 0; i < s->text_count; i++) {
@@ -447,10 +460,10 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
         for (size_t i = 0; i < naming->count; i++) {
             say(&said, naming->headers[i].name, naming->headers[i].value);
         }
-        say_all(o, &said);
         if (how.kind != SSE_NONE) { /* what is sealed here is there */
-            say(&said, "x-amz-server-side-encryption", "AES256");
+            say_encryption(t, o, &said);
         }
+        say_all(o, &said);
         p.header_count = said.count;
         rc = o->parts > 0 ? put_parts(t, o, &p, &s, err)
                           : put_whole(t, o, &p, &s, err);

@@ -310,7 +310,45 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     pair.here.cli("remote", "rm", "dr")
 
 
+def test_a_rule_names_the_key_there_and_keeps_markers_here(pair):
+    """Also R7: a remote that hangs delays no delete."""
+    pair.line.plain = False
+    pair.add()
+    pair.here.cli("kms", "create", "near")
+    pair.there.cli("kms", "create", "far")
+    pair.link({**RULE, "DeleteMarkerReplication": {"Status": "Disabled"}, "Destination": {
+        **RULE["Destination"], "EncryptionConfiguration": {"ReplicaKmsKeyID": "far"}}})
+    pair.line.open.clear()
+    mine = pair.s3.put_object(Bucket="photos", Key="k", Body=b"x",
+                              ServerSideEncryption="aws:kms", SSEKMSKeyId="near")
+    eventually(lambda: pair.line.waiting == 1)
+    pair.s3.delete_object(Bucket="photos", Key="k")
+    pair.line.open.set()
+    pair.wait()
+    got = pair.other.get_object(Bucket="copy", Key="k")
+    assert (got["Body"].read(), got["ETag"]) == (b"x", mine["ETag"])
+    assert got["SSEKMSKeyId"].endswith("far")
+
+    # A key that was withdrawn fails, even after a restart, until another is given.
+    pair.there.cli("key", "add", "root", "--access-key", "OLDKEY", "--secret-key-file",
+                   pair.secret)
+    pair.add("--access-key", "OLDKEY")
+    pair.s3.put_object(Bucket="photos", Key="before", Body=b"x")
+    pair.wait()
+    pair.there.cli("key", "rm", "OLDKEY")
+    pair.s3.put_object(Bucket="photos", Key="after", Body=b"x")
+    pair.wait(lambda state: state["failed"] == 1)
+    pair.here.restart(kill=True)
+    assert "InvalidAccessKeyId" in pair.state()["trouble"]
+    pair.add()
+    pair.wait()
+    assert sorted(pair.versions(pair.other, "copy")) == ["after", "before", "k"]
+
+
 def test_what_cannot_be_is_refused(pair, tmp):
+    pair.line.down = True
+    assert pair.add("--accept", "ids,times", check=False).returncode != 0
+    pair.line.down = False
     assert b"https is needed" in pair.here.cli(
         "remote", "add", "x", "--url", "http://192.0.2.1:9000", "--access-key",
         "k", "--secret-file", pair.secret, check=False).stderr

@@ -86,6 +86,10 @@ def test_a_minio_gets_the_same_ids_times_and_etags(store, tmp_path):
         store.cli("link", "add", "out", "minio")  # another walk sends nothing again
         idle(store, "out")
         assert minio.writes == 4
+        requests = minio.requests
+        store.restart()
+        idle(store, "out")
+        assert minio.requests == requests  # an idle link costs nothing
 
 
 def test_a_store_that_keeps_wrong_bytes_shows_as_failed(store, tmp_path):
