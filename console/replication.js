@@ -57,6 +57,15 @@ const linkRow = (l) => [[h("b", {}, l.bucket), h("small", {}, ` to ${l.remote}/$
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
   [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
 
+/** @param {Remote} r */
+const isSite = (r) => r.access_key.startsWith("GODWITSITE");
+
+/** @param {{owed: number, trouble: string}} site @param {number} others */
+const groupState = (site, others) => h("p", {},
+  `This cluster shares its users, buckets and settings with ${some(others, "other site")}. `,
+  site.trouble ? [badge("bad", "failing"), ` ${site.trouble}. `] : "",
+  "To compare the sites, run ", h("code", {}, "godwit site ls"), ".");
+
 /** @param {string[]} _ @param {AbortSignal} signal */
 export async function show(_, signal) {
   const body = h("div", {});
@@ -64,6 +73,8 @@ export async function show(_, signal) {
   async function look() {
     const [{ links }, { remotes }] = await Promise.all(
       ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
+    const others = remotes.filter(isSite).length;
+    const site = others > 0 && await admin("GET", "site", { alone: "true" }, { signal });
     redraw(body, remotes.length === 0
       ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
         "every change in a bucket."))]
@@ -71,7 +82,7 @@ export async function show(_, signal) {
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
           ["Queued", "number"], ["Size", "number side"]], links.map(linkRow))
           : h("p", {}, "No bucket is linked yet."),
-        h("p", {}, "To link a bucket, run ",
+        site ? groupState(site, others) : h("p", {}, "To link a bucket, run ",
           h("code", {}, `godwit link add BUCKET ${remotes[0].name}`), "."),
         h("h2", {}, "Remotes"),
         table("Remotes", [["Name", "long"], ["URL", "long"], ["", "do"]], remotes.map(remoteRow))]);
