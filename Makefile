@@ -279,6 +279,7 @@ package-test: package ## install, upgrade and purge the package in a fresh Debia
 	$(Q)tests/package.sh $(B)/godwit_$(VERSION)_$$(dpkg --print-architecture).deb \
 	    $(B)/godwit-edge_$(VERSION)_$$(dpkg --print-architecture).deb \
 	    $(B)/godwit-events_$(VERSION)_$$(dpkg --print-architecture).deb
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit tests/package_edge.sh $(B)/godwit-edge_$(VERSION)_*.deb
 
 .PHONY: package-events package package-arm64 package-edge package-test
 .PHONY: deps deps-build run bench lint format layers cppcheck install install-completion clean help
