@@ -23,12 +23,13 @@ struct linked {
 static int read_linked(struct store *store, const char *name, struct linked *l,
                        struct err *err)
 {
-    const struct meta_config *c = &l->bucket.config[META_CONFIG_REPLICATION];
     int rc;
 
     *l = (struct linked){.rules.count = 0};
     rc = meta_bucket_get(store->meta, name, &l->bucket, err);
     if (rc == 0) {
+        const struct meta_config *c =
+            &l->bucket.config[META_CONFIG_REPLICATION];
         s3_replication_read(c->value, c->len, &l->rules);
     }
     return rc;
