@@ -15,6 +15,7 @@ import pytest
 from cut_line import CutLine
 from users import code
 from util import eventually
+from vault import Vault
 
 RULE = {"ID": "all", "Priority": 1, "Status": "Enabled", "Filter": {},
         "DeleteMarkerReplication": {"Status": "Enabled"},
@@ -343,6 +344,24 @@ def test_a_rule_names_the_key_there_and_keeps_markers_here(pair):
     pair.add()
     pair.wait()
     assert sorted(pair.versions(pair.other, "copy")) == ["after", "before", "k"]
+
+
+def test_bytes_in_a_remote_storage_class_are_replicated_too(make_server, tmp):
+    pair = Pair(lambda: make_server("--lifecycle-interval", "100ms"), tmp)
+    vault, body = Vault(), os.urandom(200_000)
+    pair.here.cli("remote", "add", "far", "--url", vault.url, "--access-key", "any",
+                  "--secret-file", pair.secret, "--accept", "ids,times")
+    pair.here.cli("class", "add", "VAULT", "--remote", "far", "--bucket", "vault")
+    pair.s3.put_object(Bucket="photos", Key="k", Body=body, StorageClass="VAULT")
+    eventually(lambda: json.loads(pair.here.raw().request("GET", path="/-/explain", query={
+        "bucket": "photos", "key": "k"}).body)["chunks"] == [], timeout=120)
+    pair.add()
+    pair.here.cli("link", "add", "photos", "dr/copy")
+    assert pair.wait(lambda state: state["failed"] > 0 or (
+        state["owed"], state["existing"]) == (0, "done"))["trouble"] == ""
+    assert pair.other.get_object(Bucket="copy", Key="k")["Body"].read() == body
+    pair.line.close()
+    vault.close()
 
 
 def test_what_cannot_be_is_refused(pair, tmp):
