@@ -179,7 +179,8 @@ def test_edge(machines, tmp_path):
     assert "reading" in m.run("EDGE.md", "godwit cat --names")
     m.sh("cp build/godwit-edge-real godwit-edge; godwit mb releases; "
          f"godwit edge group cams --bucket sensors --recipient {recipient}")
-    assert "10%" in m.sh("set -e\n" + docs.pasted("UPDATES.md"))
+    shown = [m.run("UPDATES.md", command) for command in docs.commands["UPDATES.md"]]
+    assert shown[0].startswith("gwu1.") and "10%" in shown[-1]
     m.run("EDGE.md", "godwit edge revoke dev42")
     m.run("EDGE.md", "godwit edge remove dev42")
     stop(agent)
