@@ -231,7 +231,6 @@ enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK, LOCKED_SINCE };
 struct user_search {
     struct directory_person *who;
     char *uid; /* as the entry has it, because memberUid heeds case */
-    bool disabled;
 };
 
 static bool is_disabled(const char *const *values)
@@ -262,7 +261,7 @@ static void take_user(void *arg, const char *dn, const char *const *values)
         who->name = mem_strdup(who->dn);
     }
     s->uid = values[UID] != NULL ? mem_strdup(values[UID]) : NULL;
-    s->disabled = is_disabled(values);
+    who->disabled = who->dn != NULL && is_disabled(values);
 }
 
 static int find_user(struct directory *d, const char *login,
@@ -290,7 +289,7 @@ static int find_user(struct directory *d, const char *login,
     if (rc == ERR_LIMIT || (rc == 0 && s->who->dn == NULL)) {
         rc = err_set(err, ERR_NOT_FOUND, "%s entry matches %s",
                      rc == 0 ? "no" : "more than one", (char *)filter.data);
-    } else if (rc == 0 && s->disabled) {
+    } else if (rc == 0 && s->who->disabled) {
         rc = err_set(err, ERR_NOT_FOUND, "%s is disabled or has expired",
                      s->who->entry);
     }
@@ -476,6 +475,36 @@ int directory_find(struct directory *d, const char *login, const char *password,
     }
     free(user.uid);
     return rc;
+}
+
+static void count_entry(void *count, const char *dn, const char *const *values)
+{
+    (void)dn;
+    (void)values;
+    ++*(unsigned *)count;
+}
+
+static int find_entry(struct directory *d, const char *dn, struct err *err)
+{
+    unsigned count = 0;
+    int rc =
+        ldap_link_search(d->link,
+                         &(struct ldap_link_search){.base = dn,
+                                                    .base_only = true,
+                                                    .filter = "(objectClass=*)",
+                                                    .max = 1,
+                                                    .found = count_entry,
+                                                    .arg = &count},
+                         err);
+
+    return rc == 0 && count == 0 ? ERR_NOT_FOUND : rc;
+}
+
+bool directory_has_deleted(struct directory *d, const char *dn)
+{
+    return find_entry(d, dn, NULL) == ERR_NOT_FOUND &&
+           find_entry(d, record_row_text(d->provider, PROVIDER_BASE), NULL) ==
+               0;
 }
 
 int directory_fit(const struct record_row *p,

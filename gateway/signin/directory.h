@@ -39,6 +39,7 @@ struct directory_person {
     char **groups; /* the person's own come first */
     size_t group_count;
     bool groups_cut; /* there are more than could be read */
+    bool disabled;   /* the entry was found, but is locked or has expired */
 };
 void directory_person_free(struct directory_person *who);
 
@@ -58,6 +59,10 @@ void directory_close(struct directory *d); /* accepts NULL */
  * and is wrong or empty. Call directory_person_free even after a failure. */
 int directory_find(struct directory *d, const char *login, const char *password,
                    struct directory_person *out, struct err *err);
+
+/* Returns true only if the provider's base can be read and there is no entry
+ * @dn. Unlike with directory_find, wrong settings cannot cause that answer. */
+bool directory_has_deleted(struct directory *d, const char *dn);
 
 /* Appends the person's condition keys, as a session's context has them. */
 void directory_context(const struct directory_person *who, struct buf *out);

@@ -92,6 +92,25 @@ static void confirm_keys(struct recheck *c, const struct record_row *p,
     buf_free(&context);
 }
 
+/* The keys of a deleted or disabled person are removed, because a later entry
+ * with this DN may be somebody else. If the person was not found for another
+ * reason, such as a mistyped setting, they only pause. */
+static void end_keys(struct recheck *c, struct directory *d,
+                     const struct record_row *p, struct record_row *row,
+                     const struct directory_person *who, const char *reason)
+{
+    const char *dn = record_row_text(row, PERSON_DN);
+
+    if ((who->disabled && strcmp(who->dn, dn) == 0) ||
+        directory_has_deleted(d, dn)) {
+        log_end("removing the access keys of a person", p, row, reason);
+        remove_row(c, row);
+    } else if (person_keys_revise(row, NULL, clock_real_ms())) {
+        log_end("pausing the access keys of a person", p, row, reason);
+        store_row(c, row);
+    }
+}
+
 /* @person is the row of a person's sessions, or of a person's keys. */
 static int check_person(struct recheck *c, struct directory *d,
                         const struct record_row *p, struct record_row *person,
@@ -112,9 +131,7 @@ static int check_person(struct recheck *c, struct directory *d,
     if (keys && rc == 0) {
         confirm_keys(c, p, person, &who, (const char *)grant.data);
     } else if (keys && rc == ERR_NOT_FOUND) {
-        /* For good, because a later entry with this DN may be somebody else. */
-        log_end("removing the access keys of a person", p, person, err->text);
-        remove_row(c, person);
+        end_keys(c, d, p, person, &who, err->text);
     } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
                person_revise(p, person, (const char *)grant.data)) {
         log_end("ending the sessions of a person", p, person,
