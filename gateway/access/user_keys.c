@@ -301,12 +301,18 @@ int user_keys_check_room(struct request *r, const char *user, struct err *err)
                : rc;
 }
 
+/* Whoever knows the secret of a person's key can act as that person. */
+static int check_person(struct request *r, const char *user, struct err *err)
+{
+    return user_keys_is_caller(r, user)
+               ? own_keys_check(r, err)
+               : err_set(err, ERR_DENIED,
+                         "people create and rotate their keys themselves");
+}
+
 static int prepare_person(struct request *r, const char *user, struct err *err)
 {
-    int rc = user_keys_is_caller(r, user)
-                 ? own_keys_check(r, err)
-                 : err_set(err, ERR_DENIED,
-                           "people create and rotate their keys themselves");
+    int rc = check_person(r, user, err);
 
     rc = rc == 0 ? user_keys_check_room(r, user, err) : rc;
     return rc == 0 ? person_keys_begin(r->store, &r->session->claims, err) : rc;
@@ -362,6 +368,9 @@ int user_keys_change(struct request *r, const struct user_key *key,
 
     if (rc == 0) {
         rc = check_secret(secret_key, err);
+    }
+    if (rc == 0 && secret_key[0] != '\0' && person_keys_is_row(row->user)) {
+        rc = check_person(r, row->user, err);
     }
     if (rc == 0 && key->unstored) {
         command_key_create(&r->command, row->user, row->access_key,
