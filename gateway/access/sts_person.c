@@ -37,12 +37,13 @@ static bool answer(struct request *r, int rc, const struct err *err)
  * none does. */
 static bool take_person(struct request *r, const struct record_row *p,
                         const char *subject, const char *login,
-                        const struct buf *grant, struct session_claims *c)
+                        const struct buf *grant, uint64_t issued_ms,
+                        struct session_claims *c)
 {
     struct err err = {{0}}, unnoted = {{0}};
     int rc = person_claims(p, subject, login, (char *)grant->data, c, &err);
     int noted = person_keys_confirm(r->store, p, subject, rc == 0 ? c : NULL,
-                                    r->time_ms, &unnoted);
+                                    issued_ms, r->time_ms, &unnoted);
 
     if (noted != 0) {
         return answer(r, noted, &unnoted);
@@ -84,15 +85,17 @@ bool sts_person_by_token(struct request *r, const struct record_row *p,
 {
     struct buf grant = {0}, context = {0};
     struct err err = {{0}};
+    uint64_t issued_ms = web_token_issued_ms(t);
     int rc = sts_person_grant(r->store, p, t, &grant, &err);
     bool good;
 
     if (rc == ERR_DENIED) { /* it is unknown which rules fit */
-        person_keys_confirm(r->store, p, t->subject, NULL, r->time_ms, NULL);
+        person_keys_confirm(r->store, p, t->subject, NULL, issued_ms,
+                            r->time_ms, NULL);
     }
     web_token_person_context(t, &context);
     good = answer(r, rc, &err) && sts_web_keep(r, &context, c) &&
-           take_person(r, p, t->subject, t->subject, &grant, c);
+           take_person(r, p, t->subject, t->subject, &grant, issued_ms, c);
     buf_free(&context);
     buf_free(&grant);
     return good;
@@ -235,7 +238,7 @@ static bool admit(struct request *r, const struct sts_form *f,
     good =
         answer(r, directory_fit(p, who, &grant, &err), &err) &&
         sts_web_keep(r, &context, c) &&
-        take_person(r, p, who->dn, who->name, &grant, c) &&
+        take_person(r, p, who->dn, who->name, &grant, 0, c) &&
         answer(r, person_record(r->store, p, who->dn, f->login, c, &err), &err);
     buf_free(&context);
     buf_free(&grant);

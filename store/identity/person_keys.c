@@ -15,6 +15,7 @@
 #define PERSON "person"
 #define CONTEXT "context"
 #define CONFIRMED "confirmed_ms"
+#define ISSUED "issued_ms"
 
 #define HOUR_MS ((uint64_t)60 * 60 * 1000)
 #define DAY_MS (24 * HOUR_MS)
@@ -94,9 +95,29 @@ bool person_keys_revise(struct record_row *row, const struct session_claims *c,
     return changed;
 }
 
+/* Like person_keys_revise, but it ignores a token that is older than the last.
+ */
+static bool revise_by_token(struct record_row *row,
+                            const struct session_claims *c, uint64_t issued_ms,
+                            uint64_t now_ms)
+{
+    uint64_t last_ms = record_row_u64(row, ISSUED);
+
+    /* A time far in the future comes from a wrong clock. */
+    if (issued_ms != 0 && issued_ms < last_ms && last_ms < now_ms + HOUR_MS) {
+        return false;
+    }
+    if (issued_ms == 0 || issued_ms == last_ms) {
+        return person_keys_revise(row, c, now_ms);
+    }
+    record_row_set_u64(row, ISSUED, issued_ms);
+    person_keys_revise(row, c, now_ms);
+    return true;
+}
+
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
-                        uint64_t now_ms, struct err *err)
+                        uint64_t issued_ms, uint64_t now_ms, struct err *err)
 {
     char person[RECORD_ROW_HASH + 1];
 
@@ -104,7 +125,7 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
     for (int i = 0; i < TRIES; i++) {
         struct record_row row;
         int rc = read_row(store, PERSON_KEY_ROWS, p, person, &row, err);
-        if (rc == 0 && person_keys_revise(&row, c, now_ms)) {
+        if (rc == 0 && revise_by_token(&row, c, issued_ms, now_ms)) {
             rc = store_row(store, &row, now_ms, err);
         }
         record_row_free(&row);

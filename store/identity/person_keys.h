@@ -16,6 +16,7 @@
  *     person         the hash of provider and subject
  *     context        a session's condition keys (session_token.h), in hex
  *     confirmed_ms   the time of the confirmation, up to an hour too early
+ *     issued_ms      when the newest token that confirmed it was issued
  *
  * Threads: any.
  */
@@ -56,10 +57,11 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
 /* Does the same to the stored key row of @subject at the provider @p, if there
- * is one. It waits for the catalogue. */
+ * is one. @issued_ms is the time of the token that says so, or 0; a token that
+ * is older than the last one changes nothing. It waits for the catalogue. */
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
-                        uint64_t now_ms, struct err *err);
+                        uint64_t issued_ms, uint64_t now_ms, struct err *err);
 /* Returns true if the row has not been confirmed for so long that it should be
  * removed. */
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms);

@@ -218,6 +218,13 @@ static bool time_of(const struct web_token *t, const char *name, double *out)
     return *out >= 0;
 }
 
+uint64_t web_token_issued_ms(const struct web_token *t)
+{
+    double ms;
+
+    return time_of(t, "iat", &ms) ? (uint64_t)ms : 0;
+}
+
 static int judge_times(const struct web_token *t, double now_ms,
                        struct err *err)
 {

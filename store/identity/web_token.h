@@ -60,6 +60,9 @@ const char *web_address(const char *url);
 /* Computes the name of a provider's row. The scheme of @url is optional. */
 void web_provider_row(const char *url, char out[META_USER_MAX + 1]);
 
+/* Returns when a verified token was issued, or 0 if it does not say. */
+uint64_t web_token_issued_ms(const struct web_token *t);
+
 /* Parses a token without verifying its signature. ERR_BAD_INPUT names the
  * invalid part. Call web_token_free even after a failure. */
 int web_token_read(const char *text, struct web_token *out, struct err *err);

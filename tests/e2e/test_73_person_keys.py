@@ -6,6 +6,7 @@ Method: a provider of the test and Debian's slapd; one server, and three on loop
 """
 import contextlib
 import json
+import time
 
 import pytest
 from botocore.credentials import Credentials
@@ -115,6 +116,23 @@ def test_a_key_follows_the_last_sign_in_and_the_rules(store, root, issuer, sign_
     assert may(key.raw) == UNKNOWN and states(root, "corp:ann") == ["active"] * 2
 
 
+def test_an_older_token_does_not_restore_the_rights_of_keys(store, issuer, sign_in):
+    older = issuer.token(sub="zoe", groups=["admins"], iat=int(time.time()) - 60)
+    key = key_in(store, post(sign_in("zoe", "admins")))
+    sign_in("zoe", "readers")
+    assert Session(store.raw(), by_token(store.raw(), older)).may() == "get put admin"
+    assert may(key.raw) == "get"
+
+
+def test_only_the_person_gives_a_key_a_new_secret(store, root, sign_in):
+    key = key_in(store, post(sign_in("lea", "admins")))
+    for caller in root, key:
+        assert Admin(store, caller.access, caller.secret).refusal(
+            "POST", "update-service-account", {"newSecretKey": "another-secret"},
+            accessKey=key.access) == (403, DENIED)
+    assert may(key.raw) == "get put"
+
+
 def test_policies_know_the_claims_of_a_keys_person(store, root, sign_in):
     root.client("iam").create_policy(PolicyName="home", PolicyDocument=document(
         allow("s3:PutObject", "arn:aws:s3:::photos/${jwt:sub}/*"),
@@ -193,6 +211,14 @@ def test_keys_end_when_the_directory_drops_a_person(store, root, slapd):
     slapd.add(person("deleted"))  # a namesake
     assert Session(store.raw(), by_password(store.raw(), "deleted")).may() == "get"
     assert may(keys["deleted"]) == UNKNOWN
+
+    # Wrong settings find nobody, but that only pauses the keys.
+    for wrong in ("--base", f"ou=typo,{BASE}"), ("--user-filter", "(mail=%s)"):
+        store.cli("provider", "set", "office", *wrong)
+        eventually(lambda: may(keys["stays"]) == UNKNOWN, 120)
+        assert states(root, "office:stays") == ["disabled"]
+        store.cli("provider", "set", "office", "--base", BASE, "--user-filter", "(uid=%s)")
+        eventually(lambda: may(keys["stays"]) == "get", 120)
 
     # A directory that is added again has none of the old keys.
     store.cli("provider", "rm", "office")

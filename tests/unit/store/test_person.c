@@ -141,7 +141,7 @@ static int use_key(struct world *w)
 static void confirm(struct world *w, struct session_claims *c, uint64_t ms)
 {
     assert_int_equal(
-        person_keys_confirm(&w->store, &w->provider, DN, c, ms, NULL), 0);
+        person_keys_confirm(&w->store, &w->provider, DN, c, 0, ms, NULL), 0);
 }
 
 /* Confirmations are dated back, so the test never waits. */
