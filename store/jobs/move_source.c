@@ -171,7 +171,7 @@ static int take_etag(const char *etag, struct move_version *out,
     bool good = len <= META_ETAG_MAX && !text_has_control(text, len) &&
                 strchr(text, '"') == NULL;
 
-    snprintf(out->etag, sizeof out->etag, "%s", text);
+    snprintf(out->etag, sizeof out->etag, "%.*s", META_ETAG_MAX, text);
     free(text);
     return good ? 0 : err_set(err, ERR_BAD_INPUT, "its ETag is not valid");
 }
