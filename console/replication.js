@@ -4,6 +4,7 @@ import { admin } from "./api.js";
 import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, small, sure,
   table } from "./dom.js";
 import { ago, count, size, some } from "./format.js";
+import { moves } from "./moves.js";
 
 /**
  * @typedef {Record<string, string>} Remote
@@ -78,7 +79,7 @@ export async function show(_, signal) {
     redraw(body, remotes.length === 0
       ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
         "every change in a bucket."))]
-      : [h("h2", {}, "Linked buckets"),
+      : [...await moves(signal), h("h2", {}, "Linked buckets"),
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
           ["Queued", "number"], ["Size", "number side"]], links.map(linkRow))
           : h("p", {}, "No bucket is linked yet."),

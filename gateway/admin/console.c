@@ -42,6 +42,7 @@
     CONSOLE_SCRIPT(X, keys)                                    \
     CONSOLE_SCRIPT(X, listing)                                 \
     CONSOLE_SCRIPT(X, main)                                    \
+    CONSOLE_SCRIPT(X, moves)                                   \
     CONSOLE_SCRIPT(X, notify)                                  \
     CONSOLE_SCRIPT(X, object)                                  \
     CONSOLE_SCRIPT(X, objects)                                 \

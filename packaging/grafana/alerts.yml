@@ -143,6 +143,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "a remote has lost {{ $value }} objects or parts (godwit class ls)"
+      - alert: GodwitMoveFailing
+        expr: max(godwit_move_failed) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "a move from another store has {{ $value }} failures (godwit move status)"
       - alert: GodwitLimitNear
         expr: max(godwit_limit_warnings) > 0
         for: 5m
