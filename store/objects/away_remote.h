@@ -29,7 +29,7 @@ void away_free(struct away *away);
 
 /* Gets a client with the remote's present address and key; give it back with
  * away_client_put, which accepts NULL. Errors are those of meta_remote_get and
- * remote_client, and ERR_CLOSED after away_leave. */
+ * remote_client. After away_leave, its requests fail with ERR_CLOSED. */
 int away_client_get(struct store *store, const char *remote,
                     struct s3_client **out, struct err *err);
 void away_client_put(struct store *store, struct s3_client *client);
