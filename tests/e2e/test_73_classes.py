@@ -5,15 +5,21 @@ version, never before, and none stay behind. What is retained stays on the drive
 Method: one store whose jobs run ten times a second. Its remote is a stand-in that
 stores wrong bytes, hangs, freezes and loses objects, or a second Godwit.
 """
+import base64
 import concurrent.futures
 import datetime
+import glob
 import json
 import os
+import shutil
+import sqlite3
 import time
 
 import botocore.exceptions
 import pytest
 
+from server import run_godwit
+from traces import files_with
 from util import MIB, blob, eventually, refused
 from vault import Vault
 from year import Year, why_not
@@ -234,6 +240,32 @@ def test_remote_bytes_go_after_their_version_and_its_keep_time(store, vault):
     store.verify()
 
 
+def test_a_backup_reads_what_was_deleted_and_an_erasure_leaves_no_key(
+        make_server, tmp, vault):
+    store = Store(make_server(*QUICK, "--partitions", "1"), tmp, vault.url)
+    server, backup = store.server, os.path.join(tmp, "backup")
+    store.add("--keep", "1d")
+    store.put_away("k", blob(SIZE))
+    server.cli("catalogue", "backup", "--output", backup)
+    store.s3.delete_object(Bucket="photos", Key="k")
+    assert server.stop() == 0
+    assert run_godwit("catalogue", "restore", "--data", server.data, "--from",
+                      backup, "--force").returncode == 0
+    for aside in glob.glob(f"{server.data}/meta.aside-*"):
+        shutil.rmtree(aside)
+    db = sqlite3.connect(f"{server.data}/meta/catalogue.db")
+    (manifest,), = db.execute("SELECT content FROM body")
+    db.close()
+    wrapped = [base64.b64encode(manifest[-64:])]
+    server.start()
+    store.s3 = server.client()
+    assert store.get("k") == blob(SIZE) and files_with(server.data, wrapped)
+
+    vault.down = True  # the remote's bytes stay, but nothing can decrypt them
+    server.cli("erase", "s3://photos/k", "--wait")
+    assert vault.objects and not files_with(server.data, wrapped)
+
+
 def test_a_loss_at_the_remote_is_noticed(store, vault):
     store.put_away("whole", blob(SIZE))
     whole = set(vault.objects)
@@ -395,6 +427,16 @@ def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
 
     wait(lambda: classes() == ["STANDARD", "VAULT"] * 4)
     assert all_read() and store.compare()["missing"] == 0
+
+    # A link reads through, and does not name a class that only this store has.
+    other.create_bucket(Bucket="photos", ObjectLockEnabledForBucket=True)
+    store.server.cli("link", "add", "photos", "far")
+    copies = wait(lambda: other.list_object_versions(Bucket="photos", Prefix="a")
+                  .get("Versions", [])[1:])
+    assert other.get_object(Bucket="photos", Key="a", VersionId=copies[0][
+        "VersionId"])["Body"].read() == blob(SIZE, 0)
+    store.server.cli("link", "rm", "photos")
+
     assert "storage class uses it" in store.refusal("remote", "rm", "far")
     assert "class empty" in store.refusal("class", "rm", "VAULT")
     store.server.cli("class", "empty", "VAULT")
