@@ -75,7 +75,8 @@ export async function show(_, signal) {
     const [{ links }, { remotes }] = await Promise.all(
       ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
     const others = remotes.filter(isSite).length;
-    const site = others > 0 && await admin("GET", "site", { alone: "true" }, { signal });
+    const site = others > 0 && await admin("GET", "site", { alone: "true" }, { signal })
+      .catch(() => null); // a policy may allow the links but not this
     redraw(body, remotes.length === 0
       ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
         "every change in a bucket."))]
