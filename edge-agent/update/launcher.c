@@ -17,6 +17,7 @@
 
 #define GRACE_MS 10000  /* from SIGTERM to SIGKILL when a trial is over */
 #define CANNOT_EXEC 126 /* the exit status, as in a shell */
+#define PAUSE_MS 500    /* before a kept update is started again */
 #define NEVER UINT64_MAX
 
 struct launcher {
@@ -24,10 +25,13 @@ struct launcher {
     struct update_state state;
     sigset_t signals, old_mask;
     int lock;
-    bool on_trial;  /* the running agent was started on trial */
-    bool no_trial;  /* one has just failed, which the disk may not show */
-    bool timed_out; /* the launcher ended the trial */
-    bool stopping;  /* it was told to stop */
+    uint64_t started_ms;
+    unsigned crashes; /* of the kept update, in a row and soon after a start */
+    bool on_kept;     /* the running agent is the kept update */
+    bool on_trial;    /* the running agent was started on trial */
+    bool no_trial;    /* one has just failed, which the disk may not show */
+    bool timed_out;   /* the launcher ended the trial */
+    bool stopping;    /* it was told to stop */
 };
 
 /* ---- which program ---- */
@@ -70,10 +74,14 @@ static const struct release *choose(struct launcher *l)
     update_state_load(l->o->data, &l->state);
     l->on_trial =
         l->state.phase == UPDATE_TRIAL && !l->no_trial && begin_trial(l);
+    l->on_kept = false;
+    l->started_ms = clock_mono_ms();
     if (l->on_trial) {
+        l->crashes = 0;
         return &l->state.next;
     }
-    if (!release_is_newer(current->version, GODWIT_VERSION)) {
+    if (!release_is_newer(current->version, GODWIT_VERSION) ||
+        l->crashes >= LAUNCHER_STARTS_MAX) {
         return NULL;
     }
     if (check(l, current, &err) != 0) {
@@ -81,6 +89,7 @@ static const struct release *choose(struct launcher *l)
                  "version", current->version, "err", err.text, NULL);
         return NULL;
     }
+    l->on_kept = true;
     return current;
 }
 
@@ -197,6 +206,22 @@ static void roll_back(struct launcher *l, int status)
     update_state_fail(l->o->data, &l->state, why.text);
 }
 
+/* Counts a failure of the kept update. If it keeps failing it could never fetch
+ * its own repair, so the installed agent takes over until the next start. */
+static void note_crash(struct launcher *l)
+{
+    bool soon = clock_mono_ms() - l->started_ms < l->o->trial_ms;
+
+    l->crashes = soon ? l->crashes + 1 : 1;
+    /* The state of a later offer must stay, because that may be the repair. */
+    if (l->crashes == LAUNCHER_STARTS_MAX && l->state.phase == UPDATE_NONE) {
+        l->state.next = l->state.current;
+        update_state_fail(l->o->data, &l->state,
+                          "rolled back: it kept failing after its trial");
+    }
+    clock_sleep_ms(PAUSE_MS);
+}
+
 /* Exits unless an agent is to be started again. */
 static void after_agent(struct launcher *l, int status)
 {
@@ -213,6 +238,9 @@ static void after_agent(struct launcher *l, int status)
     } else if (l->no_trial || l->timed_out ||
                (status == 0 && l->state.phase == UPDATE_TRIAL &&
                 l->state.starts == 0)) {
+        return;
+    } else if (status != 0 && (l->on_kept || l->on_trial)) {
+        note_crash(l);
         return;
     }
     exit(killed ? 128 + WTERMSIG(status) : WEXITSTATUS(status));

@@ -12,6 +12,10 @@
  * first, because the new program might bring the whole device down. During its
  * trial a program must write nothing that the previous one cannot read.
  *
+ * The launcher restarts a kept update that fails. After LAUNCHER_STARTS_MAX
+ * failures in a row, each within the time of a trial, it runs the installed
+ * agent, which can fetch a repair.
+ *
  * Threads: call it before any other thread exists.
  */
 #ifndef GODWIT_EDGE_LAUNCHER_H

@@ -408,6 +408,24 @@ def test_a_trial_ends_even_if_each_start_brings_the_device_down(
     assert "in 5 starts" in error_of(device)
 
 
+def test_a_kept_update_that_keeps_failing_gives_way(gateway, make_device, owner,
+                                                    tmp_path):
+    program = b"#!/bin/sh\nexit 3\n"
+    line, folder = owner.line(program, "2"), tmp_path / "data/update"
+    folder.mkdir(parents=True)
+    (folder / "state.json").write_text(json.dumps({"current": line, "offer": 1}))
+    device = make_device()
+    device.stop()
+    path = folder / f"godwit-edge-{hashlib.sha256(program).hexdigest()[:16]}"
+    path.write_bytes(program)
+    path.chmod(0o700)
+    Offering(gateway, line, program)
+    device.flags += ["--update-key", owner.public]
+    device.start(wait=False)
+    assert "kept failing" in error_of(device)
+    assert device.text().count("starting an update") == 5
+
+
 def test_an_agent_with_nothing_to_send_passes_its_trial(gateway, make_device, owner,
                                                         tmp_path, monkeypatch):
     """The test plays the launcher, so that no deadline can end the trial."""
