@@ -17,8 +17,9 @@ int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);
 
-/* Has the uploads deleted that failed or were cut off, and records which
- * classes have become empty. No upload may be under way on this server. */
+/* Has the uploads deleted that failed or were cut off, once they began longer
+ * ago than --orphan-age, and records which classes have become empty. No upload
+ * may be under way on this server. */
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 

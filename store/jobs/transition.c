@@ -98,6 +98,9 @@ static bool on_moved(void *arg, uint64_t bytes)
     struct transition *t = arg;
     uint64_t now_us = clock_mono_us(), wait_us;
 
+    if (!store_leads(t->store)) {
+        return false; /* the new leader will abandon this upload */
+    }
     if (bytes == 0) {
         return job_goes_on(t->job);
     }
@@ -184,7 +187,7 @@ static void move_in_worker(struct work *w)
     struct err err = {{0}};
     int rc = carry_out(k, &err);
 
-    if (job_goes_on(t->job)) {
+    if (job_goes_on(t->job) && store_leads(t->store)) {
         note_result(k, rc, &err);
     }
     free(k->key);

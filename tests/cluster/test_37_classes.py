@@ -18,7 +18,8 @@ pytestmark = pytest.mark.skipif(
 
 DATA = blob(300_000)
 FLAGS = ["--drives", "2", "--ec", "1+1", "--segment-bytes", "16MiB",
-         "--lifecycle-interval", "200ms", "--gc-interval", "200ms", "--gc-delay", "0s"]
+         "--lifecycle-interval", "200ms", "--gc-interval", "200ms", "--gc-delay", "0s",
+         "--orphan-age", "3s"]
 
 
 def wait(check):

@@ -25,7 +25,7 @@ from vault import Vault
 from year import Year, why_not
 
 QUICK = ("--lifecycle-interval", "100ms", "--gc-interval", "100ms", "--gc-delay",
-         "0s", "--part-min", "1KiB")
+         "0s", "--part-min", "1KiB", "--orphan-age", "1s")
 SIZE = 200_000
 PAST = datetime.datetime(2020, 1, 1)
 
@@ -198,9 +198,17 @@ def test_a_kill_between_upload_and_commit_leaves_nothing_behind(store, vault):
     cut_off = set(vault.objects)
     store.server.kill9()
     vault.reads.set()
+
+    # Their records outlast uploads that arrive late, as a former leader's may.
+    late = {key: vault.objects.pop(key) for key in cut_off}
+    store.server.flags[-1] = "1d"
     store.server.start()
-    store.s3 = store.server.client()
     wait(lambda: store.where("kept") == (set(), 1))
+    assert store.state()["to_delete"] >= 2
+    vault.objects.update(late)
+    store.server.flags[-1] = "1s"
+    store.server.restart()
+    store.s3 = store.server.client()
     wait(lambda: store.state()["to_delete"] == 0)
     assert len(vault.objects) == 1 and not cut_off & set(vault.objects)
     assert store.get("kept") == blob(SIZE)
@@ -216,7 +224,7 @@ def test_remote_bytes_go_after_their_version_and_its_keep_time(store, vault):
                  "Transitions": [{"Days": 0, "StorageClass": "VAULT"}]})
     wait(lambda: store.where("a/k") == (set(), 1))
     s3.copy_object(Bucket="photos", Key="after", CopySource="photos/a/k")
-    store.put_away("erased", blob(SIZE, 1))
+    store.put_away("erased", blob(SIZE, 1), ServerSideEncryption="AES256")
     s3.delete_object(Bucket="photos", Key="a/k")
     for key in "before", "after":
         assert store.where(key) == ({"4+2"}, 0)
@@ -228,6 +236,8 @@ def test_remote_bytes_go_after_their_version_and_its_keep_time(store, vault):
     store.server.cli("erase", "s3://photos/erased")
     wait(lambda: (store.state()["runs"], store.state()["to_delete"]) == (0, 1))
     assert len(vault.objects) == 1
+    (erasure,) = store.admin("erasures")["erasures"]
+    assert (erasure["versions"], erasure["keys_destroyed"]) == (1, 0)  # copies may have it
     s3.delete_bucket(Bucket="photos")
     vault.down = True
     store.server.cli("class", "empty", "VAULT", "--keep", "0")
