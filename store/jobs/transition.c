@@ -272,7 +272,7 @@ static int is_expired(const struct walking *w, const struct policy_seen *seen,
 {
     bool versioned = w->bucket.config[META_CONFIG_VERSIONING].len > 0;
     struct policy_seen locked = *seen;
-    struct version_end end;
+    struct version_end end = {.rule = NULL};
     int rc = policy_see_lock(&w->walk, seen, &locked.verdict, err);
 
     if (rc == 0) {
