@@ -97,9 +97,37 @@ static int key_numbers(struct walk *w, const char *key, uint64_t *newest,
     return rc;
 }
 
-/* Sets w->below to the number of the version q->after_version. The version may
- * have been removed, as it is by a caller that empties the bucket. */
-static int number_of_name(struct walk *w, struct err *err)
+/* Returns true, and sets w->below to its number, if the version
+ * q->after_version is still there. */
+static bool find_named(struct walk *w, int *rc, struct err *err)
+{
+    static const enum meta_statement all[] = {
+        STMT_VERSION_GET, STMT_HISTORY_GET, STMT_HISTORY_NAMED};
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof all / sizeof all[0] && *rc == 0 && !found;
+         i++) {
+        sqlite3_stmt *s = meta_db_stmt(w->db, all[i]);
+        bind_u64(s, 1, w->bucket);
+        bind_bytes(s, 2, w->q->after, strlen(w->q->after));
+        if (all[i] != STMT_VERSION_GET) {
+            bind_u64(s, 3, w->q->after_version);
+        }
+        if (meta_read_step(w->db, s, rc, err) == 1) {
+            w->below = column_u64(s, VERSION_COLUMN_SEQ);
+            found = w->q->after_version ==
+                    version_name_in_row(column_u64(s, VERSION_COLUMN_FLAGS),
+                                        w->below,
+                                        column_u64(s, VERSION_COLUMN_NAME));
+        }
+        meta_db_done(w->db, all[i]);
+    }
+    return found;
+}
+
+/* Sets w->below to the number that the version q->after_version had. A caller
+ * that empties the bucket removes it before it asks for the next page. */
+static int number_of_removed(struct walk *w, struct err *err)
 {
     sqlite3_stmt *s = meta_db_stmt(w->db, STMT_REPLICA_NAMED);
     uint64_t name = w->q->after_version;
@@ -134,8 +162,9 @@ static int start_behind_version(struct walk *w, struct err *err)
     bool has_null;
     int rc = key_numbers(w, after, &newest, &has_null, &null, err);
 
-    if (rc == 0 && w->q->after_version != META_VERSION_NULL) {
-        rc = number_of_name(w, err);
+    if (rc == 0 && w->q->after_version != META_VERSION_NULL &&
+        !find_named(w, &rc, err) && rc == 0) {
+        rc = number_of_removed(w, err);
     }
     if (rc != 0) {
         return rc;

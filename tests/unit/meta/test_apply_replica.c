@@ -429,6 +429,24 @@ static void a_listing_goes_on_behind_a_version_that_was_removed(void **state)
     base_close(&b);
 }
 
+static void a_listing_takes_no_origin_for_a_name(void **state)
+{
+    struct meta_list_query q = {
+        .bucket = "b", .prefix = "", .delimiter = "", .after = "k", .max = 9};
+    struct meta_list page;
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "a", 100);
+    q.after_version = b.version;
+    assert_int_equal(arrive(&b, "b", q.after_version, 200), 0);
+    assert_int_equal(meta_list_versions_on(&b.db, &q, &page, NULL), 0);
+    assert_int_equal(page.count, 0);
+    meta_list_free(&page);
+    base_close(&b);
+}
+
 /* ---- a ring of sites, by seeds ---- */
 
 #define SEEDS 24
@@ -700,6 +718,7 @@ int main(void)
         cmocka_unit_test(a_foreign_null_version_replaces_only_an_older_one),
         cmocka_unit_test(no_two_versions_of_a_key_get_one_id),
         cmocka_unit_test(a_listing_goes_on_behind_a_version_that_was_removed),
+        cmocka_unit_test(a_listing_takes_no_origin_for_a_name),
         cmocka_unit_test(sites_end_equal),
     };
 
