@@ -25,7 +25,7 @@ struct site_item {
     struct buf value; /* empty: it was deleted */
     /* These concern only this cluster. A command sets them if @local is set. */
     bool local;
-    uint64_t seen;   /* a digest of what this cluster had when it last looked */
+    uint64_t seen;   /* what this cluster had when it last looked: site_seen */
     char *trouble;   /* why it does not have the value; NULL: no reason */
     uint64_t number; /* grows with each new value; it is not encoded */
 };

@@ -281,7 +281,9 @@ static void take_item(struct joining *j, const struct site_item *item)
     if (own != NULL && site_digest(own) != site_digest(item)) {
         copy = site_copy(item, &j->first);
         copy->local = true;
-        copy->seen = item->value.len > 0 ? site_digest(own) : 0;
+        copy->seen = item->value.len > 0
+                         ? site_seen(site_digest(own), site_digest(own))
+                         : 0;
     }
 }
 

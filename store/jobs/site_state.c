@@ -205,6 +205,16 @@ uint64_t site_digest(const struct site_item *present)
                : 0;
 }
 
+uint64_t site_seen(uint64_t present, uint64_t applying)
+{
+    return present << 32 | (uint32_t)applying;
+}
+
+static bool was_seen(uint64_t seen, uint64_t digest)
+{
+    return seen >> 32 == (uint32_t)digest || (uint32_t)seen == (uint32_t)digest;
+}
+
 struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out)
 {
@@ -226,7 +236,7 @@ static void record_change(const char *name, const struct site_item *present,
 
     change->stamp = stamp;
     change->local = true;
-    change->seen = site_digest(present);
+    change->seen = site_seen(site_digest(present), site_digest(present));
 }
 
 void site_compare(const struct site_state *s, uint64_t now_ms,
@@ -236,20 +246,25 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
         const struct site_item *item = &s->stored.list[i];
         const struct site_item *present = site_find(&s->present, item->name);
         uint64_t digest = site_digest(present);
+        uint64_t seen = site_seen(digest, site_digest(item));
         if (site_kind_of(item->name) >= SITE_SITE) {
             continue;
         }
         if (digest == site_digest(item)) {
-            if (digest != item->seen) {
+            if (seen != item->seen) {
                 record_change(item->name, present, item->stamp, record);
             }
-        } else if (digest != item->seen) {
+        } else if (!was_seen(item->seen, digest)) {
             /* It follows the stored change, even if this clock is slow. */
             record_change(item->name, present,
                           now_ms > item->stamp ? now_ms : item->stamp + 1,
                           record);
         } else {
-            site_copy(item, wanted)->seen = digest;
+            site_copy(item, wanted)->seen = seen;
+            if (seen != item->seen) {
+                record_change(item->name, item, item->stamp, record);
+                record->list[record->count - 1].seen = seen;
+            }
         }
     }
     for (size_t i = 0; i < s->present.count; i++) {

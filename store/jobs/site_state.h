@@ -102,13 +102,17 @@ struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
 /* Returns the digest of what is @present; 0 if that is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
+/* Returns an item's field seen: half of the digest of what was present, and
+ * half of the digest of what was about to be applied. After a crash either may
+ * be present, and neither is a change that was made here. */
+uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a copy of the name, stamp and value of @item. */
 struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out);
 
 /* Compares the stored items with what is present. @record gets the items to be
- * stored: the changes made here, stamped @now_ms or later, and those that have
- * arrived at their value. @wanted gets the items that must be applied. */
+ * stored: the changes made here, stamped @now_ms or later, and those whose
+ * field seen changes. @wanted gets the items that must be applied. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 

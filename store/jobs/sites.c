@@ -176,7 +176,8 @@ static bool apply_one(struct sites *s, const struct site_state *state,
     int rc = site_apply(s->store, state, item, &err);
 
     copy->local = true;
-    copy->seen = rc == 0 ? site_digest(item) : item->seen;
+    copy->seen =
+        rc == 0 ? site_seen(site_digest(item), site_digest(item)) : item->seen;
     if (rc != 0) {
         copy->trouble =
             mem_printf("%.*s", META_OWED_TROUBLE_MAX,

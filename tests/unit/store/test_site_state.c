@@ -56,8 +56,8 @@ static void each_state_of_an_item_has_its_consequence(void **state)
         {NULL, "", "+a", 9000, "+a", NULL, 9000},      /* created here */
         {"+a", "+a", "+b", 9000, "+b", NULL, 9000},    /* changed here */
         {"+a", "+a", "", 100, "", NULL, STAMP + 1},    /* by a slow clock */
-        {"+b", "+a", "+a", 9000, NULL, "+b", 0},       /* changed there */
-        {"", "+a", "+a", 9000, NULL, "", 0},           /* deleted there */
+        {"+b", "+a", "+a", 9000, "+b", "+b", STAMP},   /* changed there */
+        {"", "+a", "+a", 9000, "", "", STAMP},         /* deleted there */
         {"+b", "+a", "+b", 9000, "+b", NULL, STAMP},   /* applied; a crash */
         {"+b", "+a", "+c", 100, "+c", NULL, STAMP + 1} /* changed at both */
     };
@@ -67,8 +67,8 @@ static void each_state_of_an_item_has_its_consequence(void **state)
         struct site_items record = {.count = 0}, wanted = {.count = 0};
         struct site_state s = {.own = NULL};
         if (cases[i].stored != NULL) {
-            add(&s.stored, cases[i].stored)->seen =
-                digest_of_text(cases[i].seen);
+            add(&s.stored, cases[i].stored)->seen = site_seen(
+                digest_of_text(cases[i].seen), digest_of_text(cases[i].seen));
         }
         if (cases[i].present[0] != '\0') {
             add(&s.present, cases[i].present);
@@ -79,12 +79,30 @@ static void each_state_of_an_item_has_its_consequence(void **state)
         if (record.count > 0) {
             assert_int_equal(record.list[0].stamp, cases[i].stamp);
             assert_int_equal(record.list[0].seen,
-                             digest_of_text(cases[i].present));
+                             site_seen(digest_of_text(cases[i].present),
+                                       digest_of_text(cases[i].recorded)));
         }
         site_items_free(&record);
         site_items_free(&wanted);
         site_state_free(&s);
     }
+}
+
+static void a_crash_while_applying_undoes_no_later_deletion(void **state)
+{
+    struct site_items record = {.count = 0}, wanted = {.count = 0};
+    struct site_state s = {.own = NULL};
+
+    (void)state;
+    add(&s.stored, "")->seen =
+        site_seen(digest_of_text("+a"), digest_of_text("+b"));
+    add(&s.present, "+b");
+    site_compare(&s, 9000, &record, &wanted);
+    assert_value(&record, "");
+    assert_value(&wanted, "");
+    site_items_free(&record);
+    site_items_free(&wanted);
+    site_state_free(&s);
 }
 
 static void items_in_any_order_end_equal(void **state)
@@ -141,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_state_of_an_item_has_its_consequence),
+        cmocka_unit_test(a_crash_while_applying_undoes_no_later_deletion),
         cmocka_unit_test(items_in_any_order_end_equal),
         cmocka_unit_test(an_item_that_is_cut_short_is_refused),
     };
