@@ -19,8 +19,9 @@
  * grant this. Returns false if an error reply was sent. */
 static bool is_for_root(struct request *r)
 {
-    if (!r->user->root) {
-        reply_error(r, S3_AccessDenied, "only root may change a site group");
+    if (!r->user->root || r->session != NULL || r->user->key_expires_ms != 0) {
+        reply_error(r, S3_AccessDenied,
+                    "a site group needs a permanent access key of root");
         return false;
     }
     return s3_require_full_key(r) && admin_is_ready(r);

@@ -290,15 +290,16 @@ static bool is_empty(struct request *r)
 
 bool s3_link_may_delete(struct request *r)
 {
-    uint64_t owed = 0, end_ms = clock_mono_ms() + DRAIN_MS;
+    uint64_t owed = 0, failed, end_ms = clock_mono_ms() + DRAIN_MS;
     struct err err = {{0}};
     int rc;
 
     if (!is_of_group(r) || !is_empty(r)) {
         return true;
     }
-    while ((rc = site_bucket_owes(r->store, r->bucket, &owed, &err)) == 0 &&
-           owed > 0 && clock_mono_ms() < end_ms) {
+    while ((rc = site_bucket_owes(r->store, r->bucket, &owed, &failed, &err)) ==
+               0 &&
+           owed > 0 && failed == 0 && clock_mono_ms() < end_ms) {
         clock_sleep_ms(DRAIN_LOOK_MS);
     }
     if (rc != 0) {

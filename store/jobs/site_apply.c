@@ -227,11 +227,11 @@ static int abort_uploads(struct change *c)
 /* The next site must first have heard of the removals that emptied it. */
 static int delete_bucket(struct change *c)
 {
-    uint64_t owed = 0;
+    uint64_t owed = 0, failed;
     int rc = abort_uploads(c);
 
     if (rc == 0) {
-        rc = site_bucket_owes(c->store, c->name.at[0], &owed, c->err);
+        rc = site_bucket_owes(c->store, c->name.at[0], &owed, &failed, c->err);
     }
     if (rc == 0 && owed > 0) {
         rc = err_set(c->err, ERR_BUSY, "it has changes to send first");

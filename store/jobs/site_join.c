@@ -5,8 +5,8 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "client/s3_client.h"
-#include "crypto/sigv4.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/identity/access.h"
@@ -153,22 +153,15 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
     return rc;
 }
 
-/* Later changes are stamped after these, so none may be in the future. */
-static int decode(struct store *store, const void *p, size_t len,
-                  struct site_items *out, struct err *err)
+/* A stamp in the future does no harm: later changes are stamped after it. */
+static int decode(const void *p, size_t len, struct site_items *out,
+                  struct err *err)
 {
-    uint64_t latest_ms = store_date_ms(store) + SIGV4_SKEW_MAX_MS;
-
     if (!site_items_decode(p, len, out)) {
         return err_set(err, ERR_BAD_INPUT, "body: is not a list of items");
     }
     for (size_t i = 0; i < out->count; i++) {
         out->list[i].local = false;
-        if (out->list[i].stamp > latest_ms) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "stamp: is more than 15 minutes ahead of the "
-                           "receiving site's clock");
-        }
     }
     return 0;
 }
@@ -193,7 +186,7 @@ static int store_at_once(struct store *store, const struct site_items *items,
 int site_take(struct store *store, const void *p, size_t len, struct err *err)
 {
     struct site_items items = {.count = 0};
-    int rc = decode(store, p, len, &items, err);
+    int rc = decode(p, len, &items, err);
 
     if (rc == 0) {
         rc = store_at_once(store, &items, err);
@@ -231,11 +224,24 @@ static int fetch(struct joining *j, struct err *err)
         rc = s3_client_ask(j->client, "GET", SITE_ITEMS_PATH, NULL, &body, err);
     }
     if (rc == 0) {
-        rc = decode(j->store, body.data, body.len, &j->there, err);
+        rc = decode(body.data, body.len, &j->there, err);
         site_sort(&j->there);
     }
     buf_wipe(&body);
     return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
+}
+
+static const char *setting_name(uint64_t kind)
+{
+    switch (kind) {
+#define X(name, value) \
+    case value:        \
+        return #name;
+        META_CONFIG_TABLE(X)
+#undef X
+        default:
+            return "of a later version";
+    }
 }
 
 /* Refuses a bucket or an access key that belongs to somebody else here. */
@@ -271,8 +277,64 @@ static int judge_item(const struct joining *j, const struct site_item *item,
     return rc;
 }
 
-/* Where both have an item, the group's value wins. What the group has deleted
- * and this cluster has counts as new. The group sends all other items later. */
+/* A user or a key that the group has removed must not return unnoticed. */
+static int judge_deleted(const struct joining *j, const struct site_item *item,
+                         struct err *err)
+{
+    struct site_fields name;
+    int rc = 0;
+
+    if (site_kind_of(item->name) <= SITE_KEY &&
+        site_find(&j->here.present, item->name) != NULL) {
+        site_split_name(item->name, &name);
+        rc =
+            err_set(err, ERR_PRECONDITION,
+                    "the group has removed the %.*s %s%s%s; remove it here too",
+                    (int)strcspn(item->name, "\n"), item->name, name.at[1],
+                    name.at[1][0] != '\0' ? " of " : "", name.at[0]);
+        site_fields_free(&name);
+    }
+    return rc;
+}
+
+/* A bucket that both clusters have must have the same settings in both, apart
+ * from its tags. One's lifecycle rules or policy would otherwise delete or
+ * publish the other's objects. */
+static int judge_settings(const struct joining *j, const struct site_items *of,
+                          struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < of->count && rc == 0; i++) {
+        const char *setting = of->list[i].name;
+        struct site_fields name;
+        uint64_t kind = 0;
+        char *bucket;
+        if (site_kind_of(setting) != SITE_SETTING ||
+            site_digest(site_find(&j->here.present, setting)) ==
+                site_digest(site_find(&j->there, setting))) {
+            continue;
+        }
+        site_split_name(setting, &name);
+        text_u64(name.at[2], &kind);
+        bucket = mem_printf("bucket\n%s\n%s", name.at[0], name.at[1]);
+        if (kind != META_CONFIG_TAGGING &&
+            site_find(&j->here.present, bucket) != NULL &&
+            site_digest(site_find(&j->there, bucket)) != 0) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "bucket %s: its setting %s differs between the two "
+                         "clusters; make it equal first",
+                         name.at[0], setting_name(kind));
+        }
+        free(bucket);
+        site_fields_free(&name);
+    }
+    return rc;
+}
+
+/* Where both have an item, the group's value wins. A bucket that the group has
+ * deleted and this cluster has counts as new. The group sends all other items
+ * later. */
 static void take_item(struct joining *j, const struct site_item *item)
 {
     const struct site_item *own = site_find(&j->here.present, item->name);
@@ -309,10 +371,13 @@ static int plan(struct joining *j, struct err *err)
             site_copy(item, &j->first);
             site_fields_free(&site.fields);
         } else {
-            rc = item->value.len > 0 ? judge_item(j, item, err) : 0;
+            rc = item->value.len > 0 ? judge_item(j, item, err)
+                                     : judge_deleted(j, item, err);
             take_item(j, item);
         }
     }
+    rc = rc == 0 ? judge_settings(j, &j->here.present, err) : rc;
+    rc = rc == 0 ? judge_settings(j, &j->there, err) : rc;
     if (members == 0) {
         site_make(j->cluster, j->asked->url, j->asked->region, now_ms,
                   &j->first);

@@ -157,17 +157,20 @@ int site_link(struct store *store, const char *bucket, const struct site *next,
 /* ---- what is owed ---- */
 
 int site_bucket_owes(struct store *store, const char *bucket, uint64_t *owed,
-                     struct err *err)
+                     uint64_t *failed, struct err *err)
 {
     int rc = 0;
 
-    *owed = 0;
+    *owed = *failed = 0;
     for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
         struct meta_link *list = NULL;
         size_t count = 0;
         rc = meta_links(meta_partition(store->meta, i), &list, &count, err);
         for (size_t j = 0; j < count; j++) {
-            *owed += strcmp(list[j].bucket, bucket) == 0 ? list[j].owed : 0;
+            if (strcmp(list[j].bucket, bucket) == 0) {
+                *owed += list[j].owed;
+                *failed += list[j].failed;
+            }
         }
         meta_links_free(list, count);
     }

@@ -154,6 +154,7 @@ static bool is_shared_user(const char *user)
            text_starts(slash + 1, IAM_POLICY);
 }
 
+/* Root's keys stay local: a site that is removed must keep none of them. */
 static bool is_shared(const struct site_item *item)
 {
     const char *name = item->name;
@@ -163,6 +164,8 @@ static bool is_shared(const struct site_item *item)
             return site_shares_setting(setting_of(name));
         case SITE_KEY:
             return !text_starts(name, "key\n" SITE_KEY_PREFIX) &&
+                   !text_starts((const char *)item->value.data + 1,
+                                META_ROOT_USER "\n") &&
                    is_shared_user((const char *)item->value.data + 1);
         case SITE_USER:
         case SITE_MEMBER:

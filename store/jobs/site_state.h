@@ -161,8 +161,9 @@ struct site_backlog {
 /* Adds up what the buckets have yet to send to the next site. */
 int site_backlog(struct store *store, const struct site_state *s,
                  struct site_backlog *out, struct err *err);
-/* Sets *@owed to the number of changes that @bucket has yet to send. */
+/* Sets *@owed to the number of changes that @bucket has yet to send, and
+ * *@failed to how many of them have failed. */
 int site_bucket_owes(struct store *store, const char *bucket, uint64_t *owed,
-                     struct err *err);
+                     uint64_t *failed, struct err *err);
 
 #endif

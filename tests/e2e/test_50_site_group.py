@@ -54,6 +54,13 @@ def test_a_join_that_cannot_be_whole_changes_nothing(sites):
     assert b"bucket hers has different owners" in b.join(a, check=False).stderr
     assert (a.content(), b.content()) == before
     b.s3.delete_bucket(Bucket="hers")
+    for site in (a, b):
+        site.s3.create_bucket(Bucket="shared")
+    b.s3.put_bucket_lifecycle_configuration(Bucket="shared", LifecycleConfiguration={
+        "Rules": [{"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}]})
+    for one, other in ((a, b), (b, a)):
+        assert b"shared: its setting LIFECYCLE differs" in one.join(other, check=False).stderr
+    b.s3.delete_bucket_lifecycle(Bucket="shared")
     b.line.down = True
     assert b"cannot reach the new site" in b.join(a, check=False).stderr
     b.line.down = False
@@ -67,7 +74,6 @@ def test_clusters_that_join_share_what_each_had(sites):
     a, b, c = sites
     a.server.client(*KEYS["alice"]).put_object(Bucket="hers", Key="k", Body=b"private")
     for name, site in (("a", a), ("b", b)):
-        site.s3.create_bucket(Bucket="shared")
         site.s3.put_object(Bucket="shared", Key=name, Body=name.encode())
         tag(site, name)
     users = iam(a)
@@ -77,12 +83,18 @@ def test_clusters_that_join_share_what_each_had(sites):
     users.attach_group_policy(GroupName="readers", PolicyArn=users.create_policy(
         PolicyName="read", PolicyDocument=READ)["Policy"]["Arn"])
     key = users.create_access_key(UserName="reader")["AccessKey"]
+    passing = ("PASSING", "passing-secret")
+    a.cli("key", "add", "root", "--access-key", passing[0], "--secret-key", passing[1],
+          "--expires", "1d")
     b.join(a)
     b.server.restart(kill=True)  # the join goes on by itself
     settle(a, b)
     c.join(b)
     assert len(settle(*sites)["s3://shared"]) == 2
     assert tags(sites) == {"a"}
+    assert code(b.server.client(*passing).list_buckets) == "InvalidAccessKeyId"
+    assert b"permanent access key" in a.cli("site", "leave", "--force", check=False, env={
+        "AWS_ACCESS_KEY_ID": passing[0], "AWS_SECRET_ACCESS_KEY": passing[1]}).stderr
     reader = c.server.client(key["AccessKeyId"], key["SecretAccessKey"])
     assert reader.get_object(Bucket="shared", Key="b")["Body"].read() == b"b"
     assert code(reader.get_object, Bucket="hers", Key="k") == "AccessDenied"
@@ -134,3 +146,4 @@ def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
     assert c.content() == before and c.admin("GET", "links")["links"] == []
     assert b"no site group" in c.cli("site", "ls").stdout
     assert b"GODWITSITE" not in c.cli("key", "ls").stdout
+    eventually(lambda: b"the group has removed the key BOBKEY" in c.join(a, check=False).stderr)
