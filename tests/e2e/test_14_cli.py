@@ -386,7 +386,7 @@ def test_bash_completes_commands_options_and_buckets(server):
 
 
 @pytest.mark.parametrize("typed, offered", [
-    ("user ", "add list policy remove show"),
+    ("user ", "add list ls policy remove show"),
     ("node dr", "drain"),
     ("event ", "ls target"),
     ("event target ", "add rm"),
