@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 struct buf {
-    uint8_t *data; /* NULL when nothing was appended */
+    uint8_t *data; /* NULL until something is appended */
     size_t len;
     size_t cap;
 };

@@ -35,13 +35,16 @@ struct config_list {
 };
 
 struct config_row {
-    const char *key; /* "listen"; flag --listen; NULL ends the table */
+    /* The name, such as "listen" for the flag --listen; NULL ends the table. */
+    const char *key;
     enum config_type type;
     size_t offset;     /* offsetof in the struct */
-    const char *deflt; /* as text; NULL: zero or empty */
-    uint64_t min, max; /* for numbers; max 0: no bound */
-    const char *arg;   /* what help calls the value: "ADDR:PORT" */
-    const char *help;  /* one sentence */
+    const char *deflt; /* the default as text; NULL means zero or empty */
+    /* The range of a number; a @max of 0 means no upper bound. */
+    uint64_t min, max;
+    /* The value's placeholder in the help, such as "ADDR:PORT". */
+    const char *arg;
+    const char *help; /* one sentence */
 };
 
 /* Set defaults in @config. */

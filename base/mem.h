@@ -1,9 +1,9 @@
 /* mem.h: allocation, pages, wiping.
  *
  * mem_alloc and its relatives are for small control structures and never return
- * NULL: if memory runs out, the process stops (docs/DECISIONS.md, "Memory").
- * Object data comes from base/pool.h instead, which has a budget and can
- * refuse.
+ * NULL: if memory runs out, the process stops. Handling NULL would add hundreds
+ * of paths that no test can reach on a system that overcommits memory. Object
+ * data comes from base/pool.h instead, which has a budget and can refuse.
  *
  * Threads: any.
  */

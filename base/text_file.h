@@ -24,8 +24,8 @@ struct err;
  * converted. */
 #define TEXT_FILE_ANY_BYTES NULL
 
-/* Converts @text, a whole file, to UTF-8 without a mark, and wipes the old
- * bytes. Returns ERR_BAD_INPUT with the line number, and leaves @text
+/* Converts @text, a whole file, to UTF-8 without a byte order mark, and wipes
+ * the old bytes. Returns ERR_BAD_INPUT with the line number, and leaves @text
  * unchanged, if it is neither UTF-8 nor UTF-16 or contains a NUL. */
 int text_file_decode(struct buf *text, const char *comments, struct err *err);
 

@@ -51,10 +51,9 @@ static const struct config_row table[] = {
             "Connections, with one request in flight on each."),
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
-    CLI_ROW(
-        struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-        "Number of objects to read, replace or delete; with 0, it depends on "
-        "--size. Without this option, small PUTs always write new keys."),
+    CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
+            "Number of objects to read, replace or delete. By default it "
+            "depends on --size, and each small PUT writes a new key."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
             "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,

@@ -31,8 +31,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
             "add: the remote's bucket, which must exist."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
-            "add, empty: how long unused data stays at the remote, so that a "
-            "backup of the catalogue can still read it. Default: 7d."),
+            "add, empty: how long deleted data stays at the remote, so that a "
+            "restored catalogue backup can still read it. Default: 7d."),
     CLI_ROW(struct options, "read-max", STRING, read_max, NULL, 0, 0, "BYTES",
             "add: once a server has read this much from the remote in a day "
             "(UTC), it refuses new reads. Default: 0, no limit."),
@@ -118,14 +118,14 @@ static int act(void *options, int rest, char **argv, struct err *err)
 {
     static const struct {
         const char *word, *method, *path, *said;
-    } changes[] = {
-        {"add", "POST", "/-/classes", NULL},
-        {"rm", "DELETE", "/-/classes", NULL},
-        {"empty", "POST", "/-/classes/empty",
-         "Its objects are being moved out; godwit class ls shows the state."},
-        {"check", "POST", "/-/classes/check",
-         "The remote is being compared; godwit class ls shows what is "
-         "missing."}};
+    } changes[] = {{"add", "POST", "/-/classes", NULL},
+                   {"rm", "DELETE", "/-/classes", NULL},
+                   {"empty", "POST", "/-/classes/empty",
+                    "The class's objects are being moved out; godwit class ls "
+                    "shows the state."},
+                   {"check", "POST", "/-/classes/check",
+                    "The remote is being compared with the catalogue; godwit "
+                    "class ls shows what is missing."}};
     const struct options *o = options;
 
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {

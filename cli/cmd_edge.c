@@ -27,8 +27,8 @@ static const struct config_row table[] = {
     ROW("bucket", STRING, bucket, NULL, 0, 0, "NAME",
         "enroll, group: the bucket that devices deliver to."),
     ROW("prefix", STRING, prefix, NULL, 0, 0, "TEXT",
-        "enroll, group: the prefix of all keys. Default: the name and '/'. A "
-        "group adds each device's name and '/' to it."),
+        "enroll, group: the prefix of all keys. Default: NAME/. In a group, "
+        "each device writes below PREFIX/DEVICE/."),
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
         "enroll, group: encrypt for this public key, so that no server can "
         "read the objects. godwit identity create makes one. Required except "
@@ -51,22 +51,23 @@ static const struct config_row table[] = {
         "group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
         "enroll --group, without a device: make one code for up to N devices. "
-        "It replaces the group's previous code; 0 only cancels that."),
+        "It replaces the group's previous code; 0 cancels that code without "
+        "making a new one."),
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
         "policy: set the policy in this file; - is the standard input."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
         "sign: the signing key, as keygen made it."),
     ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
-        "sign: the release's version. Devices install only a higher one than "
-        "they run."),
+        "sign: the release's version. Devices install a release only if it is "
+        "newer than their version."),
     ROW("output", STRING, output, NULL, 0, 0, "FILE",
         "sign: the release file to create."),
     ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
         "update: the object that holds the release file."),
     ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
-        "update: offer the release to this share of the group. 0 withdraws it, "
-        "or without --release all offers."),
+        "update: offer the release to this share of the group. 0 withdraws the "
+        "offer, or all offers if --release is not given."),
     CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON as it is."),
     CLI_ROW_DATA(struct edge_options),
@@ -174,13 +175,13 @@ static int enroll(const struct edge_options *o, const char *name,
     }
     if (o->limit != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--limit is for the code of a group: leave out the "
-                       "device's name");
+                       "--limit applies only to a group's enrolment code: omit "
+                       "the device's name");
     }
     if (o->names != NULL && o->json) {
         return err_set(err, ERR_BAD_INPUT,
                        "--names cannot be used with --json, because the "
-                       "server's answer has only a part of the code");
+                       "server's answer has only a part of the enrolment code");
     }
     rc = read_prefix(o, name, &prefix, err);
     if (rc != 0) {
@@ -367,9 +368,10 @@ static void print_device(const char *d, uint64_t now_ms)
         printf("data budget   %s\n", budget);
     }
     if (json_u64(d, "settings.policy.version") != 0) {
-        printf("policy        version %llu, obeys %llu\n",
-               (unsigned long long)json_u64(d, "settings.policy.version"),
-               (unsigned long long)json_u64(d, "report.policy_version"));
+        printf(
+            "policy        version %llu; the device has applied version %llu\n",
+            (unsigned long long)json_u64(d, "settings.policy.version"),
+            (unsigned long long)json_u64(d, "report.policy_version"));
     }
     free(name);
     free(state);
@@ -548,7 +550,7 @@ static void print_policy(const char *d, uint64_t now_ms)
     } else {
         uint64_t version = json_u64(d, "settings.policy.version");
         uint64_t obeyed = json_u64(d, "report.policy_version");
-        printf("%s: version %llu, the device obeys ", name,
+        printf("%s: version %llu, the device has applied ", name,
                (unsigned long long)version);
         if (obeyed == 0) {
             printf("none\n");
@@ -556,13 +558,14 @@ static void print_policy(const char *d, uint64_t now_ms)
             printf("%llu\n", (unsigned long long)obeyed);
         }
         if (json_true(d, "settings.policy.inherited")) {
-            printf("%s: this is the policy of its group\n", name);
+            printf("%s: this policy is inherited from the device's group\n",
+                   name);
         }
         if (refused[0] != '\0') {
             printf("%s: %s\n", name, refused);
         }
         if (redact != NULL) {
-            printf("%s: its bucket's policy leaves out %.*s\n", name,
+            printf("%s: its bucket's policy also redacts %.*s\n", name,
                    (int)redact_len, redact);
         }
         printf("%.*s\n", (int)len, policy);
@@ -665,11 +668,11 @@ static int act_alone(const struct edge_options *o, const char *verb,
         return edge_update_offer(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
-        return has_terms(o)
-                   ? err_set(err, ERR_BAD_INPUT,
-                             "the code of a group uses the group's bucket, "
-                             "prefix and keys: set them with godwit edge group")
-                   : edge_group_code(o, err);
+        return has_terms(o) ? err_set(err, ERR_BAD_INPUT,
+                                      "a group's enrolment code uses the "
+                                      "group's bucket, prefix and recipients: "
+                                      "set these with godwit edge group")
+                            : edge_group_code(o, err);
     }
     if (o->group != NULL && strcmp(verb, "remove") == 0) {
         return remove_group(o, err);
@@ -737,12 +740,13 @@ const struct cli_command cli_edge = {
     "group NAME --bucket ... creates a group, or replaces the defaults for its "
     "new devices. enroll --group NAME --limit N makes one code for N devices. "
     "groups lists the groups. move DEVICE --group NAME changes a device's "
-    "group and keeps its prefix; without --group it leaves its group.\n\n"
+    "group and keeps its prefix; without --group, it takes the device out of "
+    "its group.\n\n"
     "policy DEVICE --set FILE (or --group NAME, or --all) controls buffering, "
-    "delivery and redaction (docs/EDGE.md). A device gets the policy with its "
-    "next report, signed by the cluster's CA. show says which version the "
-    "device follows, or why it refused one. After clear, a device follows its "
-    "group's policy, or its own options.\n\n"
+    "delivery and redaction (docs/EDGE.md). The policy is signed by the "
+    "cluster's CA, and reaches a device with its next report. show says which "
+    "version the device follows, or why it refused one. After clear, a device "
+    "follows its group's policy, or its own options.\n\n"
     "keygen FILE creates a key that signs updates of the agent, and prints the "
     "public key for the devices' --update-key. sign PROGRAM makes a release "
     "file. Neither needs a server. update --group NAME offers an uploaded "

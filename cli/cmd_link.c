@@ -27,7 +27,7 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "prefix", STRING, prefix, "", 0, 0, "PREFIX",
-            "add: replicate only the keys that begin with this."),
+            "add: replicate only the keys with this prefix."),
     CLI_ROW(struct options, "removals", BOOL, removals, NULL, 0, 0, NULL,
             "add: also replicate the permanent deletion of versions."),
     CLI_ROW(struct options, "both", BOOL, both, NULL, 0, 0, NULL,
@@ -167,15 +167,15 @@ const struct cli_command cli_link = {
     "link",
     "ls | add BUCKET REMOTE[/BUCKET] | rm BUCKET",
     "replicate buckets to other stores",
-    "add replicates a bucket's present objects and all later changes to a "
+    "add replicates a bucket's existing objects and all later changes to a "
     "bucket of another store (see godwit remote). Both must be versioned. It "
     "replaces the bucket's replication rules.\n\n"
-    "rm ends the replication and discards its backlog. It deletes no "
-    "object. A link that was made with --both ends in both directions.\n\n"
-    "ls shows for each linked bucket how many changes it owes, the age of the "
-    "oldest, how many have failed, and one reason for a failure. EXISTING is "
-    "walking while objects from before the link are being scanned, and done "
-    "afterwards.",
+    "rm ends the replication and discards its backlog. It deletes no object. A "
+    "link that was made with --both ends in both directions.\n\n"
+    "ls shows for each linked bucket how many changes are waiting, the age of "
+    "the oldest, how many have failed, and one reason for a failure. The "
+    "column EXISTING says \"walking\" while the objects that predate the link "
+    "are being scanned, and \"done\" afterwards.",
     table,
     run,
 };

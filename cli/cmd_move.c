@@ -32,8 +32,8 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "switch: even if versions have failed. end: without a last look at "
-            "the old store."),
+            "switch: proceed even if some versions failed. end: skip the final "
+            "check of the old store."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",

@@ -68,8 +68,8 @@ static const struct config_row table[] = {
          "The base DN for groups, if it differs from --base."),
     FLAG("nested", nested, "Also count nested groups."),
     FLAG("keys", keys,
-         "Let its people create access keys for themselves. --no-keys suspends "
-         "those that exist."),
+         "Let people who sign in through this provider create access keys for "
+         "themselves. --no-keys suspends the existing keys."),
     CLI_ROW(
         struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
         "TIME",

@@ -26,15 +26,16 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "url", STRING, url, NULL, 0, 0, "URL",
             "add: the store, https://HOST[:PORT]."),
     CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
-            "NAME", "add: the region that requests to it are signed for."),
+            "NAME",
+            "add: the region used to sign requests to the other store."),
     CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
             "add: the access key for the other store."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "add: its secret key. By default the command prompts for it."),
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
-            "add: the users whose buckets may be linked to it, separated by "
-            "commas, or *. Default: root."),
+            "add: the users whose buckets may be replicated to this remote, "
+            "separated by commas, or *. Default: root."),
     CLI_ROW(
         struct options, "accept", STRING, accept, "", 0, 0, "LIST",
         "add: what you accept to lose in a store other than Godwit or MinIO. "
@@ -102,7 +103,9 @@ static int add(const struct options *o, const char *name, struct err *err)
             printf("%s is %s: replicas keep their ids, times and ETags.\n",
                    name, store);
         }
-        printf("Replication rules name it as arn:aws:s3:%s::BUCKET\n", name);
+        printf(
+            "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",
+            name);
         free(store);
     }
     buf_wipe(&secret);

@@ -37,8 +37,8 @@ static const struct config_row user_table[] = {
     KEY_ROWS,
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
             "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
-            ". Without one a user can create buckets and has full access to "
-            "these."),
+            ". Without a policy, a user can create buckets and has full access "
+            "to them."),
     CLI_ROW(struct options, "account", STRING, account, NULL, 0, 0, "NAME",
             "add: create the user within this account, such as root. It may do "
             "only what its policies allow."),
@@ -58,8 +58,8 @@ static const struct config_row account_table[] = {
     KEY_ROWS,
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
             "add: an IAM policy in JSON, or " READY_POLICY_NAMES
-            ". Without one the account can create buckets and has full access "
-            "to these."),
+            ". Without a policy, the account can create buckets and has full "
+            "access to them."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -69,18 +69,18 @@ static const struct config_row account_table[] = {
 
 static const struct config_row key_table[] = {
     KEY_ROWS,
-    CLI_ROW(
-        struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
-        "add: an IAM policy in JSON, or " READY_POLICY_NAMES
-        ". The key may do only what both it and the user's policies allow."),
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". The key may do only what both this policy and the user's "
+            "policies allow."),
     CLI_ROW(struct options, "expires", STRING, expires, NULL, 0, 0, "TIME",
-            "add, rotate: when the new key ends, such as 90d or "
+            "add, rotate: when the new key expires, such as 90d or "
             "2030-06-01T00:00:00Z."),
     CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
             "rotate: how long the old key stays valid. Default: 7d."),
     CLI_ROW(struct options, "own", BOOL, own, NULL, 0, 0, NULL,
-            "In place of USER: the person whose temporary credentials from a "
-            "sign-in are in use."),
+            "Instead of USER, act on the signed-in person whose temporary "
+            "credentials are in use."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -467,12 +467,12 @@ const struct cli_command cli_user = {
     "ls|list|add|show|policy|remove [NAME] [options]",
     "create and remove users",
     "add creates a user, and prints its access key and secret once. Without "
-    "--account the user is an account of its own. A user within an account is "
-    "called ACCOUNT/NAME, and in root's account /NAME or just NAME. ls "
-    "is list with a column for the account. show prints a user's policy "
-    "and its canonical id, which policies and ACLs use. policy replaces the "
-    "policy with --policy FILE, or removes it with --clear. remove deletes a "
-    "user and its keys, once it owns no buckets.",
+    "--account, the user gets its own account. A user within an account is "
+    "called ACCOUNT/NAME; in root's account it is called /NAME, or just NAME. "
+    "ls is list with a column for the account. show prints a user's policy and "
+    "its canonical id, which policies and ACLs use. policy replaces the policy "
+    "with --policy FILE, or removes it with --clear. remove deletes a user and "
+    "its keys, once it owns no buckets.",
     user_table,
     run_user,
 };
@@ -483,10 +483,9 @@ const struct cli_command cli_key = {
     "create, rotate and remove access keys",
     "Access keys sign requests. add creates another key for a user, or for "
     "root, and prints it once. rotate creates a key with the same policy and "
-    "lifetime, and lets the old one end after --old-for. ls shows each key's "
-    "state and last use; list prints only when each was created. rm "
-    "invalidates "
-    "a key at once on every server.",
+    "lifetime, and makes the old one expire after --old-for. ls shows each "
+    "key's state and last use; list prints only when each was created. rm "
+    "invalidates a key at once on every server.",
     key_table,
     run_key,
 };

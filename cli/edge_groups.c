@@ -94,7 +94,7 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     if (rc == 0 && o->json) {
         fputs((char *)json.data, stdout);
     } else if (rc == 0 && limit == 0) {
-        printf("%s has no valid code now\n", o->group);
+        printf("%s now has no valid enrolment code\n", o->group);
     } else if (rc == 0) {
         print_code(o, (char *)json.data);
     }

@@ -164,7 +164,8 @@ static int move_group(struct mover *m, const struct json_node *group,
         o->was_here = true;
         if (strcmp(has, (char *)policy.data) != 0) {
             rc = err_set(&o->err, ERR_EXISTS,
-                         "a group of this name is here, with another policy");
+                         "a group with this name already exists here, with a "
+                         "different policy");
         }
         free(has);
     } else if (rc == 0 && !m->check) {
@@ -233,9 +234,10 @@ static int move_user(struct mover *m, const struct json_node *user,
     int rc = has_key(m, user->name, user->name, &o->was_here, &o->err);
 
     if (rc == 0 && !o->was_here) {
-        return err_set(&o->err, ERR_EXISTS,
-                       "a user of this name is here, with other keys; remove "
-                       "it if an interrupted move has left it");
+        return err_set(
+            &o->err, ERR_EXISTS,
+            "a user with this name already exists here, with different keys; "
+            "remove it if an interrupted move left it behind");
     }
     if (rc != ERR_NOT_FOUND) {
         return rc;
@@ -316,7 +318,7 @@ static void print_outcome(const struct mover *m, int rc,
         fputs("here already", stdout);
     } else {
         printf("%s%s", m->check ? "missing" : "moved",
-               o->dropped ? ", without MinIO's actions of administration" : "");
+               o->dropped ? ", without its MinIO admin permissions" : "");
     }
 }
 

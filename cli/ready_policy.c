@@ -21,8 +21,8 @@ int ready_policy_read(const char *name, struct buf *out, struct err *err)
         buf_str(out, ready);
         return 0;
     }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "--policy: there is no file \"%s\", and it is not " READY_POLICY_NAMES,
-        name);
+    return err_set(err, ERR_BAD_INPUT,
+                   "--policy: there is no file \"%s\", and the name is not one "
+                   "of " READY_POLICY_NAMES,
+                   name);
 }

@@ -348,14 +348,13 @@ int credentials_find(const char *profile, bool loopback,
         rc = from_file(CREDENTIALS_LOCAL, "default", &c, err);
     }
     if (rc == ERR_NOT_FOUND) {
-        rc = err_set(
-            err, rc,
-            "no credentials: set AWS_ACCESS_KEY_ID and "
-            "AWS_SECRET_ACCESS_KEY, or write them to %s%s",
-            path != NULL ? path : "a credentials file",
-            loopback ? ", or run in the folder that has ./" CREDENTIALS_LOCAL
-                       " is"
-                     : "");
+        rc = err_set(err, rc,
+                     "no credentials: set AWS_ACCESS_KEY_ID and "
+                     "AWS_SECRET_ACCESS_KEY, or write them to %s%s",
+                     path != NULL ? path : "a credentials file",
+                     loopback ? ", or run the command in the folder that has "
+                                "./" CREDENTIALS_LOCAL " is"
+                              : "");
     }
 done:
     free(path);

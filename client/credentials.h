@@ -23,7 +23,8 @@
 struct err;
 
 #define CREDENTIALS_FILE_MAX ((size_t)1 << 20)
-#define CREDENTIALS_LOCAL "data/credentials" /* the file of step 4 */
+/* The last file that is tried. */
+#define CREDENTIALS_LOCAL "data/credentials"
 
 struct credentials {
     char *access_key;

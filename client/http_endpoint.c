@@ -91,7 +91,7 @@ int http_endpoint_parse(const char *url, struct http_endpoint *out,
     }
     if (!text_u64(e.port, &port) || port == 0 || port > 65535) {
         http_endpoint_free(&e);
-        return bad_endpoint(err, url, "port is not 1 to 65535");
+        return bad_endpoint(err, url, "the port must be from 1 to 65535");
     }
     e.authority = mem_strndup(p, len);
     *out = e;

@@ -14,7 +14,7 @@ struct err;
 struct http_endpoint {
     char *host;      /* without brackets */
     char *port;      /* "80" or "443" when not given */
-    char *authority; /* as the Host header has it */
+    char *authority; /* host and port, as in the Host header */
     bool tls;
 };
 

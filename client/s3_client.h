@@ -104,9 +104,9 @@ struct s3_list {
     const char *bucket;
     const char *prefix;    /* or NULL */
     const char *delimiter; /* or NULL */
-    const char *token;     /* or NULL: the first page */
+    const char *token;     /* NULL for the first page */
     unsigned max_keys;     /* 0: the server's 1,000 */
-    const char *after;     /* or NULL; the first page begins after this key */
+    const char *after; /* NULL, or the key after which the first page begins */
 };
 
 int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
@@ -123,8 +123,9 @@ struct s3_version {
     uint64_t time_ms;
     bool is_marker;
     bool is_latest;
-    /* Only from MinIO, with_metadata: most of its headers, as names and values
-     * that each end in a NUL. Its tags are the header x-amz-tagging. */
+    /* Set only if the store is MinIO and @with_metadata was requested: most of
+     * the object's headers, as names and values that each end in a NUL. Tags
+     * are in the header x-amz-tagging. */
     struct buf headers;
 };
 struct s3_versions {
@@ -136,7 +137,7 @@ struct s3_versions {
 struct s3_list_versions {
     const char *bucket;
     const char *prefix;        /* or NULL */
-    const char *after_key;     /* or NULL: the first page */
+    const char *after_key;     /* NULL for the first page */
     const char *after_version; /* or NULL */
     bool with_metadata;        /* MinIO's extension; other stores ignore it */
 };

@@ -178,7 +178,9 @@ int s3_client_part_size(struct s3_client *c, const char *bucket,
         count == parts) {
         *size = r.length;
     } else {
-        rc = err_set(err, ERR_UNSUPPORTED, "the store does not show parts");
+        rc =
+            err_set(err, ERR_UNSUPPORTED,
+                    "the store does not report the sizes of an object's parts");
     }
     http_response_free(&r);
     return rc;
@@ -237,7 +239,8 @@ static int begin_reading(struct reading *d, const struct http_response *r,
                        "response: Content-Length or Content-Range is missing");
     }
     if (r->status == 200 && d->g->offset + d->got > 0) {
-        return err_set(err, ERR_CORRUPT, "response: the range was ignored");
+        return err_set(err, ERR_CORRUPT,
+                       "response: the server ignored the Range header");
     }
     if (wanted != NULL && info.etag[0] != '\0' &&
         strcmp(info.etag, wanted) != 0) { /* not all stores know If-Match */

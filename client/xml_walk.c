@@ -99,7 +99,7 @@ static void on_doctype(void *data, const XML_Char *name, const XML_Char *system,
     (void)system;
     (void)public;
     (void)internal;
-    refuse(data, "a document type is not allowed");
+    refuse(data, "a DOCTYPE declaration is not allowed");
 }
 
 int xml_walk(const void *p, size_t len,

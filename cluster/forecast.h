@@ -18,10 +18,12 @@ struct cluster;
 struct err;
 
 struct cluster_forecast {
-    struct map_survival now;     /* with the drives that are reachable now */
-    struct map_survival stopped; /* if it failed now, before any repair */
-    struct map_survival moved;   /* once its shards are on other drives */
-    size_t homeless;             /* slots for which no other drive is left */
+    struct map_survival now; /* with the drives that are reachable now */
+    /* If the server or drive failed now, before any repair. */
+    struct map_survival stopped;
+    struct map_survival moved; /* after its shards have moved to other drives */
+    /* Placement group slots for which no other drive is left. */
+    size_t homeless;
 };
 
 /* Fills @out for @server with all its drives, or, if @server is 0, for @drive.

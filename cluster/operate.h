@@ -86,7 +86,7 @@ struct map_list;
  * empty if there is none yet. */
 struct cluster_drive {
     const struct meta_drive *row;
-    uint32_t slots; /* number of slots assigned to it */
+    uint32_t slots; /* number of placement group slots assigned to it */
     bool reached;
     bool awaited; /* no answer yet, because a server has just started */
     bool up, failed;

@@ -598,7 +598,8 @@ static int read_all(X509 *x, struct pki_cert *out, struct err *err)
                !read_time(X509_get0_notAfter(x), &out->not_after_s) ||
                X509_digest(x, EVP_sha256(), out->fingerprint, &n) != 1 ||
                !digest_key(X509_get0_pubkey(x), out->key)) {
-        rc = err_set(err, ERR_BAD_INPUT, "certificate: no validity");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "certificate: its validity period cannot be read");
     }
     ERR_clear_error();
     return rc;

@@ -115,7 +115,7 @@ struct pki_cert {
     uint64_t not_before_s, not_after_s;
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
     uint64_t device;                      /* device number; 0 for other kinds */
-    bool ca, https;               /* whether it is the CA's, or for HTTPS */
+    bool ca, https; /* whether it is a CA certificate, or one for HTTPS */
     uint8_t key[PKI_FINGERPRINT]; /* as pki_key_fingerprint */
 };
 /* Parses a certificate. Returns ERR_BAD_INPUT unless it is of a kind listed

@@ -44,7 +44,7 @@ struct seal_segment;
 #define SEAL_STANZA (SEAL_RECIPIENT_ID + 32 + 48)
 #define SEAL_HEADER(n) (8 + (size_t)(n)*SEAL_STANZA)
 #define SEAL_HEADER_MAX SEAL_HEADER(SEAL_RECIPIENTS_MAX) /* 712 */
-/* The longest ratchet; following it takes 20 ms of HMAC. */
+/* The most links in a ratchet; deriving the last one takes 20 ms of HMAC. */
 #define SEAL_LINKS_MAX 65536
 
 #define SEAL_RECIPIENT_TEXT 63 /* "age1..." and NUL */
@@ -125,7 +125,8 @@ bool seal_header_names(const struct seal_header *h,
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    /* The last link used, so the next key takes one step. */
+    /* The last ratchet link used, so that deriving the next key takes one
+     * step. */
     uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };

@@ -36,8 +36,8 @@ struct err;
  * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
-/* Draws the @head of a new body and derives its @key, which the caller wipes.
- * Can return ERR_BUSY and ERR_NOMEM. */
+/* Generates a random @head for a new body and derives its @key, which the
+ * caller wipes. Can return ERR_BUSY and ERR_NOMEM. */
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 

@@ -80,7 +80,7 @@ struct sigv4_auth {
     char region[64];
     char service[16];
     uint64_t time_ms;
-    uint64_t expires_ms; /* if presigned: validity from time_ms */
+    uint64_t expires_ms; /* if presigned: how long it is valid after time_ms */
     char signature[SIGV4_SIGNATURE_HEX + 1];
     enum sigv4_payload payload;
     char payload_text[72]; /* x-amz-content-sha256 as sent */

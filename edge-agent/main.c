@@ -402,12 +402,14 @@ static const struct command commands[] = {
     {"put", "FILE [NAME | BUCKET/KEY]",
      "store a file, and wait until it is durable", 1, 2, cmd_put},
     {"get", "NAME | BUCKET/KEY [FILE]",
-     "read back what is buffered (--local-read)", 1, 2, cmd_get},
-    {"ls", "[BUCKET[/PREFIX]]", "list what is buffered", 0, 1, cmd_ls},
-    {"status", "[--json]", "show the backlog, the link and the counters", 0, 1,
+     "read back a buffered object (--local-read)", 1, 2, cmd_get},
+    {"ls", "[BUCKET[/PREFIX]]", "list the buffered objects", 0, 1, cmd_ls},
+    {"status", "[--json]",
+     "show the backlog, the connection state and the counters", 0, 1,
      cmd_status},
     {"flush", "", "deliver now", 0, 0, cmd_flush},
-    {"verify", "", "check every byte of a stopped agent's spool", 0, 0,
+    {"verify", "",
+     "check every byte of a stopped agent's spool (its queue on disk)", 0, 0,
      cmd_verify},
 };
 
@@ -443,9 +445,10 @@ static void print_man(void)
                 ".SH SYNOPSIS\n.B godwit\\-edge\n.I COMMAND\n"
                 "[\\fIoptions\\fR]\n"
                 ".SH DESCRIPTION\n"
-                "Takes objects over a local S3\\-like HTTP, seals them to the "
-                "owner's key before\nthe first write to the disk, keeps them "
-                "through power cuts and delivers them.\n"
+                "Accepts objects over a local S3\\-like HTTP API, seals them "
+                "to the owner's key before\n"
+                "the first write to the disk, keeps them through power cuts "
+                "and delivers them.\n"
                 ".SH COMMANDS\n");
     for (size_t i = 0; i < COMMANDS; i++) {
         buf_printf(&b, ".TP\n.B \"%s ", commands[i].name);
@@ -458,11 +461,15 @@ static void print_man(void)
     config_man(agent_table, &b);
     buf_str(&b,
             ".SH EXIT STATUS\n"
-            "0 when done, 1 when it failed, 2 when it was asked wrongly.\n"
+            "0 on success, 1 on failure, 2 on a usage error.\n"
             ".SH FILES\n"
-            ".TP\n.I /etc/godwit/edge.conf\n"
-            "What the service reads with \\-\\-config.\n"
-            ".TP\n.I DATA/socket\nWhere the other commands ask.\n");
+            ".TP\n"
+            ".I /etc/godwit/edge.conf\n"
+            "The settings that the service reads with \\-\\-config.\n"
+            ".TP\n"
+            ".I DATA/socket\n"
+            "The socket through which the other commands reach the running "
+            "agent.\n");
     fwrite(b.data, 1, b.len, stdout);
     buf_free(&b);
 }

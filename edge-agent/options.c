@@ -9,10 +9,11 @@
 
 const struct config_row agent_table[] = {
     {"data", CONFIG_STRING, AT(data), "/var/lib/godwit-edge", 0, 0, "DIR",
-     "Folder of the agent: spool, socket and lock."},
+     "The agent's data folder, which holds its spool (queue of objects), "
+     "socket and lock."},
     {"listen", CONFIG_LIST, AT(listen), NULL, 0, 0, "ADDR:PORT",
-     "Also accept requests at this numeric address. Any but loopback needs "
-     "--token-file."},
+     "Also accept requests at this IP address and port. An address other than "
+     "loopback needs --token-file."},
     {"socket", CONFIG_STRING, AT(socket), NULL, 0, 0, "PATH",
      "Socket file for local requests. Default: DATA/socket."},
     {"watch", CONFIG_LIST, AT(watch), NULL, 0, 0, "DIR",
@@ -37,11 +38,12 @@ const struct config_row agent_table[] = {
      "TIME",
      "Store the collected lines of a source as one object after this time."},
     {"lines-count", CONFIG_UINT, AT(sources.count), "1000", 1, 100000, "N",
-     "Store them earlier if there are this many."},
+     "Store the collected lines earlier once there are this many."},
     {"lines-size", CONFIG_SIZE, AT(sources.size), "64KiB", 1, INTAKE_SMALL,
-     "SIZE", "Store them earlier if they reach this size."},
+     "SIZE", "Store the collected lines earlier once they reach this size."},
     {"lines-class", CONFIG_UINT, AT(sources.class_id), "5", 0,
-     SPOOL_CLASSES - 1, "N", "The class of objects of lines."},
+     SPOOL_CLASSES - 1, "N",
+     "The class (priority) of the objects that hold collected lines."},
     {"recipient", CONFIG_LIST, AT(recipient), NULL, 0, 0, "age1...",
      "Encrypt (seal) objects for this public key before writing them to the "
      "disk."},
@@ -51,7 +53,8 @@ const struct config_row agent_table[] = {
      "Format of sealed objects: Godwit's envelopes, or standard age v1 files, "
      "which take some milliseconds more for each object."},
     {"max-bytes", CONFIG_SIZE, AT(max_bytes), "256MiB", SPOOL_BYTES_MIN,
-     SPOOL_BYTES_MAX, "SIZE", "Maximum size of the spool on the disk."},
+     SPOOL_BYTES_MAX, "SIZE",
+     "Maximum size of the spool, the queue of objects on disk."},
     {"max-objects", CONFIG_UINT, AT(max_objects), "1000000", 1, 10000000, "N",
      "Maximum number of objects in the spool."},
     {"when-full", CONFIG_STRING, AT(when_full), "refuse", 0, 0,
@@ -69,8 +72,8 @@ const struct config_row agent_table[] = {
      "on the disk, encrypted, for reading offline. At least 1MiB; 0: no cache. "
      "The device must be enrolled with --read."},
     {"zstd", CONFIG_BOOL, AT(zstd), NULL, 0, 0, NULL,
-     "Compress before sealing, where that makes an object shorter by a "
-     "sixteenth. Not with --format age."},
+     "Compress before sealing, if that saves at least a sixteenth. Cannot be "
+     "combined with --format age."},
     {"mqtt", CONFIG_STRING, AT(mqtt), NULL, 0, 0, "URL",
      "Store messages from this broker: mqtt://127.0.0.1:1883, or with TLS "
      "mqtts://HOST[:8883]. Each is acknowledged once it is durable."},
@@ -78,10 +81,10 @@ const struct config_row agent_table[] = {
      "Topics to subscribe to, such as sensors/#. They become part of the "
      "keys."},
     {"mqtt-client", CONFIG_STRING, AT(mqtt_client), "", 0, 0, "NAME",
-     "Client identifier, for which the broker keeps messages while the agent "
-     "is away. Default: godwit-edge-HOST."},
+     "MQTT client identifier, under which the broker keeps messages while the "
+     "agent is disconnected. Default: godwit-edge-HOST."},
     {"mqtt-login-file", CONFIG_STRING, AT(mqtt_login_file), NULL, 0, 0, "FILE",
-     "File with the broker's user in its first line and the password in the "
+     "File with the broker's user on its first line and the password on the "
      "second."},
     {"mqtt-ca", CONFIG_STRING, AT(mqtt_ca),
      "/etc/ssl/certs/ca-certificates.crt", 0, 0, "FILE",
@@ -93,13 +96,14 @@ const struct config_row agent_table[] = {
     {"token-file", CONFIG_STRING, AT(token_file), NULL, 0, 0, "FILE",
      "Requests from other machines need the token in this file."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
-     "Bucket for watched files, messages, lines, and put without a key."},
+     "Bucket for watched files, MQTT messages, collected lines, and put "
+     "without a key."},
     {"prefix", CONFIG_STRING, AT(prefix), "", 0, 0, "TEXT",
-     "Prefix of the keys of those objects."},
+     "Key prefix for the objects that go to --bucket."},
     {"gateway", CONFIG_STRING, AT(gateway), NULL, 0, 0, "URL",
-     "enroll: https://HOST[:PORT] of the cluster, or several with commas "
-     "between, in order of preference. run: deliver there instead of where the "
-     "device was enrolled."},
+     "enroll: https://HOST[:PORT] of the cluster, or several separated by "
+     "commas, in order of preference. run: deliver to these addresses instead "
+     "of those used at enrolment."},
     {"proxy", CONFIG_STRING, AT(proxy), NULL, 0, 0, "URL",
      "Reach the gateway or --s3-endpoint through "
      "http://[USER:PASSWORD@]HOST:PORT, or the same with socks5://."},
@@ -107,8 +111,8 @@ const struct config_row agent_table[] = {
      "Deliver to --bucket of the S3 store at https://HOST[:PORT], without "
      "enrolment."},
     {"access-key-file", CONFIG_STRING, AT(access_key_file), NULL, 0, 0, "FILE",
-     "For --s3-endpoint: file with the access key in its first line and the "
-     "secret key in the second."},
+     "For --s3-endpoint: file with the access key on its first line and the "
+     "secret key on the second."},
     {"region", CONFIG_STRING, AT(region), "us-east-1", 0, 0, "NAME",
      "For --s3-endpoint: the region to sign for."},
     {"s3-ca", CONFIG_STRING, AT(s3_ca), "/etc/ssl/certs/ca-certificates.crt", 0,
@@ -117,13 +121,14 @@ const struct config_row agent_table[] = {
      "For --s3-endpoint: send small objects in tar archives. The store must "
      "support x-amz-meta-snowball-auto-extract."},
     {"code", CONFIG_STRING, AT(code), NULL, 0, 0, "gwe1...",
-     "enroll: the code that the cluster's operator gave for this device."},
+     "enroll: the enrolment code that the cluster's operator gave for this "
+     "device."},
     {"name", CONFIG_STRING, AT(name), NULL, 0, 0, "NAME",
      "enroll: the device's name, if the code is for a group. By default the "
      "cluster chooses one."},
     {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
-     "enroll: what happens to held objects that are outside the new bucket and "
-     "prefix. Without it, enroll stops if there are any."},
+     "enroll: move or drop the buffered objects that are outside the new "
+     "bucket and prefix. Without this option, enroll fails if there are any."},
     {"insecure", CONFIG_BOOL, AT(insecure), NULL, 0, 0, NULL,
      "Allow a gateway without TLS on another machine. For tests only."},
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
@@ -134,7 +139,7 @@ const struct config_row agent_table[] = {
      "Stop delivering after this much traffic in a day (UTC). The last tenth "
      "is for class 9. 0: no limit."},
     {"data-month", CONFIG_SIZE, AT(data_month), NULL, 0, 0, "SIZE",
-     "The same for a calendar month."},
+     "Like --data-day, but for a calendar month."},
     {"hours", CONFIG_STRING, AT(hours), NULL, 0, 0, "FROM-TO",
      "Deliver only in these hours (UTC), such as 22-6. Class 9 is delivered at "
      "any hour."},
@@ -142,16 +147,19 @@ const struct config_row agent_table[] = {
      "TIME", "How long to wait for a complete answer from the gateway."},
     {"report", CONFIG_DURATION, AT(report), "1m", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
-     "Time between reports to the cluster while objects come or go."},
+     "Time between reports to the cluster while the agent accepts or delivers "
+     "objects."},
     {"idle-report", CONFIG_DURATION, AT(idle_report), "6h", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
-     "Time between reports otherwise. An idle device learns of a new policy "
-     "with its next report."},
+     "Time between reports while the agent is idle. An idle device learns of a "
+     "new policy with its next report."},
     {"update-key", CONFIG_LIST, AT(update_key), NULL, 0, 0, "gwu1...",
      "Install the updates of the agent that the cluster offers, if this key "
      "has signed them. Without a key, updates are off."},
     {"update-trial", CONFIG_DURATION, AT(update_trial), "15m", 1000, 604800000,
-     "TIME", "Roll an update back unless it delivers within this time."},
+     "TIME",
+     "Roll an update back unless the new agent delivers successfully within "
+     "this time."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
      "Read settings from a file of \"key = value\" lines; flags win."},
     {"log-level", CONFIG_STRING, AT(log_level), "info", 0, 0, "LEVEL",

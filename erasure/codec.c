@@ -200,7 +200,7 @@ static int copy_shards(const struct codec *c, size_t len,
         source = have >> i & 1 ? shards[i] : NULL;
     }
     if (source == NULL) {
-        return err_set(err, ERR_UNAVAILABLE, "no copy is left");
+        return err_set(err, ERR_UNAVAILABLE, "no copy of the chunk is left");
     }
     for (unsigned i = 0; i < 1u + c->m; i++) {
         if (want >> i & 1) {

@@ -408,7 +408,8 @@ static int check(const struct durability_input *in, struct err *err)
     if ((uint64_t)in->zones * in->nodes * in->drives + in->drives >
         PLACEMENT_DRIVES_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "more than %d drives, counting one added node",
+                       "more than %d drives, including one server that the "
+                       "simulation adds",
                        PLACEMENT_DRIVES_MAX);
     }
     return 0;

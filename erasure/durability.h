@@ -52,7 +52,8 @@ struct durability {
     /* Expected losses per group and year; 0 if there were too few failures to
      * estimate it. */
     double loss_rate;
-    unsigned calculated; /* number of failures that were extrapolated */
+    /* Simultaneous failures extrapolated beyond those simulated. */
+    unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* Time until a lost slot was rebuilt. */
     double missing_mean_s, missing_max_s;

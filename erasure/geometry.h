@@ -55,7 +55,7 @@ struct chunk_shape {
     uint32_t piece_bytes; /* s */
     uint8_t pieces;       /* 1..k */
     uint8_t k, m;
-    uint8_t l; /* the policy's l if pieces is k, else 0 */
+    uint8_t l; /* local parity shards; 0 if the chunk has fewer than k pieces */
 };
 
 /* Parses a code such as "4+2" or "6+2+2". ERR_BAD_INPUT gives the reason. */

@@ -37,7 +37,7 @@ struct err;
 
 /* The shards to read in order to rebuild the wanted ones. */
 struct lrc_plan {
-    uint32_t read; /* a smallest set of shards; none of @want */
+    uint32_t read; /* a smallest sufficient set of shards, excluding @want */
     unsigned reads;
     /* Each wanted shard is the XOR of the other shards of its group. */
     bool local;

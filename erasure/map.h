@@ -58,7 +58,7 @@ struct map_drive {
     uint16_t zone;
     uint8_t state;       /* enum map_drive_state */
     uint32_t weight;     /* proportional to capacity; 0 drains it */
-    uint64_t free_bytes; /* 0: keeps its slots but gets no more */
+    uint64_t free_bytes; /* if 0, it keeps its slots but gets no new ones */
 };
 
 #define MAP_ZONES_MAX 16

@@ -216,11 +216,12 @@ static int judge(const struct placement_map *map,
     if (s.drives >= wanted) {
         return 0;
     }
-    return err_set(err, ERR_PRECONDITION,
-                   "%s should survive the loss of any %u drives, and needs %u "
-                   "drives; with the current drives it %s",
-                   ec_policy_text(map->policy, policy), wanted, map_slots(map),
-                   map_survives_text(&s, text));
+    return err_set(
+        err, ERR_PRECONDITION,
+        "the erasure code %s should survive the loss of any %u drives, and "
+        "needs %u drives; with the current drives the data %s",
+        ec_policy_text(map->policy, policy), wanted, map_slots(map),
+        map_survives_text(&s, text));
 }
 
 /* Do other zones go by this number? */
@@ -271,14 +272,14 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
     }
     if (zones->realm != 0 && is_taken(l, zones)) {
         return err_set(err, ERR_PRECONDITION,
-                       "the names of these zones have the same hash as another "
-                       "set of zones");
+                       "this set of zones has the same hash as another one; "
+                       "use a different set, or other zone names");
     }
     if (l->count == MAP_LIST_MAX ||
         l->maps[0].count > PLACEMENT_GROUPS_MAX - map_list_groups(l)) {
         return err_set(err, ERR_LIMIT,
-                       "cannot add the erasure code %s: the layout is full "
-                       "with %u placement maps",
+                       "cannot add the erasure code %s: the layout has reached "
+                       "its size limit, with %u placement maps",
                        text, l->count);
     }
     rc = make_zoned(policy, zones, l->maps[0].count, drives, count, &map, err);

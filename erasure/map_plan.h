@@ -36,7 +36,7 @@ struct err;
 #define MAP_SLACK_PERCENT 2
 
 struct map_plan {
-    struct map_move *moves; /* by wave, urgency, group, slot */
+    struct map_move *moves; /* sorted by wave, urgency, group and slot */
     size_t count;
     uint32_t waves;
     size_t evacuated; /* moves off draining, lost or unknown drives */

@@ -90,7 +90,8 @@ int placement_choose(const struct placement_drive *drives, size_t count,
 
     CHECK(slots >= 1 && slots <= GEOMETRY_SLOTS_MAX);
     if (count == 0) {
-        return err_set(err, ERR_UNAVAILABLE, "there is no drive");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "there is no drive to place shards on");
     }
     CHECK(count <= PLACEMENT_DRIVES_MAX);
     for (unsigned s = 0; s < slots; s++) {

@@ -145,7 +145,7 @@ static int read_authority(const char *p, const char *end, int default_port,
                       "shown; give the password separately");
     }
     if (strchr(end, '@') != NULL) { /* a password may contain a slash */
-        return refuse(err, "write @ as %40 after the host");
+        return refuse(err, "an @ after the host must be written as %40");
     }
     if (at != NULL) {
         rc = at > p ? decode(p, (size_t)(at - p), "user", &u->user, err)
@@ -426,12 +426,13 @@ int broker_url_check_login(const struct broker_url *u, bool has_password,
     bool user_alone = u->kind == BROKER_MQTT || u->kind == BROKER_POSTGRES;
 
     if (has_password && u->user == NULL && !password_alone) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "password: it needs a user, as in %s://USER@HOST",
-                       broker_url_scheme(u->kind));
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "password: it needs a user in the URL, as in %s://USER@HOST",
+            broker_url_scheme(u->kind));
     }
     if (!has_password && u->user != NULL && !user_alone) {
-        return refuse(err, "password: the user in the URL needs one");
+        return refuse(err, "password: required, because the URL names a user");
     }
     return 0;
 }

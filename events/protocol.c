@@ -58,7 +58,8 @@ int protocol_get_hello(const struct buf *frame, char **url, char **password,
     if (!wire_done(&r)) {
         free(first);
         free(second);
-        return err_set(err, ERR_CORRUPT, "the hello is malformed");
+        return err_set(err, ERR_CORRUPT,
+                       "the server's first message is malformed");
     }
     *url = first;
     *password = second;

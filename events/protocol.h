@@ -39,7 +39,8 @@ struct buf;
 struct err;
 
 #define PROTOCOL_VERSION 1
-#define PROTOCOL_BATCH_MAX 100 /* messages; as for HTTP targets */
+/* Messages per batch, as for HTTP targets. */
+#define PROTOCOL_BATCH_MAX 100
 /* A message has less than 20 KiB, even if every byte of its key is escaped. */
 #define PROTOCOL_FRAME_MAX (4 << 20)
 

@@ -123,8 +123,8 @@ static int judge(const struct batch_object *o, size_t head, struct err *err)
     CHECK((o->flags & BATCH_DELETE) == 0 || o->len == 0);
     if (o->len > BATCH_OBJECT_MAX || head > BATCH_OBJECT_HEAD_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "%s: %zu bytes and %zu of metadata are too much for a "
-                       "batch",
+                       "%s: %zu bytes of data and %zu of metadata are too "
+                       "large for a batch",
                        o->key, o->len, head);
     }
     return 0;
@@ -221,8 +221,8 @@ static int take(struct batch_reader *r, size_t before, size_t len,
         return bad(r, what, err);
     }
     if (load_u32(r->p + len) != crc32c(0, r->p - before, before + len)) {
-        return err_set(err, ERR_MISMATCH, "batch: checksum of %s at byte %zu",
-                       what, at(r));
+        return err_set(err, ERR_MISMATCH,
+                       "batch: wrong checksum of %s at byte %zu", what, at(r));
     }
     *out = r->p;
     r->p += len + CRC;
@@ -339,23 +339,25 @@ int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
 
     *more = r->left > 0;
     if (r->left == 0) {
-        return r->p == r->end ? 0 : bad(r, "end: bytes are left over", err);
+        return r->p == r->end
+                   ? 0
+                   : bad(r, "end (extra bytes follow the last object)", err);
     }
     len = r->end - r->p >= 4 ? load_u32(r->p) : 0;
     if (len < FIELDS || len > BATCH_OBJECT_HEAD_MAX) {
-        return bad(r, "length of a head", err);
+        return bad(r, "object header length", err);
     }
     r->p += 4;
-    rc = take(r, 4, len, "head of an object", &p, err);
+    rc = take(r, 4, len, "object header", &p, err);
     if (rc != 0) {
         return rc;
     }
     *out = (struct batch_object){.sequence = 0};
     wire_init(&w, p, len);
     if (!get_head(&w, out, &segment) || !head_holds(r, out, segment)) {
-        return bad(r, "head of an object", err);
+        return bad(r, "object header", err);
     }
-    rc = take(r, 0, out->len, "bytes of an object", &p, err);
+    rc = take(r, 0, out->len, "object data", &p, err);
     if (rc == 0) {
         out->data = p;
         if ((out->flags & BATCH_SEALED) != 0) {
@@ -420,7 +422,8 @@ int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
     size_t count;
 
     if (len < ANSWER_HEAD + CRC || load_u32(bytes) != ANSWER_MAGIC) {
-        return err_set(err, ERR_BAD_INPUT, "no answer to a batch");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the response is not an answer to a batch");
     }
     count = load_u32(bytes + 4);
     if (count > BATCH_OBJECTS_MAX ||
@@ -428,11 +431,12 @@ int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
         return err_set(err, ERR_BAD_INPUT, "answer to a batch: bad length");
     }
     if (load_u32(bytes + len - CRC) != crc32c(0, bytes, len - CRC)) {
-        return err_set(err, ERR_MISMATCH, "answer to a batch: checksum");
+        return err_set(err, ERR_MISMATCH, "answer to a batch: wrong checksum");
     }
     for (size_t i = 0; i < count; i++) {
         if (bytes[ANSWER_HEAD + ANSWER_ROW * i + 8] >= BATCH_STATUS_END) {
-            return err_set(err, ERR_BAD_INPUT, "answer to a batch: status");
+            return err_set(err, ERR_BAD_INPUT,
+                           "answer to a batch: unknown status");
         }
     }
     *a = (struct batch_answer){.count = count, .p = bytes + ANSWER_HEAD};

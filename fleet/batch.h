@@ -51,7 +51,8 @@ struct err;
 #define BATCH_VERSION 1
 #define BATCH_HEAD 28
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
-#define BATCH_OBJECTS_MAX 1000 /* fits one Raft log entry */
+/* So that a batch fits in one Raft log entry. */
+#define BATCH_OBJECTS_MAX 1000
 #define BATCH_SEGMENTS_MAX 64
 #define BATCH_SEGMENT_MAX 1024         /* crypto/seal_key.h needs 712 */
 #define BATCH_OBJECT_MAX (256U * 1024) /* larger objects are uploaded */
@@ -61,7 +62,7 @@ struct err;
 
 enum batch_flag {
     BATCH_DELETE = 1, /* deletes the key; the object has no bytes */
-    BATCH_SEALED = 2, /* the bytes are an envelope */
+    BATCH_SEALED = 2, /* the bytes are a sealed envelope (crypto/seal.h) */
 };
 #define BATCH_FLAGS_KNOWN (BATCH_DELETE | BATCH_SEALED)
 

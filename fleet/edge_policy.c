@@ -122,7 +122,7 @@ static int read_full(struct edge_policy *p, const struct json_node *n,
             return 0;
         }
     }
-    return bad(err, n->name, "refuse, oldest or class");
+    return bad(err, n->name, "must be refuse, oldest or class");
 }
 
 static int read_bytes(struct edge_policy *p, const struct json_node *n,
@@ -130,7 +130,7 @@ static int read_bytes(struct edge_policy *p, const struct json_node *n,
 {
     return take_size(n, BYTES_MIN, BYTES_MAX, &p->max_bytes)
                ? 0
-               : bad(err, n->name, "4MiB to 60GiB");
+               : bad(err, n->name, "must be from 4MiB to 60GiB");
 }
 
 static int read_objects(struct edge_policy *p, const struct json_node *n,
@@ -138,7 +138,7 @@ static int read_objects(struct edge_policy *p, const struct json_node *n,
 {
     return take_number(n, 1, OBJECTS_MAX, &p->max_objects)
                ? 0
-               : bad(err, n->name, "a number from 1 to 10000000");
+               : bad(err, n->name, "must be a number from 1 to 10000000");
 }
 
 static int read_budget(struct edge_policy *p, const struct json_node *n,
@@ -146,14 +146,14 @@ static int read_budget(struct edge_policy *p, const struct json_node *n,
 {
     return take_size(n, BUDGET_MIN, INT64_MAX, &p->flash_budget)
                ? 0
-               : bad(err, n->name, "bytes a day, at least 1MiB");
+               : bad(err, n->name, "must be at least 1MiB (bytes per day)");
 }
 
 static int read_bool(const struct json_node *n, bool *said, bool *out,
                      struct err *err)
 {
     if (n->kind != JSON_TRUE && n->kind != JSON_FALSE) {
-        return bad(err, n->name, "true or false");
+        return bad(err, n->name, "must be true or false");
     }
     *said = true;
     *out = n->kind == JSON_TRUE;
@@ -181,22 +181,24 @@ static int read_class_member(struct edge_policy_class *c,
 
     if (strcmp(n->name, "priority") == 0) {
         if (!take_number(n, 0, EDGE_CLASSES - 1, &v)) {
-            return bad(err, n->name, "a number from 0 to 9");
+            return bad(err, n->name, "must be a number from 0 to 9");
         }
         c->priority = (uint8_t)v;
     } else if (strcmp(n->name, "reserved") == 0) {
         if (!take_number(n, 0, EDGE_RESERVED_MAX, &v)) {
-            return bad(err, n->name, "percent of the spool, 0 to 90");
+            return bad(err, n->name,
+                       "must be a percentage of the spool, from 0 to 90");
         }
         c->reserved = (uint8_t)v;
     } else if (strcmp(n->name, "order") == 0) {
         if (!take_order(n, &c->order)) {
-            return bad(err, n->name, "oldest or newest");
+            return bad(err, n->name, "must be oldest or newest");
         }
     } else if (strcmp(n->name, "deadline") == 0) {
         if (n->kind != JSON_STRING || !text_duration_ms(n->text, &v) ||
             v == 0) {
-            return bad(err, n->name, "a time, such as 30s, 10m, 24h or 7d");
+            return bad(err, n->name,
+                       "must be a duration, such as 30s, 10m, 24h or 7d");
         }
         c->deadline_ms = v;
     } else {
@@ -212,8 +214,8 @@ static int read_class(struct edge_policy *p, const struct json_node *n,
 
     if (!text_u64(n->name, &number) || number >= EDGE_CLASSES ||
         strlen(n->name) != 1) {
-        return err_set(err, ERR_BAD_INPUT, "%.64s: not a class, 0 to 9",
-                       n->name);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%.64s: a class must be a number from 0 to 9", n->name);
     }
     if (n->kind != JSON_OBJECT) {
         return bad(err, n->name, "not an object");
@@ -246,7 +248,8 @@ static int read_classes(struct edge_policy *p, const struct json_node *n,
     }
     return reserved <= EDGE_RESERVED_MAX
                ? 0
-               : bad(err, n->name, "over 90 percent are reserved");
+               : bad(err, n->name,
+                     "the reservations add up to more than 90 percent");
 }
 
 /* ---- delivery ---- */
@@ -257,7 +260,7 @@ static int read_order(struct edge_policy *p, const struct json_node *n,
     enum edge_order order;
 
     if (!take_order(n, &order)) {
-        return bad(err, n->name, "oldest or newest");
+        return bad(err, n->name, "must be oldest or newest");
     }
     for (size_t i = 0; i < EDGE_CLASSES; i++) {
         if (p->classes[i].order == EDGE_ORDER_UNSAID) {
@@ -271,7 +274,8 @@ static int read_rate(struct edge_policy *p, const struct json_node *n,
                      struct err *err)
 {
     if (!take_size(n, 0, INT64_MAX, &p->rate)) {
-        return bad(err, n->name, "bytes per second, such as 64K; 0: no limit");
+        return bad(err, n->name,
+                   "must be bytes per second, such as 64K, or 0 for no limit");
     }
     p->rate_said = true;
     return 0;
@@ -298,7 +302,8 @@ static int read_hours(struct edge_policy *p, const struct json_node *n,
 
     if (n->kind != JSON_STRING ||
         (n->text[0] != '\0' && !edge_hours(n->text, &from, &to))) {
-        return bad(err, n->name, "two hours of the day (UTC), as \"22-6\"");
+        return bad(err, n->name,
+                   "must be a range of hours (UTC), such as \"22-6\"");
     }
     p->hours = mem_strdup(n->text);
     return 0;
@@ -309,7 +314,7 @@ static int read_interval(const struct json_node *n, uint64_t *out,
 {
     return take_time(n, EDGE_REPORT_MIN_MS, EDGE_REPORT_MAX_MS, out)
                ? 0
-               : bad(err, n->name, "a time from 1s to 30d");
+               : bad(err, n->name, "must be a duration from 1s to 30d");
 }
 
 static int read_report(struct edge_policy *p, const struct json_node *n,
@@ -341,7 +346,7 @@ static int read_metered_priority(struct edge_policy *p,
     uint64_t v;
 
     if (!take_number(n, 0, EDGE_CLASSES - 1, &v)) {
-        return bad(err, n->name, "a number from 0 to 9");
+        return bad(err, n->name, "must be a number from 0 to 9");
     }
     p->metered_class = (uint8_t)v;
     return 0;
@@ -386,7 +391,7 @@ static int read_data_member(struct edge_data_budget *b,
         b->reserved = (uint8_t)v;
     } else if (strcmp(n->name, "priority") == 0) {
         if (!take_number(n, 0, EDGE_CLASSES - 1, &v)) {
-            return bad(err, n->name, "a number from 0 to 9");
+            return bad(err, n->name, "must be a number from 0 to 9");
         }
         b->priority = (uint8_t)v;
     } else {
@@ -477,7 +482,7 @@ static int read_names(const struct json_node *n, bool small,
                       struct config_list *out, struct err *err)
 {
     if (n->kind != JSON_ARRAY || n->count > EDGE_REDACT_MAX) {
-        return bad(err, n->name, "a list of at most 32 names");
+        return bad(err, n->name, "must be a list of at most 32 names");
     }
     out->items = mem_realloc(
         out->items, (out->count + n->count + 1) * sizeof out->items[0]);
@@ -485,7 +490,7 @@ static int read_names(const struct json_node *n, bool small,
         size_t len = strlen(i->text);
         char *name;
         if (i->kind != JSON_STRING || len == 0 || len > EDGE_REDACT_NAME_MAX) {
-            return bad(err, n->name, "a name has 1 to 128 bytes");
+            return bad(err, n->name, "each name must have 1 to 128 bytes");
         }
         name = mem_strdup(i->text);
         for (char *c = name; small && *c != '\0'; c++) {
@@ -516,7 +521,7 @@ static int read_unreadable(struct edge_policy *p, const struct json_node *n,
     } else if (n->kind == JSON_STRING && strcmp(n->text, "seal") == 0) {
         p->unreadable = EDGE_UNREADABLE_SEAL;
     } else {
-        return bad(err, n->name, "refuse or seal");
+        return bad(err, n->name, "must be refuse or seal");
     }
     return 0;
 }
@@ -604,7 +609,7 @@ int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
     int code;
 
     if (len > EDGE_POLICY_MAX) {
-        return err_set(err, ERR_LIMIT, "a policy has at most %u bytes",
+        return err_set(err, ERR_LIMIT, "a policy may have at most %u bytes",
                        EDGE_POLICY_MAX);
     }
     code = json_tree_read(json, len, &tree, err);
@@ -642,7 +647,8 @@ static int open_root(const struct json_node *root, const char *device,
     int code;
 
     if (number == NULL || !take_number(number, 1, INT64_MAX, version)) {
-        return err_set(err, ERR_BAD_INPUT, "version: a number from 1 on");
+        return err_set(err, ERR_BAD_INPUT,
+                       "version: must be a positive number");
     }
     if (name == NULL || strcmp(name->text, device) != 0) {
         return err_set(err, ERR_DENIED,
@@ -670,7 +676,7 @@ int edge_policy_open(const void *document, size_t len, const char *device,
 
     *version = 0;
     if (len > EDGE_POLICY_DOCUMENT_MAX) {
-        return err_set(err, ERR_LIMIT, "a document has at most %u bytes",
+        return err_set(err, ERR_LIMIT, "a document may have at most %u bytes",
                        EDGE_POLICY_DOCUMENT_MAX);
     }
     code = json_tree_read(document, len, &tree, err);

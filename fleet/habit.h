@@ -20,8 +20,9 @@ struct buf;
 #define HABIT_LIMIT_MIN_MS ((uint64_t)10 * 60 * 1000)
 
 struct habit {
-    uint64_t since_ms;       /* time of the first report; 0 if none */
-    uint64_t gap_ms;         /* longest gap in the last report's week */
+    uint64_t since_ms; /* time of the first report; 0 if none */
+    /* Longest gap between reports in the week of the last report. */
+    uint64_t gap_ms;
     uint64_t earlier_gap_ms; /* longest gap in the week before that */
 };
 

@@ -28,7 +28,8 @@ struct err;
 
 #define RELEASE_LINE_MAX 320
 #define RELEASE_VERSION_MAX 31
-#define RELEASE_SIZE_MAX (16U << 20)   /* an agent with debugging symbols */
+/* Enough for an agent with debugging symbols. */
+#define RELEASE_SIZE_MAX (16U << 20)
 #define RELEASE_PIECE_MAX (128U << 10) /* a device holds a piece in memory */
 
 /* The names of the processors, followed by NULL. */

@@ -104,11 +104,13 @@ static int set_path(struct extended *x, const char *p, size_t len,
                     struct err *err)
 {
     if (len > TAR_PATH_MAX) {
-        return err_set(err, ERR_LIMIT, "a path of the tar is over %d bytes",
+        return err_set(err, ERR_LIMIT,
+                       "a path in the tar is longer than %d bytes",
                        TAR_PATH_MAX);
     }
     if (memchr(p, 0, len) != NULL) {
-        return err_set(err, ERR_BAD_INPUT, "a path of the tar holds a NUL");
+        return err_set(err, ERR_BAD_INPUT,
+                       "a path in the tar contains a NUL byte");
     }
     free(x->path);
     x->path = mem_strndup(p, len);
@@ -124,7 +126,7 @@ static int take_record(const struct tar_reader *r, struct extended *x,
     size_t value_len = eq != NULL ? len - name_len - 1 : 0;
 
     if (eq == NULL) {
-        return bad(r, err, "a record without =");
+        return bad(r, err, "a pax record has no '='");
     }
     if (name_len == 4 && memcmp(p, "path", 4) == 0) {
         return set_path(x, value, value_len, err);
@@ -156,7 +158,7 @@ static int take_records(const struct tar_reader *r, struct extended *x,
         uint64_t n;
         if (blank == NULL || !text_u64_n(p, head - 1, &n) || n > len ||
             n < head + 1 || p[n - 1] != '\n') {
-            return bad(r, err, "not a record of pax");
+            return bad(r, err, "a pax record is malformed");
         }
         code = take_record(r, x, p + head, (size_t)n - head - 1, err);
         p += n;
@@ -174,9 +176,10 @@ static int take_extended(struct tar_reader *r, char type, uint64_t size,
     int code;
 
     if (size > TAR_RECORDS_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "byte %llu of the tar: records of over %d bytes",
-                       (unsigned long long)r->at, TAR_RECORDS_MAX);
+        return err_set(
+            err, ERR_LIMIT,
+            "byte %llu of the tar: an extended header is longer than %d bytes",
+            (unsigned long long)r->at, TAR_RECORDS_MAX);
     }
     if (type == 'g' || type == 'K' || size == 0) {
         return 0;
@@ -191,7 +194,7 @@ static int take_extended(struct tar_reader *r, char type, uint64_t size,
     } else if (strlen(copy) == size) {
         code = take_records(r, x, copy, (size_t)size, err);
     } else {
-        code = bad(r, err, "records with a NUL");
+        code = bad(r, err, "a pax header contains a NUL byte");
     }
     free(copy);
     return code;
@@ -222,7 +225,7 @@ static int take_header(struct tar_reader *r, uint8_t h[TAR_BLOCK],
         return 0;
     }
     if (r->size - r->at < TAR_BLOCK) {
-        return bad(r, err, "a header that is cut");
+        return bad(r, err, "a header is truncated");
     }
     code = r->fetch(r->arg, r->at, TAR_BLOCK, &p, err);
     if (code != 0) {
@@ -234,7 +237,7 @@ static int take_header(struct tar_reader *r, uint8_t h[TAR_BLOCK],
         return 0;
     }
     if (!sum_fits(h)) {
-        return bad(r, err, "not a header: its checksum is wrong");
+        return bad(r, err, "a header's checksum is wrong");
     }
     if (!take_number(h + SIZE_AT, 12, size)) {
         return bad(r, err, "size: not a number");
@@ -249,7 +252,7 @@ static int skip(struct tar_reader *r, uint64_t size, struct err *err)
     uint64_t padded;
 
     if (size > r->size - r->at) {
-        return bad(r, err, "a member that is cut");
+        return bad(r, err, "a member is truncated");
     }
     padded = (size + TAR_BLOCK - 1) / TAR_BLOCK * TAR_BLOCK;
     /* Some leave out the last zeros. */
@@ -300,9 +303,9 @@ int tar_next(struct tar_reader *r, struct tar_member *out, bool *more,
             break;
         }
         if (size > r->size - r->at) {
-            code = bad(r, err, "records that are cut");
+            code = bad(r, err, "an extended header is truncated");
         } else if (n == EXTENDED_MAX) {
-            code = bad(r, err, "too many headers of one member");
+            code = bad(r, err, "a member has too many extended headers");
         } else {
             code = take_extended(r, (char)h[TYPE_AT], size, &x, err);
         }
@@ -328,7 +331,7 @@ const char *tar_path_key(const char *path, const char **key)
     for (const char *p = path; p != NULL; p = strchr(p, '/')) {
         p += *p == '/' ? 1 : 0;
         if (text_starts(p, "..") && (p[2] == '/' || p[2] == '\0')) {
-            return "a part of the path is ..";
+            return "the path has a \"..\" component";
         }
     }
     *key = path;

@@ -36,7 +36,8 @@ struct meta_options {
     uint64_t reserve_bytes;
     uint64_t log_segment_bytes; /* 0: 16 MiB */
     uint32_t snapshot_entries;  /* log entries between snapshots; 0: 8192 */
-    uint32_t trailing_entries;  /* kept for lagging members; 0: 4096 */
+    /* Log entries kept for lagging members; 0: 4096. */
+    uint32_t trailing_entries;
     /* These are for a cluster. If @net is NULL, this is the only voter. */
     /* Must be open but not yet started. The caller keeps it valid, and stops it
      * before meta_close. */
@@ -241,7 +242,8 @@ void meta_object_free(struct meta_object *o);
 
 struct meta_part {
     uint32_t number;
-    uint64_t offset; /* in the object; 0 while the upload is open */
+    /* Position in the object; 0 until the upload is completed. */
+    uint64_t offset;
     uint64_t size_bytes;
     uint64_t modified_ms;
     char etag[META_ETAG_MAX + 1];
@@ -306,7 +308,7 @@ struct meta_list_entry {
     char etag[META_ETAG_MAX + 1];
     uint8_t *attrs; /* for the checksum algorithm in listings */
     size_t attrs_len;
-    uint8_t *tags; /* only with_tags; as passed to OBJECT_TAGS */
+    uint8_t *tags; /* set only with @with_tags; as passed to OBJECT_TAGS */
     size_t tags_len;
     uint8_t upload[META_UPLOAD_ID]; /* only in a listing of uploads */
     /* Only in a listing of versions: */

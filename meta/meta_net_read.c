@@ -308,8 +308,9 @@ void meta_net_tick(struct meta_net *n)
     expire(n, &n->asking, &late);
     pthread_mutex_unlock(&n->mutex);
     expire(n, &n->applying, &late);
-    refuse_readers(n, &late,
-                   "the catalogue has no leader that a majority confirms");
+    refuse_readers(
+        n, &late,
+        "the catalogue has no leader that a majority of the voters confirms");
     start_round(n);
 }
 

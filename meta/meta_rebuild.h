@@ -28,10 +28,11 @@ struct meta_rebuild {
     bool replace;                  /* a catalogue in dir may be set aside */
     /* The number of partitions in @dir; 0 takes it from the backup. */
     unsigned partitions;
-    uint64_t log_unread; /* out: log entries replayed on top of the database */
-    uint64_t applied;    /* out */
-    uint64_t made_ms;    /* out: when the backup was made */
-    char *aside;         /* out: the old folder's path, to free(); or NULL */
+    /* Out: log entries that were replayed onto the database. */
+    uint64_t log_unread;
+    uint64_t applied; /* out */
+    uint64_t made_ms; /* out: when the backup was made */
+    char *aside;      /* out: the old folder's path, to free(); or NULL */
 };
 
 /* Returns ERR_EXISTS if dir has a catalogue and @replace is false; ERR_MISMATCH

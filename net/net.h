@@ -41,7 +41,7 @@ struct tls_context;
 /* The service that handles a frame. */
 enum net_service {
     NET_JOIN = 1,    /* the only one allowed without a certificate */
-    NET_RAFT = 2,    /* messages of the catalogue's groups */
+    NET_RAFT = 2,    /* Raft messages of the catalogue's partitions */
     NET_META = 3,    /* proposals and reads for the leader */
     NET_SHARD = 4,   /* the shard protocol */
     NET_CLUSTER = 5, /* heartbeats, status, the map */
@@ -130,9 +130,10 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
 /* ---- serving ---- */
 
 struct net_request {
-    uint32_t server; /* the authenticated sender, or 0 */
+    uint32_t server; /* id of the authenticated sender, or 0 */
     uint8_t service, type;
-    bool wants_reply;     /* false for a message, which net_reply still frees */
+    /* False for a one-way message, which net_reply must still free. */
+    bool wants_reply;
     uint64_t deadline_ms; /* clock_mono_ms; a later reply is discarded */
     const uint8_t *head;
     size_t head_len;

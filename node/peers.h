@@ -43,7 +43,7 @@ void peers_add(struct peers *p, struct shard_store *s, uint16_t drive);
 struct peers_net_options {
     uint64_t timeout_ms; /* per request; 0: PEERS_TIMEOUT_MS */
     uint64_t refresh_ms; /* between STATS; 0: PEERS_REFRESH_MS */
-    uint64_t lost_ms;    /* timeout of STATS; 0: PEERS_LOST_MS */
+    uint64_t lost_ms;    /* timeout of a STATS request; 0 means PEERS_LOST_MS */
 };
 /* Uses @n, which must be running and stay valid, to reach other servers. Call
  * it once. */

@@ -29,7 +29,8 @@ struct shard_server;
 /* Limits on the bytes of queued puts and gets. The limit per drive keeps one
  * hung drive from blocking the others. */
 #define SHARD_SERVER_PUTS_MAX ((size_t)256 << 20)
-#define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20) /* of puts for one drive */
+/* Bytes of puts for one drive. */
+#define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_VERIFIERS 2
 #define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies */

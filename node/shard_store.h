@@ -56,16 +56,18 @@ struct shard_key {
 enum drive_state { DRIVE_UP, DRIVE_FULL, DRIVE_FAILED };
 
 struct shard_store_options {
-    const char *path;        /* the drive's folder; created if missing */
-    uint16_t drive;          /* id; kept in the folder, checked at open */
-    uint8_t cluster[16];     /* id; a drive of another cluster is refused */
+    const char *path; /* the drive's folder; created if missing */
+    /* The drive's id, stored in the folder and checked at open. */
+    uint16_t drive;
+    /* The cluster's id; a drive of another cluster is refused. */
+    uint8_t cluster[16];
     uint64_t segment_bytes;  /* size of new segments; 0: by the disk's size */
     uint64_t reserve_bytes;  /* free space below which puts are refused */
     unsigned reader_threads; /* 0: 2 */
     uint64_t scrub_interval_ms;   /* period of a full scrub; 0: never */
     uint64_t compact_bytes_per_s; /* rate limit; 0: 64 MiB/s */
-    /* With batches of this size, new segments are not filled with zeros; 0
-     * means 256 KiB. */
+    /* While write batches are at least this large, new segments are not
+     * pre-filled with zeros; 0 means 256 KiB. */
     uint64_t bulk_bytes;
     const struct drive_ops *ops; /* must stay valid; NULL: the system's */
     /* Called, on any of the drive's threads, before an empty folder is
@@ -156,8 +158,8 @@ struct shard_store_stats {
     char reason[ERR_TEXT_SIZE]; /* why it is FULL or FAILED */
     uint16_t drive;
     uint64_t shards;
-    uint64_t live_bytes; /* of shards that can be read */
-    uint64_t used_bytes; /* of segments that hold records */
+    uint64_t live_bytes; /* bytes of shards that can be read */
+    uint64_t used_bytes; /* bytes of segments that hold records */
     uint64_t free_bytes; /* of the file system */
     uint64_t size_bytes;
     uint64_t segments;

@@ -31,7 +31,7 @@ enum shard_verb {
     SHARD_DELETE = 3,
     SHARD_STAT = 4,
     SHARD_LIST = 5,
-    SHARD_STATS = 6,  /* of all drives of the server */
+    SHARD_STATS = 6,  /* statistics of all drives of the server */
     SHARD_VERIFY = 7, /* read a whole shard and check it */
 };
 #define SHARD_VERBS 8
@@ -97,7 +97,8 @@ int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
  * starts after @last. */
 struct shard_page {
     bool end;
-    struct shard_key last; /* the last key examined; undefined at the end */
+    /* The last key examined; undefined on the final page. */
+    struct shard_key last;
     uint16_t count;
     struct shard_info *shards; /* @count elements */
 };

@@ -77,10 +77,11 @@ static const char *judge(const struct manifest *m, uint8_t version,
     }
     if (m->policy.k < 1 || m->policy.k > GEOMETRY_K_MAX ||
         m->policy.m > GEOMETRY_M_MAX) {
-        return "k or m is out of range";
+        return "the number of data or parity shards is out of range";
     }
     if (!ec_policy_is_valid(m->policy)) {
-        return "the local groups do not fit k and m";
+        return "the local groups do not fit the numbers of data and parity "
+               "shards";
     }
     least = (size_t)m->count * (plain ? CHUNK_BYTES : PACKED_CHUNK_BYTES);
     if (m->count < 1 || m->count > MANIFEST_CHUNKS_MAX ||
@@ -89,7 +90,7 @@ static const char *judge(const struct manifest *m, uint8_t version,
         return "the count of chunks does not match its length";
     }
     if ((m->id_lo & MANIFEST_CHUNK_LO_MASK) != 0) {
-        return "the chunk id is not the first of a run";
+        return "its first chunk id is invalid";
     }
     if (!plain && (m->shift < PACK_SHIFT_MIN || m->shift > PACK_SHIFT_MAX)) {
         return "the block size is out of range";

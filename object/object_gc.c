@@ -299,7 +299,8 @@ static int check_shard(struct object_store *s, const struct chunk_ref *chunk,
     }
     rc = peers_verify(s->options.peers, drive, &key, &info, err);
     if (rc == 0 && info.length != slot_bytes(chunk, slot)) {
-        rc = err_set(err, ERR_CORRUPT, "drive %u: the shard has %u bytes",
+        rc = err_set(err, ERR_CORRUPT,
+                     "drive %u: the shard has an unexpected size of %u bytes",
                      (unsigned)drive, info.length);
     }
     return rc;

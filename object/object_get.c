@@ -42,7 +42,8 @@ int object_get_open(struct object_store *s, const void *manifest,
     if (offset > size || length > size - offset) {
         manifest_free(&m);
         return err_set(err, ERR_RANGE,
-                       "%llu bytes at %llu are past the end at %llu",
+                       "the range of %llu bytes at offset %llu extends past "
+                       "the end at %llu",
                        (unsigned long long)length, (unsigned long long)offset,
                        (unsigned long long)size);
     }
@@ -169,7 +170,9 @@ static int check_slice(struct object_get *g, struct object_bytes *out,
         return 0;
     }
     object_bytes_free(g->store, out);
-    return err_set(err, ERR_CORRUPT, "a slice does not match its CRC64NVME");
+    return err_set(
+        err, ERR_CORRUPT,
+        "the object's slice of a shared chunk does not match its CRC64NVME");
 }
 
 /* @n plain bytes went to the caller. */

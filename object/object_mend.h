@@ -39,7 +39,8 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* The slots that may lack shards although their drives are up. */
+/* The placement group slots that may lack shards although their drives are
+ * up. */
 struct object_owed {
     uint32_t count;  /* of groups */
     uint32_t *slots; /* one bit mask per group; the caller frees it */

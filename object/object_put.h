@@ -30,8 +30,10 @@ struct object_put *object_put_open(struct object_store *s);
 
 /* Options of a put. All zeros give the defaults of object_put_open. */
 struct object_put_how {
-    bool compress;           /* compress chunks that shrink (pack.h) */
-    struct ec_policy policy; /* if k is 0 or unknown: the store's default */
+    bool compress; /* compress chunks that shrink (pack.h) */
+    /* The erasure code; the store's default if k is 0 or the code is
+     * unknown. */
+    struct ec_policy policy;
     /* The put frees more space than it uses, so it may use the drives' reserve
      * (shard_store.h). */
     bool frees;

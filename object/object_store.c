@@ -43,8 +43,9 @@ static int make_table(const struct placement_group *groups, uint32_t count,
         if (!is_of(r, groups[i].policy, groups[i].realm)) {
             char is[EC_POLICY_TEXT_MAX], should[EC_POLICY_TEXT_MAX];
             if (r->count == 0 || r + 1 == t->ranges + OBJECT_RANGES_MAX) {
-                err_set(err, ERR_BAD_INPUT, "placement group %u is %s, not %s",
-                        i, ec_policy_text(groups[i].policy, is),
+                err_set(err, ERR_BAD_INPUT,
+                        "placement group %u has the erasure code %s, not %s", i,
+                        ec_policy_text(groups[i].policy, is),
                         ec_policy_text(r->policy, should));
                 free(t);
                 return ERR_BAD_INPUT;

@@ -28,10 +28,12 @@ struct object_store_options {
      * must be adjacent, and those of @policy come first. */
     const struct placement_group *groups;
     uint32_t group_count;
-    uint64_t put_timeout_ms; /* for a drive to make a shard durable */
-    uint64_t get_timeout_ms; /* for a read, including its retries */
-    uint64_t hedge_ms;       /* delay before asking for a further shard */
-    uint64_t orphan_age_ms;  /* minimum age of an orphan to delete */
+    /* How long a drive may take to make a shard durable. */
+    uint64_t put_timeout_ms;
+    /* How long a read may take, including its retries. */
+    uint64_t get_timeout_ms;
+    uint64_t hedge_ms;      /* delay before asking for a further shard */
+    uint64_t orphan_age_ms; /* minimum age of an orphan to delete */
     /* Limit for rebuilding and moving, in bytes per second; 0: none. */
     uint64_t repair_rate;
     /* After this long a rebuild ignores @repair_rate; 0 means never. */
@@ -88,10 +90,11 @@ struct object_store_stats {
     uint64_t shards_missed;
     uint64_t reads_degraded; /* chunks that had to be decoded */
     uint64_t reads_hedged;
-    uint64_t shards_repaired; /* written again after a bad read */
+    uint64_t shards_repaired; /* shards rewritten after a bad read */
     uint64_t orphans_collected;
-    uint64_t repairs_waiting; /* including the one in progress */
-    uint64_t repairs_dropped; /* because the queue was full */
+    /* Queued repairs, including the one in progress. */
+    uint64_t repairs_waiting;
+    uint64_t repairs_dropped; /* repairs dropped because the queue was full */
     /* Unreadable chunks that are still needed and lack a shard on a local
      * drive. At most LOST_MAX are counted. */
     uint64_t chunks_lost;

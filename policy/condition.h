@@ -56,8 +56,8 @@ int condition_make(const char *operator, const char * key,
                    struct condition **out, struct err *err);
 void condition_free(struct condition *c);
 
-/* Evaluates a condition. It sets *@unknown if the result is unreliable: the
- * operator is negated, and one of its variables has no value. */
+/* Evaluates a condition. If a negated operator uses a policy variable that has
+ * no value, the result is unreliable, and *@unknown is set. */
 bool condition_holds(const struct condition *c, const struct iam_request *q,
                      struct condition_cache *cache, pattern_value_fn *value,
                      void *arg, bool *unknown);

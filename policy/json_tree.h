@@ -31,8 +31,9 @@ enum json_kind {
 
 struct json_node {
     enum json_kind kind;
-    const char *name; /* within an object, else NULL */
-    const char *text; /* of numbers and strings, else "" */
+    /* The member's name if the parent is an object, else NULL. */
+    const char *name;
+    const char *text; /* the text of a number or string, else "" */
     size_t count;     /* items of an array or an object */
     const struct json_node *first;
     const struct json_node *next; /* the next sibling */

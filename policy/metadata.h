@@ -11,9 +11,10 @@
 
 #include <stdbool.h>
 
-#define METADATA_NAME_MAX 128   /* bytes of a name */
-#define METADATA_BYTES_MAX 2048 /* names and values of an object together */
-#define METADATA_OWN "godwit-"  /* prefix reserved for the cluster */
+#define METADATA_NAME_MAX 128 /* bytes of a name */
+/* The limit for all names and values of one object. */
+#define METADATA_BYTES_MAX 2048
+#define METADATA_OWN "godwit-"        /* prefix reserved for the cluster */
 #define METADATA_HEADER "x-amz-meta-" /* prefix of the HTTP header */
 
 /* Returns true if @name has only a-z, 0-9, '-', '_' and '.', and is not

@@ -19,9 +19,11 @@ struct err;
 #define PATTERN_FOLD 4 /* ignore ASCII case; pass lower case */
 
 struct pattern {
-    char *literal; /* up to the first wildcard or variable */
+    char *literal; /* the pattern up to its first wildcard or variable */
     size_t literal_len;
-    uint16_t *rest; /* the remainder: bytes, and codes from 256 up; or NULL */
+    /* The rest of the pattern, or NULL. Values from 256 up stand for wildcards
+     * and variables. */
+    uint16_t *rest;
     size_t rest_len;
     char **vars;     /* keys, in lower case */
     char **defaults; /* NULL: none */

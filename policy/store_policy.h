@@ -14,7 +14,8 @@
  *
  * All rules whose prefix matches a key apply, and in each respect the strictest
  * wins. So their order does not matter, and adding a rule never releases
- * anything.
+ * anything. If the most specific rule won instead, a new rule for a longer
+ * prefix could silently release what a general rule protects.
  *
  * The catalogue evaluates policies when it applies commands
  * (meta/apply/apply_policy.c), so the meaning of version 1 must never change.
@@ -56,8 +57,8 @@ enum store_end {
 enum store_sealing {
     STORE_SEALING_NONE,
     STORE_SEALING_AT_REST,    /* any encryption */
-    STORE_SEALING_CLUSTER,    /* with a key of the cluster */
-    STORE_SEALING_END_TO_END, /* by the client, before upload */
+    STORE_SEALING_CLUSTER,    /* encrypted with one of the cluster's keys */
+    STORE_SEALING_END_TO_END, /* encrypted by the client, before upload */
 };
 
 /* Which access decisions are audited, regardless of the store's own level. The
@@ -173,14 +174,16 @@ enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
  * expiry and erasure requests. */
 struct store_verdict {
     enum store_kept kept;
-    uint64_t until_ms;                /* end of the retention */
-    enum store_mode mode;             /* of the longest retention */
-    const struct store_rule *kept_by; /* NULL: the version's own lock */
-    uint64_t ends_ms;                 /* when it expires; 0: never */
+    uint64_t until_ms;    /* end of the retention */
+    enum store_mode mode; /* of the longest retention */
+    /* The rule that retains it; NULL if its own Object Lock does. */
+    const struct store_rule *kept_by;
+    uint64_t ends_ms; /* when it expires; 0: never */
     enum store_end at_end;
     const struct store_rule *ended_by;
-    uint64_t recode_ms;                  /* when recoded_by starts to apply */
-    const struct store_rule *recoded_by; /* NULL: the bucket's code applies */
+    uint64_t recode_ms; /* when recoded_by starts to apply */
+    /* The recode rule; NULL if the bucket's erasure code applies. */
+    const struct store_rule *recoded_by;
 };
 /* Decides what happens to @v. @now_ms is the cluster's time. */
 void store_policy_judge(const struct store_policy *p,

@@ -19,7 +19,8 @@ struct server_options {
     char *admin_listen;
     bool minio_admin;
     uint64_t drives;
-    uint64_t partitions; /* 0: keep the store's number */
+    /* 0 keeps the number that the store was created with. */
+    uint64_t partitions;
     struct config_list drive;
     char *ec;
     /* If NULL, signatures may name any region. See also server_region. */

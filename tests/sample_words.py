@@ -41,7 +41,7 @@ def messages():
         for token in TOKEN.findall(re.sub(r"_Static_assert\(.*?\);", "", read(path), flags=re.S)):
             text = re.sub(r'"\s+"', "", token.strip())[1:-1]
             if token[0] == '"' and len(re.findall(r"\b[a-z]+ ", text)) >= 3 and \
-                    not re.search(r'SELECT|INSERT|UPDATE|DELETE F|CREATE|WHERE|</|\\":', text):
+                    not re.search(r'SELECT|INSERT|UPDATE|DELETE F|CREATE|WHERE| FROM |</|\\":', text):
                 yield path, text
 
 

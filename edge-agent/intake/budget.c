@@ -51,8 +51,9 @@ static void save(const struct budget *b)
     put_json_u64(&json, "flash_bytes", b->base, true);
     buf_str(&json, "}\n");
     if (fs_write(b->path, json.data, json.len, 0600, &err) != 0) {
-        log_line(LOG_WARN, "could not save the day's flash budget", "err",
-                 err.text, NULL);
+        log_line(LOG_WARN,
+                 "could not save today's count of bytes written to flash",
+                 "err", err.text, NULL);
     }
     buf_free(&json);
 }

@@ -32,8 +32,8 @@
 static const char *const event_messages[INTAKE_EVENTS] = {
     [INTAKE_UNREDACTED] = "sealed an object without redaction",
     [INTAKE_REJECTED] = "rejected an object",
-    [INTAKE_SHED] = "shed an object for room",
-    [INTAKE_EXPIRED] = "shed an object for its deadline",
+    [INTAKE_SHED] = "dropped an object to make room",
+    [INTAKE_EXPIRED] = "dropped an object that was past its deadline",
 };
 
 /* A finished put, until its round is on the disk. */

@@ -145,7 +145,7 @@ static int put_meta(struct buf *b, const struct intake_what *what,
         code = put_pair(b, name, value, err);
     }
     if (code == 0 && (bytes > METADATA_BYTES_MAX || b->len > SPOOL_META_MAX)) {
-        code = err_set(err, ERR_LIMIT, "the metadata are too long");
+        code = err_set(err, ERR_LIMIT, "the metadata is too long");
     }
     return code;
 }
@@ -168,8 +168,8 @@ int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
     }
     in->budget.refused++;
     return err_set(err, ERR_BUSY,
-                   "today's flash budget (%llu bytes) is used up: only classes "
-                   "with reserved room are accepted",
+                   "today's flash budget (%llu bytes) is used up: only objects "
+                   "of classes with reserved space are accepted",
                    (unsigned long long)in->budget.per_day);
 }
 

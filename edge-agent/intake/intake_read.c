@@ -53,7 +53,8 @@ int intake_meta_read(const struct spool_object *o, struct intake_meta *out,
     }
     if (!wire_ok(&r)) {
         intake_meta_free(&m);
-        return err_set(err, ERR_CORRUPT, "metadata cannot be read");
+        return err_set(err, ERR_CORRUPT,
+                       "the object's metadata cannot be read");
     }
     m.marks = r.p;
     m.marks_len = r.left;
@@ -175,9 +176,10 @@ int intake_read_open(struct intake *in, uint64_t id, struct intake_read **out,
     int code;
 
     if (!in->local_read) {
-        return err_set(err, ERR_DENIED,
-                       "this device has no key for its buffered objects; "
-                       "enable --local-read, or local_read in its policy");
+        return err_set(
+            err, ERR_DENIED,
+            "this device has no key to decrypt its buffered objects; enable "
+            "--local-read, or local_read in its policy");
     }
     if (id < in->first_id) {
         return err_set(err, ERR_DENIED,

@@ -322,7 +322,7 @@ int device_id_open_prefix(const struct device_id *id,
     if (id->names.len != SEAL_NAMES_KEY) {
         return err_set(err, ERR_BAD_INPUT,
                        "the cluster requires sealed names, but this device has "
-                       "no names key: enrol it again");
+                       "no key for sealing names: enrol it again");
     }
     seal_names_init(id->names.data, names);
     code = seal_name_open(names, sealed, strlen(sealed), &plain, err);
@@ -380,7 +380,7 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
     if (len != CODE_LEN && !has_names) {
         return err_set(err, ERR_BAD_INPUT,
                        "the enrolment code has %zu characters, not %d (or %d "
-                       "with a names key)",
+                       "if it includes a key for sealing names)",
                        len, CODE_LEN, CODE_LEN + 1 + KEY_TEXT);
     }
     rest = pin + 44;

@@ -154,7 +154,7 @@ int edge_tls_trust_new(const struct buf *ca, const struct buf *cert,
     if (code == 0 && cert != NULL &&
         mbedtls_pk_check_pair(&t->cert.pk, &t->key, random_bytes, NULL) != 0) {
         code = err_set(err, ERR_BAD_INPUT,
-                       "key and certificate do not belong together");
+                       "the key does not match the certificate");
     }
     if (code != 0) {
         edge_tls_trust_free(t);
@@ -314,14 +314,14 @@ static const char *why_refused(uint32_t flags)
         const char *why;
     } rows[] = {
         {MBEDTLS_X509_BADCERT_NOT_TRUSTED,
-         "its certificate is not signed by the trusted CA: an impostor, or "
-         "another cluster"},
+         "its certificate is not signed by the trusted CA: it is an impostor, "
+         "or belongs to another cluster"},
         {MBEDTLS_X509_BADCERT_CN_MISMATCH,
          "its certificate does not name the host of the gateway's URL"},
         {MBEDTLS_X509_BADCERT_EXPIRED,
-         "its certificate has expired by this device's clock"},
+         "its certificate has expired according to this device's clock"},
         {MBEDTLS_X509_BADCERT_EXT_KEY_USAGE | MBEDTLS_X509_BADCERT_KEY_USAGE,
-         "its certificate is not for servers"},
+         "its certificate is not a server certificate"},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -442,7 +442,8 @@ int edge_tls_handshake(struct edge_tls *s, enum edge_tls_want *want,
     if (mbed == MBEDTLS_ERR_X509_CERT_VERIFY_FAILED ||
         mbed == MBEDTLS_ERR_SSL_BAD_CERTIFICATE ||
         (mbed == 0 && !s->trust->anybody && s->flags != 0)) {
-        return err_set(err, ERR_DENIED, "the server is not the gateway: %s",
+        return err_set(err, ERR_DENIED,
+                       "the server failed authentication as the gateway: %s",
                        why_refused(s->flags));
     }
     return mbed == 0 ? 0 : broken(mbed, err);
@@ -512,8 +513,8 @@ int edge_tls_peer_find(struct edge_tls *s,
         }
     }
     return err_set(err, ERR_DENIED,
-                   "the server does not show the CA that the code names: an "
-                   "impostor, or another cluster");
+                   "the server does not present the CA that the enrolment code "
+                   "names: it is an impostor, or belongs to another cluster");
 }
 
 /* ---- keys and certificates ---- */
@@ -640,7 +641,7 @@ int edge_tls_policy_check(const struct buf *ca, const void *p, size_t len,
         if (mbedtls_pk_verify(&crt.pk, MBEDTLS_MD_SHA256, digest, PRIM_SHA256,
                               signature, signature_len) != 0) {
             code = err_set(err, ERR_DENIED,
-                           "the signature is not by the cluster's CA");
+                           "the signature was not made by the cluster's CA");
         }
     }
     mbedtls_x509_crt_free(&crt);

@@ -148,7 +148,8 @@ static int framing(struct http_head *h, bool newer, int *status,
 
     if (times(h, "Content-Length") > 1 || times(h, "Transfer-Encoding") > 1 ||
         (length != NULL && coding != NULL)) {
-        return bad(status, 400, err, "the body has more than one length");
+        return bad(status, 400, err,
+                   "the headers give more than one length for the body");
     }
     if (coding != NULL && !newer) {
         return bad(status, 400, err, "Transfer-Encoding in HTTP/1.0");
@@ -217,7 +218,8 @@ static int parse(char *text, size_t len, first_line read_first,
         line = cr + 2;
     }
     if (code == 0 && first) {
-        return bad(status, 400, err, "there is no first line");
+        return bad(status, 400, err,
+                   "the request line or status line is missing");
     }
     return code;
 }

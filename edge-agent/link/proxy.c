@@ -83,7 +83,7 @@ static int take_connect(const struct tunnel *t, bool *open, struct err *err)
     if (status / 100 != 2) {
         return err_set(
             err, ERR_UNAVAILABLE, "the proxy answered %u%s", (unsigned)status,
-            status == 407 ? ": it wants another user or password" : "");
+            status == 407 ? ": it requires a valid user and password" : "");
     }
     *open = strstr(in, "\r\n\r\n") != NULL;
     return 0;
@@ -149,7 +149,7 @@ static int take_socks(struct tunnel *t, struct buf *out, bool *open,
         t->step = REPLY;
     } else {
         return err_set(err, ERR_UNAVAILABLE,
-                       "the proxy wants another user or password");
+                       "the proxy requires a valid user and password");
     }
     buf_clear(&t->in);
     return 0;

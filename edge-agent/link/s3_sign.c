@@ -50,8 +50,8 @@ int s3_keys_read(const char *path, const char *region, struct s3_keys *out,
     if (k.access == NULL || *k.access == '\0' || *k.secret == '\0') {
         s3_keys_free(&k);
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: must have the access key in its first line, the "
-                       "secret key in the second",
+                       "%s: must have the access key on its first line and the "
+                       "secret key on the second",
                        path);
     }
     *out = k;

@@ -803,7 +803,7 @@ uint64_t uplink_traffic(const struct uplink *l)
 int uplink_peer_find(struct uplink *l, const uint8_t *fingerprint,
                      struct buf *pem, struct err *err)
 {
-    return l->tls != NULL
-               ? edge_tls_peer_find(l->tls, fingerprint, pem, err)
-               : err_set(err, ERR_DENIED, "there was no TLS connection");
+    return l->tls != NULL ? edge_tls_peer_find(l->tls, fingerprint, pem, err)
+                          : err_set(err, ERR_DENIED,
+                                    "the TLS connection was not established");
 }

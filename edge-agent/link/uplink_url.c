@@ -88,8 +88,10 @@ int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
                        "\"%s\": a URL is https://HOST[:PORT]", text);
     }
     if (!u.tls && !insecure && !is_local(u.host)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: another machine requires TLS, or --insecure", text);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s: connecting to another machine requires TLS, or --insecure",
+            text);
     }
     snprintf(u.authority, sizeof u.authority,
              strchr(u.host, ':') != NULL ? "[%s]:%u" : "%s:%u", u.host, u.port);
@@ -110,7 +112,7 @@ int uplink_urls_parse(const char *text, bool insecure, struct uplink_url *out,
         }
         if (out[n].tls != out[0].tls) {
             return err_set(err, ERR_BAD_INPUT,
-                           "the gateways mix http and https");
+                           "the gateways must all use http, or all use https");
         }
         if (text[len] == '\0') {
             *count = n + 1;

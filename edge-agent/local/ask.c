@@ -28,10 +28,13 @@ static int connect_to(const char *path, int *out, struct err *err)
         return err_errno(err, "socket");
     }
     if (connect(fd, (struct sockaddr *)&a, sizeof a) != 0) {
-        code = errno == ENOENT || errno == ECONNREFUSED
-                   ? err_set(err, ERR_UNAVAILABLE,
-                             "no agent listens at %s (godwit-edge run)", path)
-                   : err_errno(err, "connect to %s", path);
+        code =
+            errno == ENOENT || errno == ECONNREFUSED
+                ? err_set(
+                      err, ERR_UNAVAILABLE,
+                      "no agent listens at %s; start one with godwit-edge run",
+                      path)
+                : err_errno(err, "connect to %s", path);
         close(fd);
         return code;
     }

@@ -433,7 +433,8 @@ static int write_head(struct cache_write *w, const char *name, size_t len,
     put_u64(&head, info->size);
     free(key);
     if (head.len > CACHE_HEAD_MAX) {
-        code = err_set(err, ERR_LIMIT, "its metadata are too long to keep");
+        code = err_set(err, ERR_LIMIT,
+                       "the object's metadata is too long to cache");
     } else {
         put_u32(&all, (uint32_t)head.len);
         buf_append(&all, head.data, head.len);
@@ -456,7 +457,8 @@ int cache_write_open(struct cache *c, const char *name, size_t len,
 
     if (info->size > c->max_bytes || room_for(info->size) > c->max_bytes) {
         return err_set(
-            err, ERR_FULL, "the object has %llu bytes, and --cache is %llu",
+            err, ERR_FULL,
+            "the object has %llu bytes, more than the --cache of %llu",
             (unsigned long long)info->size, (unsigned long long)c->max_bytes);
     }
     code = next_key(c, &key, err);
@@ -493,7 +495,8 @@ int cache_write_add(struct cache_write *w, const void *p, size_t len,
                     struct err *err)
 {
     if (len > w->left) {
-        return err_set(err, ERR_BAD_INPUT, "more bytes than announced");
+        return err_set(err, ERR_BAD_INPUT,
+                       "received more bytes than the object's declared size");
     }
     w->left -= len;
     return len > 0 ? seal_more(w, p, len, err) : 0;
@@ -512,7 +515,8 @@ int cache_write_commit(struct cache_write *w, struct err *err)
     w->sealed.len += made;
     code = flush(w, err);
     if (code == 0 && w->left > 0) {
-        code = err_set(err, ERR_BAD_INPUT, "fewer bytes than announced");
+        code = err_set(err, ERR_BAD_INPUT,
+                       "received fewer bytes than the object's declared size");
     }
     if (code == 0) {
         old = find(c, w->id);

@@ -624,7 +624,7 @@ static int add_listener(struct http_server *s, int fd, const char *path,
     struct listener *l = &s->listeners[s->listener_count];
 
     if (s->listener_count == HTTP_LISTENERS_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d addresses to listen at",
+        return err_set(err, ERR_LIMIT, "more than %d addresses to listen on",
                        HTTP_LISTENERS_MAX);
     }
     if (listen(fd, BACKLOG) != 0) {

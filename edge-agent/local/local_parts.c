@@ -127,10 +127,12 @@ static int create(struct request *r, struct err *err)
     struct multipart *parts;
     uint8_t id[ID_BYTES];
     struct upload *u;
-    int code = s->upload_count < UPLOADS_MAX
-                   ? local_describe(r, &object, err)
-                   : err_set(err, ERR_BUSY, "%d uploads are open already",
-                             UPLOADS_MAX);
+    int code =
+        s->upload_count < UPLOADS_MAX
+            ? local_describe(r, &object, err)
+            : err_set(err, ERR_BUSY,
+                      "the limit of %d open multipart uploads is reached",
+                      UPLOADS_MAX);
 
     if (code == 0) {
         code = multipart_new(s->intake, &object.what, &parts, err);

@@ -453,7 +453,8 @@ static void route_bucket(struct request *r)
         list_objects(r);
     } else {
         local_error(r, 501, "NotImplemented",
-                    "buckets can only be managed at the cluster");
+                    "buckets can be managed only on the cluster, not through "
+                    "the agent");
     }
 }
 

@@ -475,7 +475,7 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
         log_line(LOG_INFO, "subscribed", "broker", m->url.authority, NULL);
         loop_timer_set(m->loop, &m->timer, PING_MS);
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
-        fail(m, "the broker refused a --mqtt-topic");
+        fail(m, "the broker refused the subscription to a --mqtt-topic");
     } else if (p->type != MQTT_PINGRESP) {
         fail(m, "the broker sent an unexpected packet");
     }
@@ -703,17 +703,17 @@ static int read_login(struct mqtt *m, const char *path, struct err *err)
     return *text != '\0'
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "--mqtt-login-file: must have the user in its first "
-                         "line, the password in its second");
+                         "--mqtt-login-file: must have the user on its first "
+                         "line and the password on the second");
 }
 
 static int present(struct mqtt *m, const struct mqtt_options *o,
                    struct err *err)
 {
     if (o->cert_file == NULL || o->key_file == NULL || m->trust == NULL) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--mqtt-cert and --mqtt-key require each other, and mqtts://");
+        return err_set(err, ERR_BAD_INPUT,
+                       "--mqtt-cert and --mqtt-key must be given together, and "
+                       "require mqtts://");
     }
     return edge_tls_trust_present(m->trust, o->cert_file, o->key_file, err);
 }

@@ -14,6 +14,9 @@
  * alone. What can never be an object is logged, counted and acknowledged; when
  * the spool is full the connection is closed, and the broker waits.
  *
+ * The agent has its own client because libmosquitto acknowledges a message
+ * before the program has handled it, and so before it is durable.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_MQTT_H

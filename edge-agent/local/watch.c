@@ -274,7 +274,7 @@ static void delete_step(struct watched *f, int dir, const char *last,
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
         let_go(f);
     } else {
-        tell(f, "a file that was delivered cannot be deleted", "",
+        tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
         wait_again(f, WATCH_RESCAN_MS);
     }

@@ -220,7 +220,9 @@ static void on_event(struct watch_tree *t, const struct inotify_event *e)
     char *name;
 
     if ((e->mask & IN_Q_OVERFLOW) != 0) {
-        log_line(LOG_WARN, "events of watched folders were lost", NULL);
+        log_line(LOG_WARN,
+                 "missed some changes in watched folders; scanning them again",
+                 NULL);
         rescan(t, 0);
     } else if (b != NULL && (e->mask & IN_IGNORED) != 0) {
         drop_branch(t, b); /* it was deleted, or unmounted */

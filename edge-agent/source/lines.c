@@ -154,7 +154,9 @@ void lines_flush(struct lines *l)
         return;
     }
     if (!l->blocked) {
-        log_line(LOG_WARN, "lines wait because the spool does not accept them",
+        log_line(LOG_WARN,
+                 "collected lines are waiting, because the spool cannot accept "
+                 "them now",
                  "key", l->folder, "err", err.text, NULL);
     }
     l->blocked = true;

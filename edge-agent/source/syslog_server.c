@@ -90,7 +90,7 @@ static bool receive(struct syslog_server *s)
         if (lines_room(s->lines, line.len)) {
             take_message(s->lines, &line);
         } else {
-            lines_reject(s->lines, "no room for a syslog message");
+            lines_reject(s->lines, "dropped a syslog message for lack of room");
         }
     }
     mem_wipe(bytes, used);

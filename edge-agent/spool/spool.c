@@ -653,9 +653,9 @@ static int begin_of(struct spool *s, const struct spool_upload *u,
     code = spool_begin(s, key_len, meta_len, len, class_id, payload, err);
     s->unsized = false;
     return code == ERR_FULL && u->unsized
-               ? err_wrap(
-                     err, code,
-                     "no objects are dropped for an upload of unknown length")
+               ? err_wrap(err, code,
+                          "the agent does not drop objects to make room for an "
+                          "upload of unknown length")
                : code;
 }
 
@@ -669,7 +669,8 @@ int spool_part_begin(struct spool *s, struct spool_upload *u, size_t len,
         u->failures = s->failures;
     }
     if (u->failures != s->failures) {
-        return err_set(err, ERR_IO, "an earlier part was not written");
+        return err_set(err, ERR_IO,
+                       "an earlier part of the object could not be written");
     }
     return begin_of(s, u, 0, 0, len, class_id, payload, err);
 }
@@ -712,7 +713,8 @@ int spool_finish(struct spool *s, struct spool_upload *u,
     }
     if (u->failures != s->failures) {
         s->begun_len = 0;
-        return err_set(err, ERR_IO, "an earlier part was not written");
+        return err_set(err, ERR_IO,
+                       "an earlier part of the object could not be written");
     }
     *id = end_object(s, object, u);
     for (uint32_t i = 0; i < u->count; i++) {

@@ -79,7 +79,7 @@ static int disk_read(void *data, int file, uint64_t at, void *p, size_t len,
             return err_errno(err, "spool: read");
         }
         if (n == 0) {
-            return err_set(err, ERR_CORRUPT, "spool: the file ends too soon");
+            return err_set(err, ERR_CORRUPT, "spool: unexpected end of file");
         }
         to += n;
         at += (uint64_t)n;

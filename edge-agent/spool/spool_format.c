@@ -91,9 +91,10 @@ int spool_head_read(const uint8_t *p, struct spool_head *out, struct err *err)
         return err_set(err, ERR_CORRUPT, "the segment has no valid header");
     }
     if (p[8] < SPOOL_VERSION || p[8] > SPOOL_VERSION_FEATURES) {
-        return err_set(err, ERR_VERSION,
-                       "the segment is of version %u, this agent reads %u",
-                       p[8], SPOOL_VERSION_FEATURES);
+        return err_set(
+            err, ERR_VERSION,
+            "the segment has version %u, but this agent reads version %u", p[8],
+            SPOOL_VERSION_FEATURES);
     }
     out->sequence = load_u64(p + 16);
     out->salt = load_u32(p + 12);
@@ -177,7 +178,7 @@ int spool_record_check(const uint8_t *p, const struct spool_record *r,
     return load_u32(p + 4) == crc32c(salt, p + 8, covered(r))
                ? 0
                : err_set(err, ERR_CORRUPT,
-                         "a record of the spool differs from its checksum");
+                         "a record of the spool does not match its checksum");
 }
 
 /* The lane's bits go where versions 1 and 2 have zeros. */

@@ -165,15 +165,16 @@ int spool_parts(struct spool *s, uint32_t slot, uint32_t at,
     n = r.plain_size + 1; /* the last part's number */
     if (n == 0 ||
         n > (uint64_t)s->slot_count * (SPOOL_SEGMENT / SPOOL_RECORD)) {
-        return err_set(err, ERR_CORRUPT, "the parts of an object are broken");
+        return err_set(err, ERR_CORRUPT,
+                       "the parts of an object are inconsistent");
     }
     list = mem_calloc((size_t)n, sizeof list[0]);
     for (uint64_t i = n; i-- > 0;) {
         code = spool_peek(s, slot, at, &r, err);
         if (code == 0 &&
             (r.kind != SPOOL_PART || r.id != tag || r.plain_size != i)) {
-            code =
-                err_set(err, ERR_CORRUPT, "the parts of an object are broken");
+            code = err_set(err, ERR_CORRUPT,
+                           "the parts of an object are inconsistent");
         }
         if (code != 0) {
             free(list);
@@ -234,10 +235,10 @@ static int held(struct spool *s, uint64_t id, const struct index_entry **out,
                 struct err *err)
 {
     *out = spool_index_get(s->index, id);
-    return *out != NULL
-               ? 0
-               : err_set(err, ERR_NOT_FOUND, "object %llu is not held any more",
-                         (unsigned long long)id);
+    return *out != NULL ? 0
+                        : err_set(err, ERR_NOT_FOUND,
+                                  "object %llu is no longer in the spool",
+                                  (unsigned long long)id);
 }
 
 /* Key and metadata. With the payload they are checked when that is read; where
@@ -333,7 +334,7 @@ int spool_find(struct spool *s, const char *key, size_t len, uint64_t *id,
     *id = 0;
     return code != 0 && code != ERR_CORRUPT
                ? code
-               : err_set(err, ERR_NO_KEY, "no such key is held");
+               : err_set(err, ERR_NO_KEY, "no such key in the spool");
 }
 
 bool spool_is_newest(struct spool *s, uint64_t id)
@@ -497,7 +498,8 @@ static int follow(struct spool_stream *r, struct err *err)
         return locate(r, e, err);
     }
     return s->slots[r->parts[r->next].slot].sequence > r->sequence
-               ? err_set(err, ERR_NOT_FOUND, "the object is not held any more")
+               ? err_set(err, ERR_NOT_FOUND,
+                         "the object is no longer in the spool")
                : 0;
 }
 

@@ -217,7 +217,7 @@ static void take(struct spool *s, const struct found *f,
     } else if (f->moved) {
         scan->disorder = true;
     } else {
-        damaged(s, f->slot, "ids do not ascend");
+        damaged(s, f->slot, "object ids are not in ascending order");
         return;
     }
     spool_index_append(s->index, &x);

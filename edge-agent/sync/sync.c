@@ -201,7 +201,8 @@ static void note_failure(struct sync *s, const char *text)
         return;
     }
     if (s->landed_kind == FLIGHT_CARE) {
-        log_line(LOG_WARN, "report or renewal failed", "err", s->error, NULL);
+        log_line(LOG_WARN, "could not send a report or renew the certificate",
+                 "err", s->error, NULL);
         return;
     }
     ms = sync_backoff_ms(++s->failures, rng_u64());

@@ -122,7 +122,7 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             sync_denied(s, id);
             break;
         case BATCH_BAD:
-            sync_refused(s, id, "the cluster considers it invalid");
+            sync_refused(s, id, "the cluster rejected the object as invalid");
             break;
         case BATCH_RETRY:
         case BATCH_STATUS_END:
@@ -139,16 +139,17 @@ static int check_answer(const struct flight *f, const struct uplink_answer *a,
     int code = batch_answer_open(out, a->body, a->body_len, err);
 
     if (code == 0 && out->count != f->count) {
-        code = err_set(err, ERR_BAD_INPUT, "%zu answers to %zu objects",
-                       out->count, f->count);
+        code =
+            err_set(err, ERR_BAD_INPUT, "received %zu results for %zu objects",
+                    out->count, f->count);
     }
     for (size_t i = 0; code == 0 && i < f->count; i++) {
         enum batch_status status;
         uint64_t sequence;
         batch_answer_row(out, i, &sequence, &status);
         if (sequence != f->ids[i]) {
-            code =
-                err_set(err, ERR_BAD_INPUT, "the answer names other objects");
+            code = err_set(err, ERR_BAD_INPUT,
+                           "the answer refers to objects that were not sent");
         }
     }
     return code;

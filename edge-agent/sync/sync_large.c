@@ -508,7 +508,7 @@ static int fill(struct sync *s, struct err *err)
     if (l->envelope == NULL) {
         code = intake_envelope_open(s->intake, l->id, &l->envelope, &size, err);
         if (code == 0 && size != l->size) {
-            code = err_set(err, ERR_CORRUPT, "its size has changed");
+            code = err_set(err, ERR_CORRUPT, "the object's size has changed");
         }
         l->more = true;
     }

@@ -31,7 +31,7 @@ void sync_traffic_note(struct sync *s)
     if (s->allowance.priority_min > before) {
         log_line(LOG_WARN,
                  s->allowance.priority_min == DATA_BUDGET_USED_UP
-                     ? "the data budget is used up; objects wait"
+                     ? "the data budget is used up; delivery is paused"
                      : "the data budget is nearly used up; only objects of a "
                        "high priority are sent",
                  NULL);

@@ -156,7 +156,7 @@ void sync_update_prove(struct sync *s)
     kept = (struct update_state){.current = u->state.next,
                                  .offer = u->state.offer};
     if (update_state_save(u->o.data, &kept, &err) != 0) {
-        log_line(LOG_ERROR, "could not keep the update", "err", err.text, NULL);
+        log_line(LOG_ERROR, "could not save the update", "err", err.text, NULL);
         return;
     }
     u->state = kept;

@@ -138,7 +138,7 @@ static bool judge_peer(struct request *r, const struct edge_peer *p)
         return false;
     }
     if (mem_diff(r->user->key, p->cert.key, sizeof p->cert.key) != 0) {
-        return refuse(r, "the device now has another key");
+        return refuse(r, "the device is now enrolled with a different key");
     }
     return true;
 }
@@ -214,7 +214,8 @@ bool edge_delivery(struct request *r, struct command_more *more)
         reply_error(r, S3_InvalidArgument,
                     request_header(r, SEQUENCE) != NULL
                         ? SEQUENCE " is for devices"
-                        : FLOOR " requires " SEQUENCE ", and is for devices");
+                        : FLOOR " requires " SEQUENCE
+                                ", and only devices may send it");
         return false;
     }
     if (!number(r, SEQUENCE, 1, &sequence) || !number(r, FLOOR, 0, &floor) ||
@@ -270,7 +271,10 @@ bool edge_reply_refused(struct request *r, int code)
     }
     if (code == ERR_LIMIT) {
         /* Not for ever: the floor rises. */
-        reply_error(r, S3_SlowDown, SEQUENCE " is %llu or more above the floor",
+        reply_error(r, S3_SlowDown,
+                    SEQUENCE
+                    " is %llu or more above x-godwit-floor; deliver older "
+                    "objects first",
                     (unsigned long long)META_DELIVERED_MAX);
     } else {
         reply_error(r, S3_InvalidAccessKeyId,

@@ -56,7 +56,8 @@ static int write_record(const struct iam_record *record, struct buf *text,
     return text->len <= META_USER_POLICY_MAX
                ? 0
                : err_set(err, ERR_LIMIT,
-                         "policy: the record would have over %d bytes",
+                         "policy: the stored policies and settings would "
+                         "exceed %d bytes",
                          META_USER_POLICY_MAX);
 }
 
@@ -138,7 +139,9 @@ int identities_change(struct request *r, const struct iam_sort *kind,
             return rc;
         }
     }
-    return err_set(err, ERR_BUSY, "the %s keeps changing", kind->type);
+    return err_set(err, ERR_BUSY,
+                   "the %s is being changed by other requests; try again",
+                   kind->type);
 }
 
 /* ---- names ---- */
@@ -155,8 +158,9 @@ int identities_row(const struct iam_sort *kind, const char *account,
     }
     if (snprintf(row, META_USER_MAX + 1, "%s/%s%s", account, kind->row, name) >
         META_USER_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: is too long together with that of its account");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: the name and its account's name are too long together");
     }
     return 0;
 }

@@ -55,7 +55,8 @@ static enum s3_error take_field(const char *p, size_t len, struct query_form *f,
     } else if (query_form_value(f, name) != NULL) {
         e = query_form_invalid(err, name, "Member must be given once");
     } else if (f->count == QUERY_FORM_MAX) {
-        e = query_form_invalid(err, "body", "It has too many members");
+        e = query_form_invalid(err, "body",
+                               "The request has too many parameters");
     } else {
         f->fields[f->count++] = (struct query_field){name, value};
         return S3_OK;

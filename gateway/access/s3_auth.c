@@ -460,9 +460,10 @@ bool s3_check_document(struct request *r)
             return false;
         }
     } else if (r->auth.payload != SIGV4_PAYLOAD_UNSIGNED) {
-        reply_error(r, S3_NotImplemented,
-                    "x-amz-content-sha256: %s is for objects only",
-                    r->auth.payload_text);
+        reply_error(
+            r, S3_NotImplemented,
+            "x-amz-content-sha256: %s is supported only for object uploads",
+            r->auth.payload_text);
         return false;
     }
     if (md5 != NULL && !check_base64(r, DIGEST_MD5, "Content-MD5", md5)) {

@@ -128,7 +128,8 @@ static bool take_grants(struct request *r, struct acl *acl)
             e = s3_acl_grant(acl, permission, h->value, &names, &err);
         } else if (is_grant(h->name)) {
             e = S3_InvalidArgument;
-            err_set(&err, ERR_BAD_INPUT, "%.64s: no such grant", h->name);
+            err_set(&err, ERR_BAD_INPUT, "%.64s: no such grant header",
+                    h->name);
         }
     }
     finder_close(&f);

@@ -233,7 +233,7 @@ static void give_by_rules(struct request *r, const struct sts_form *f,
     if (text_starts(f->role, "arn:aws:") &&
         strcmp(f->role, r->web->provider) != 0) {
         reply_error(r, S3_AccessDenied,
-                    "RoleArn: the token's provider is %.250s",
+                    "RoleArn: does not match the token's provider, %.250s",
                     r->web->provider);
     } else if (sts_person_by_token(r, provider, r->web, &c)) {
         make_session(r, r->user, NULL, &c);
@@ -287,7 +287,8 @@ static int propose_end(struct request *r, struct err *err)
             return rc;
         }
     }
-    return err_set(err, ERR_BUSY, "too many sign-outs of this user at once");
+    return err_set(err, ERR_BUSY,
+                   "too many sign-outs of this user at once; try again");
 }
 
 /* A session needs no permission to end itself. */

@@ -168,7 +168,9 @@ bool sts_person_redeem(struct request *r, const struct sts_form *f,
     *t = (struct web_token){.key_id = ""};
     record_row_init(p, "");
     if (rc == 0 && provider_is_directory(&asked)) {
-        rc = err_set(&err, ERR_DENIED, "%s is a directory", f->provider);
+        rc = err_set(&err, ERR_DENIED,
+                     "%s is an LDAP directory, not an OpenID Connect provider",
+                     f->provider);
     }
     good = answer(r, rc, &err) && redeem(r, f, &asked, text) &&
            sts_web_take(r, (const char *)text->data, t, p) &&

@@ -55,7 +55,8 @@ static int check_secret(const char *secret_key, struct err *err)
                    is_key(secret_key, META_SECRET_KEY_MIN, META_SECRET_KEY_MAX)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "secret key: %d to %d characters without blanks",
+                         "secret key: must have %d to %d characters, without "
+                         "spaces",
                          META_SECRET_KEY_MIN, META_SECRET_KEY_MAX);
 }
 
@@ -74,9 +75,10 @@ int user_keys_check(struct request *r, const char *access_key,
     }
     if (!is_key(access_key, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX) ||
         strchr(access_key, '/') != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "access key: %d to %d characters without blanks and '/'",
-                       META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "access key: must have %d to %d characters, without spaces or '/'",
+            META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
     }
     if (session_key_is(access_key)) {
         return err_set(err, ERR_BAD_INPUT,
@@ -116,7 +118,7 @@ static int check_owner(const struct request *r, const char *user,
 
     return is_root || strcmp(user, META_ROOT_USER) != 0
                ? 0
-               : err_set(err, ERR_DENIED, "only root manages root's keys");
+               : err_set(err, ERR_DENIED, "only root may manage root's keys");
 }
 
 /* Checks the terms that a key of @user is to get, and appends them to @text. */
@@ -139,8 +141,7 @@ static int check_terms(const struct request *r, const char *user,
     return text->len <= META_KEY_TERMS_MAX
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "policy: the key's policy and labels have over %d "
-                         "bytes",
+                         "policy: the key's policy and labels exceed %d bytes",
                          META_KEY_TERMS_MAX);
 }
 
@@ -384,8 +385,10 @@ int user_keys_change(struct request *r, const struct user_key *key,
     }
     buf_free(&terms);
     return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND || rc == ERR_EXISTS
-               ? err_set(err, rc, "%s: another request has just changed it",
-                         row->access_key)
+               ? err_set(
+                     err, rc,
+                     "%s: another request has just changed this key; try again",
+                     row->access_key)
                : rc;
 }
 

@@ -94,7 +94,7 @@ static int take_settings(const struct request *r, struct storage_class *c,
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (!class_is_remote(c) && request_param(r, names[i]) != NULL) {
             return err_set(err, ERR_BAD_INPUT,
-                           "%s: only a class at a remote has it", names[i]);
+                           "%s: applies only to a class at a remote", names[i]);
         }
     }
     if (read_max != NULL && !text_size(read_max, &c->read_max)) {
@@ -337,8 +337,8 @@ static int try_change(struct request *r, const char *name, change_fn *fn,
     if (rc == 0 && c == NULL && fn != add) {
         rc = err_set(err, ERR_NOT_FOUND, "there is no class %s", name);
     } else if (rc == 0 && c == NULL && all.count >= META_CLASSES_MAX) {
-        rc = err_set(err, ERR_BUCKET_STATE, "there are %d classes already",
-                     META_CLASSES_MAX);
+        rc = err_set(err, ERR_BUCKET_STATE,
+                     "the limit of %d classes is reached", META_CLASSES_MAX);
     } else if (rc == 0) {
         snprintf(made.name, sizeof made.name, "%s", name);
         c = c != NULL ? c : &made;
@@ -363,11 +363,10 @@ static void change(struct request *r, change_fn *fn)
         return;
     }
     if (name == NULL || !s3_lifecycle_is_class_name(name)) {
-        reply_error(
-            r, S3_InvalidArgument,
-            "name: 1 to %d capital letters, digits, _ and -, other than "
-            "STANDARD",
-            META_CLASS_NAME_MAX);
+        reply_error(r, S3_InvalidArgument,
+                    "name: must have 1 to %d capital letters, digits, _ and -, "
+                    "other than STANDARD",
+                    META_CLASS_NAME_MAX);
         return;
     }
     for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {

@@ -469,8 +469,8 @@ static void remove_alone(struct request *r, uint64_t id)
         drives_stats(drives, i, &s);
         if (s.drive == id && s.state == DRIVE_FAILED) {
             reply_warning(r, 0,
-                          "a single server cannot remove drives: this drive is "
-                          "rebuilt once it has a new disk",
+                          "a single server cannot remove drives: replace the "
+                          "disk, and the drive is rebuilt",
                           &none);
             return;
         }

@@ -46,10 +46,9 @@ static int read_group(struct store *store, const struct json_node *body,
         rc = device_name_check("name", *name, err);
     }
     if (rc == 0 && t->prefix[0] == '\0') {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "prefix: a group needs one, or a device could reach any folder "
-            "of the bucket by choosing its name");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "prefix: required for a group; otherwise a device could "
+                     "write to any folder of the bucket by choosing its name");
     }
     if (rc == 0 && t->names) {
         rc = err_set(err, ERR_BAD_INPUT,

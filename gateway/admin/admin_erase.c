@@ -201,7 +201,7 @@ static bool parse(struct request *r, struct command_erase *e)
                                 .reason = param(r, "reason"),
                                 .by = r->user != NULL ? r->user->name : ""};
     if (e->bucket[0] == '\0' || strlen(e->bucket) > META_BUCKET_MAX) {
-        return refuse(r, "bucket: which one?");
+        return refuse(r, "bucket: is missing");
     }
     if (strlen(e->key) > META_KEY_MAX ||
         strlen(e->field) > META_ERASE_FIELD_MAX ||

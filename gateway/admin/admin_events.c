@@ -74,9 +74,10 @@ static bool check_name(struct request *r, const char *name)
                         name[i] == '_');
     }
     if (!good) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: 1 to %d letters, digits, - and _",
-                    META_EVENT_NAME_MAX);
+        reply_error(
+            r, S3_InvalidArgument,
+            "name: must have 1 to %d letters, digits, hyphens or underscores",
+            META_EVENT_NAME_MAX);
     }
     return good;
 }
@@ -142,8 +143,8 @@ static bool check_url(struct request *r, struct asked *a)
 
     if (a->url[0] == '\0' || strlen(a->url) > META_EVENT_URL_MAX) {
         reply_error(r, S3_InvalidArgument,
-                    "url: https://HOST/PATH is needed, or a broker's URL, of "
-                    "at most %d bytes",
+                    "url: must be https://HOST/PATH or a broker's URL, of at "
+                    "most %d bytes",
                     META_EVENT_URL_MAX);
         return false;
     }
@@ -161,7 +162,7 @@ static bool check_secret(struct request *r, const char *secret)
     bool good = len >= META_EVENT_SECRET_MIN && len <= META_EVENT_SECRET_MAX;
 
     if (!good) {
-        reply_error(r, S3_InvalidArgument, "secret: %d to %d bytes",
+        reply_error(r, S3_InvalidArgument, "secret: must have %d to %d bytes",
                     META_EVENT_SECRET_MIN, META_EVENT_SECRET_MAX);
     }
     return good;
@@ -172,7 +173,8 @@ static bool check_room(struct request *r, const char *text, uint64_t *out)
     *out = ROOM;
     if (text[0] != '\0' &&
         (!text_u64(text, out) || *out == 0 || *out > ROOM_MAX)) {
-        reply_error(r, S3_InvalidArgument, "room: 1 to %d events", ROOM_MAX);
+        reply_error(r, S3_InvalidArgument, "room: must be 1 to %d events",
+                    ROOM_MAX);
         return false;
     }
     return true;
@@ -295,7 +297,8 @@ static void put_target(struct request *r, const struct asked *a)
     int rc = store_target(r, a, drawn, &err);
 
     if (rc == ERR_LIMIT) {
-        reply_error(r, S3_PreconditionFailed, "there are %d targets already",
+        reply_error(r, S3_PreconditionFailed,
+                    "the limit of %d targets is reached",
                     META_EVENT_TARGETS_MAX);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
@@ -338,8 +341,8 @@ void admin_event_target_remove(struct request *r)
     command_event_target_remove(&r->command, name);
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed, "%s: a bucket still sends to it",
-                    name);
+        reply_error(r, S3_PreconditionFailed,
+                    "%s: a bucket still sends events to this target", name);
     } else if (rc == ERR_NOT_FOUND) {
         reply_error(r, S3_NotFound, "%s: there is no such target", name);
     } else if (rc != 0) {

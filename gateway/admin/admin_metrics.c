@@ -122,31 +122,32 @@ static double drive_value(void *arg)
 }
 
 /* X(name, how it is registered, help, value) */
-#define DRIVE_TABLE(X)                                                         \
-    X(up, metric_gauge_fn, "1 when the drive is up, else 0.",                  \
-      s->state == DRIVE_UP)                                                    \
-    X(full, metric_gauge_fn,                                                   \
-      "1 when the drive accepts no more shards, else 0.",                      \
-      s->state == DRIVE_FULL)                                                  \
-    X(shards, metric_gauge_fn, "Shards on the drive.", s->shards)              \
-    X(live_bytes, metric_gauge_fn, "Bytes of shards on the drive.",            \
-      s->live_bytes)                                                           \
-    X(used_bytes, metric_gauge_fn, "Bytes of segments in use.", s->used_bytes) \
-    X(free_bytes, metric_gauge_fn, "Bytes free on the drive's disk.",          \
-      s->free_bytes)                                                           \
-    X(size_bytes, metric_gauge_fn, "Size of the drive's disk in bytes.",       \
-      s->size_bytes)                                                           \
-    X(corrupt_blocks_total, metric_counter_fn, "Blocks found bad.",            \
-      s->corrupt)                                                              \
-    X(scrubbed_bytes_total, metric_counter_fn, "Bytes scrubbed.",              \
-      s->scrubbed_bytes)                                                       \
-    X(compacted_bytes_total, metric_counter_fn, "Bytes moved by compaction.",  \
-      s->compacted_bytes)                                                      \
-    X(waiting, metric_gauge_fn,                                                \
-      "Puts, gets and deletes queued for the drive.", s->waiting)              \
-    X(scrub_age_seconds, metric_gauge_fn,                                      \
-      "Time since the last complete scrub began, or since the server "         \
-      "started.",                                                              \
+#define DRIVE_TABLE(X)                                                        \
+    X(up, metric_gauge_fn, "1 when the drive is up, else 0.",                 \
+      s->state == DRIVE_UP)                                                   \
+    X(full, metric_gauge_fn,                                                  \
+      "1 when the drive accepts no more shards, else 0.",                     \
+      s->state == DRIVE_FULL)                                                 \
+    X(shards, metric_gauge_fn, "Shards on the drive.", s->shards)             \
+    X(live_bytes, metric_gauge_fn, "Bytes of shards on the drive.",           \
+      s->live_bytes)                                                          \
+    X(used_bytes, metric_gauge_fn,                                            \
+      "Bytes in the drive's segment files that are in use.", s->used_bytes)   \
+    X(free_bytes, metric_gauge_fn, "Bytes free on the drive's disk.",         \
+      s->free_bytes)                                                          \
+    X(size_bytes, metric_gauge_fn, "Size of the drive's disk in bytes.",      \
+      s->size_bytes)                                                          \
+    X(corrupt_blocks_total, metric_counter_fn,                                \
+      "Damaged blocks that were found.", s->corrupt)                          \
+    X(scrubbed_bytes_total, metric_counter_fn, "Bytes scrubbed.",             \
+      s->scrubbed_bytes)                                                      \
+    X(compacted_bytes_total, metric_counter_fn, "Bytes moved by compaction.", \
+      s->compacted_bytes)                                                     \
+    X(waiting, metric_gauge_fn,                                               \
+      "Puts, gets and deletes queued for the drive.", s->waiting)             \
+    X(scrub_age_seconds, metric_gauge_fn,                                     \
+      "Time since the last complete scrub began, or since the server "        \
+      "started.",                                                             \
       (double)s->scrub_age_ms / 1000)
 
 #define X(name, how, help, expression)                            \
@@ -257,10 +258,11 @@ static void take_fleet(struct store *store, struct sample *s)
     X(chunks_written_total, metric_counter_fn, object, "Chunks written.",      \
       s->object.chunks_written)                                                \
     X(shards_missed_total, metric_counter_fn, object,                          \
-      "Shards that were not stored when their write reached its quorum.",      \
+      "Shards that were not yet stored when their write was acknowledged.",    \
       s->object.shards_missed)                                                 \
     X(reads_degraded_total, metric_counter_fn, object,                         \
-      "Reads that had to be decoded.", s->object.reads_degraded)               \
+      "Reads that had to reconstruct data from parity shards.",                \
+      s->object.reads_degraded)                                                \
     X(reads_hedged_total, metric_counter_fn, object,                           \
       "Reads that asked a further drive because one was slow.",                \
       s->object.reads_hedged)                                                  \
@@ -284,7 +286,8 @@ static void take_fleet(struct store *store, struct sample *s)
       "1 when the catalogue's disk has room only for deletes, 2 when it has "  \
       "none, else 0.",                                                         \
       s->meta.room)                                                            \
-    X(catalogue_term, metric_gauge_fn, meta, "Term of Raft.", s->meta.term)    \
+    X(catalogue_term, metric_gauge_fn, meta, "Current Raft term.",             \
+      s->meta.term)                                                            \
     X(catalogue_applied_index, metric_gauge_fn, meta,                          \
       "Index of the last log entry applied to the database.",                  \
       s->meta.applied_index)                                                   \
@@ -297,7 +300,8 @@ static void take_fleet(struct store *store, struct sample *s)
     X(catalogue_uploads, metric_gauge_fn, meta, "Uploads in progress.",        \
       s->meta.uploads)                                                         \
     X(catalogue_garbage, metric_gauge_fn, meta,                                \
-      "Runs of chunks that wait to be deleted.", s->meta.garbage)              \
+      "Deleted or replaced uploads whose chunks await garbage collection.",    \
+      s->meta.garbage)                                                         \
     X(catalogue_log_bytes, metric_gauge_fn, meta, "Size of the Raft log.",     \
       s->meta.log_bytes)                                                       \
     X(catalogue_database_bytes, metric_gauge_fn, meta,                         \
@@ -324,22 +328,23 @@ static void take_fleet(struct store *store, struct sample *s)
     X(devices_backlog_bytes, metric_gauge_fn, fleet,                           \
       "Undelivered bytes, as reported by devices.", s->fleet.backlog_bytes)    \
     X(devices_shed_objects, metric_gauge_fn, fleet,                            \
-      "Objects that devices have shed, as they reported.",                     \
+      "Objects that devices dropped before delivery, as reported by them.",    \
       s->fleet.shed_objects)                                                   \
     X(devices_rejected_objects, metric_gauge_fn, fleet,                        \
-      "Objects that devices have rejected, as they reported.",                 \
+      "Objects that devices rejected, as reported by them.",                   \
       s->fleet.rejected_objects)                                               \
     X(devices_damaged_objects, metric_gauge_fn, fleet,                         \
-      "Objects that devices have lost to damage, as they reported.",           \
+      "Objects that devices lost to damage, as reported by them.",             \
       s->fleet.damaged_objects)                                                \
     X(cluster_servers, metric_gauge_fn, cluster, "Other servers.", s->servers) \
     X(cluster_servers_silent, metric_gauge_fn, cluster,                        \
       "Other servers that do not answer.", s->silent)                          \
     X(moves_left, metric_gauge_fn, cluster,                                    \
-      "Slots that are left to move; reported by the leader.",                  \
+      "Placement group slots that are left to move; reported by the leader.",  \
       s->moves.moves_left)                                                     \
     X(slots_homeless, metric_gauge_fn, cluster,                                \
-      "Slots that must move but have no drive to go to.", s->moves.homeless)
+      "Placement group slots that must move but have no drive to go to.",      \
+      s->moves.homeless)
 
 #define X(name, how, from, help, expression)           \
     static double gauge_##name(const struct sample *s) \

@@ -64,7 +64,7 @@ static bool check_name(struct request *r, const char *name)
     }
     if (!good) {
         reply_error(r, S3_InvalidArgument,
-                    "name: 1 to %d letters, digits and -",
+                    "name: must have 1 to %d letters, digits or hyphens",
                     META_REMOTE_NAME_MAX);
     }
     return good;
@@ -79,8 +79,8 @@ static const char *text_of(struct request *r, const struct json_node *root,
     size_t len = strlen(text);
 
     if (len < min || len > max) {
-        reply_error(r, S3_InvalidArgument, "%s: %zu to %zu bytes", name, min,
-                    max);
+        reply_error(r, S3_InvalidArgument, "%s: must have %zu to %zu bytes",
+                    name, min, max);
         return NULL;
     }
     return text;
@@ -122,7 +122,7 @@ static void put_remote(struct request *r, struct meta_remote *remote,
         rc = request_propose_wait(r, NULL, &err);
         if (rc == ERR_LIMIT) {
             reply_error(r, S3_PreconditionFailed,
-                        "there are %d remotes already", META_REMOTES_MAX);
+                        "the limit of %d remotes is reached", META_REMOTES_MAX);
         } else if (rc != 0) {
             reply_err(r, rc, &err);
         } else {

@@ -187,7 +187,8 @@ void admin_usage_metrics(struct store *store, struct buf *b)
                    "Buckets whose usage is not fully counted yet.");
     buf_printf(b, "godwit_buckets_counting %zu\n", counting);
     put_gauge_head(b, "godwit_limit_warnings",
-                   "Buckets and accounts at their soft or hard limit.");
+                   "Buckets and accounts that have reached their warning level "
+                   "or their limit.");
     buf_printf(b, "godwit_limit_warnings %zu\n",
                find_warnings(&report, NULL, 0));
     usage_report_free(&report);
@@ -284,8 +285,8 @@ int admin_set_limits(struct request *r, const char *subject,
     }
     return rc == ERR_BAD_INPUT
                ? err_set(err, rc,
-                         "warn_at: is a percentage of the limit of bytes or "
-                         "objects, and neither is set")
+                         "warn_at: requires a limit on bytes or objects, "
+                         "because it is a percentage of that limit")
                : rc;
 }
 

@@ -171,7 +171,7 @@ void admin_keys(struct request *r)
     } else if (request_param(r, "all") != NULL) {
         rc = put_all_keys(r, &keys, &err);
     } else {
-        rc = err_set(&err, ERR_BAD_INPUT, "user: whose keys?");
+        rc = err_set(&err, ERR_BAD_INPUT, "user: is missing");
     }
     if (rc != 0) {
         identities_reply_err(r, rc, &err);
@@ -332,12 +332,13 @@ static int check_name(struct request *r, const char *name, bool or_member,
     const char *slash = or_member ? strchr(name, '/') : NULL;
 
     if (!admin_is_user_name(slash != NULL ? slash + 1 : name)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: 1 to %d letters, digits and any of +=,.@_-$",
-                       ACCESS_NAME_MAX);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: must have 1 to %d letters, digits and any of +=,.@_-$",
+            ACCESS_NAME_MAX);
     }
     return access_is_root(r->store, name)
-               ? err_set(err, ERR_BAD_INPUT, "name: is root's")
+               ? err_set(err, ERR_BAD_INPUT, "name: is reserved for root")
                : 0;
 }
 
@@ -351,7 +352,8 @@ static int add_account(struct request *r, const struct asked *a,
 
     if (rc == 0 && a->attach[0] != '\0') {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "attach: is for a user within an account; name one");
+                     "attach: applies only to a user within an account; name "
+                     "the account");
     }
     if (rc != 0) {
         return rc;
@@ -395,7 +397,8 @@ static int set_inline(struct iam_record *record, void *asked, struct err *err)
     return a->policy[0] == '\0' ||
                    iam_list_put(&record->policies, INLINE_POLICY, a->policy)
                ? 0
-               : err_set(err, ERR_LIMIT, "policy: the user has too many");
+               : err_set(err, ERR_LIMIT,
+                         "policy: the user has too many policies");
 }
 
 static int add_member(struct request *r, struct asked *a,
@@ -462,7 +465,7 @@ static int set_policy(struct request *r, struct asked *a, struct err *err)
         return rc;
     }
     if (strcmp(row, META_ROOT_USER) == 0) {
-        return err_set(err, ERR_NOT_FOUND, "name: root has no policy");
+        return err_set(err, ERR_NOT_FOUND, "name: root cannot have a policy");
     }
     if (strchr(row, '/') != NULL) {
         return identities_change(r, &iam_users, row, set_inline, a, err);
@@ -498,7 +501,7 @@ void admin_user_remove(struct request *r)
     int rc;
 
     if (name == NULL || name[0] == '\0' || strlen(name) > META_USER_MAX) {
-        reply_error(r, S3_InvalidArgument, "name: which user?");
+        reply_error(r, S3_InvalidArgument, "name: the user's name is missing");
         return;
     }
     rc = identities_find_user(r, name, row, &err);
@@ -571,7 +574,7 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
         return ERR_BAD_INPUT;
     }
     if (key_has_expired(*end_ms, r->time_ms)) {
-        return err_set(err, ERR_BAD_INPUT, "expires: is not in the future");
+        return err_set(err, ERR_BAD_INPUT, "expires: must be in the future");
     }
     return user_keys_add(r, user, a->access_key, a->secret_key, key, err);
 }
@@ -683,7 +686,7 @@ void admin_key_remove(struct request *r)
 
     if (access_key == NULL || strlen(access_key) < META_ACCESS_KEY_MIN ||
         strlen(access_key) > META_ACCESS_KEY_MAX) {
-        reply_error(r, S3_InvalidArgument, "access_key: which key?");
+        reply_error(r, S3_InvalidArgument, "access_key: is missing");
         return;
     }
     rc = user_keys_get(r, access_key, &key, &err);

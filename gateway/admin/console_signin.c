@@ -43,7 +43,9 @@ static void show_provider(struct request *r, const char *name)
     int rc = signin_provider(r->gateway->signin, name, &p, &err);
 
     if (rc == 0 && provider_is_directory(&p)) {
-        rc = err_set(&err, ERR_NOT_FOUND, "%s is a directory", name);
+        rc = err_set(&err, ERR_NOT_FOUND,
+                     "%s is an LDAP directory, not an OpenID Connect provider",
+                     name);
     }
     if (rc == 0) {
         rc = issuer_sign_in_page(r->store->issuers, &p, &page, &err);

@@ -107,8 +107,7 @@ static void control_close(void *state)
 static const struct job_kind control_job = {
     JOB_NAME("control"),
     .purpose =
-        "maintains the file through which commands with --data reach this "
-        "server",
+        "writes the file that lets commands with --data reach this server",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = control_open,
@@ -127,8 +126,10 @@ int control_write(struct gateway *g, struct err *err)
     mem_wipe(secret, sizeof secret);
     rc = keep(g, &why);
     if (err_is_no_room(rc)) {
-        log_errf(LOG_WARN, "godwit --data may not reach this server yet", "%s",
-                 why.text);
+        log_errf(LOG_WARN,
+                 "commands with --data may be unable to reach this server "
+                 "until its disk has room",
+                 "%s", why.text);
         take_secret(g);
     } else if (rc != 0) {
         return err_set(err, rc, "%s", why.text);

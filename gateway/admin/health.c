@@ -59,8 +59,8 @@ static void judge_service(struct judging *j, const struct health_facts *f)
         "%s", f->unready != NULL ? f->unready : "serves");
     if (f->leader_known && f->no_room != NULL) {
         add(j, "catalogue", f->unwritten ? HEALTH_FAILING : HEALTH_WARNING,
-            "free space on that disk; writes then resume automatically", "%s",
-            f->no_room);
+            "free some space on that disk; writes then resume automatically",
+            "%s", f->no_room);
     } else {
         add(j, "catalogue", fail_if(!f->leader_known),
             "bring back a majority of the voters, or repair the network "
@@ -101,8 +101,8 @@ static void judge_data(struct judging *j, const struct health_facts *f)
     } else {
         add(j, "data", warn_if(f->slots_homeless > 0),
             "the erasure code needs more zones, servers or drives: add one",
-            "all data is readable; %llu shards await repair, %llu slots have "
-            "no drive available",
+            "all data is readable; %llu shards await repair, %llu placement "
+            "group slots have no drive available",
             (unsigned long long)f->repairs_waiting,
             (unsigned long long)f->slots_homeless);
     }

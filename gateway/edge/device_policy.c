@@ -247,7 +247,8 @@ static int make_command(struct round *w, const struct meta_device *d,
     }
     if (rc == 0 && settings.len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
-                     "policy: too long beside the device's other settings");
+                     "policy: the policy and the device's other settings are "
+                     "too long together");
     }
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
         const struct command_device next = {

@@ -27,8 +27,8 @@ int device_name_check(const char *field, const char *name, struct err *err)
     }
     if (len == 0 || len > META_DEVICE_MAX || name[len] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: 1 to %d letters, digits, dots, hyphens or "
-                       "underscores are required",
+                       "%s: must have 1 to %d letters, digits, dots, hyphens "
+                       "or underscores",
                        field, META_DEVICE_MAX);
     }
     return 0;
@@ -214,9 +214,9 @@ int device_row_make(struct store *store, const struct device_terms *t,
     }
     buf_str(b, "}");
     if (b->len > META_DEVICE_SETTINGS_MAX) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "recipients: too many to fit beside the device's policy");
+        return err_set(err, ERR_BAD_INPUT,
+                       "recipients: too many; together with the device's "
+                       "policy they exceed the size limit");
     }
     return 0;
 }

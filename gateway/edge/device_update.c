@@ -129,7 +129,8 @@ static int read_bytes(struct store *store, const struct meta_object *object,
     sse_how_of(object->attrs, object->attrs_len, &how);
     if (how.kind == SSE_C) {
         return err_set(err, ERR_BAD_INPUT,
-                       "only its client has the object's key (SSE-C)");
+                       "the object is encrypted with a key that only its "
+                       "client has (SSE-C)");
     }
     if (how.kind != SSE_NONE) {
         rc = sse_unwrap(store, object->attrs, object->attrs_len, NULL, true,

@@ -170,8 +170,10 @@ static int read_bytes(struct batch *b, const struct batch_object *o,
     rc = edge_open_bytes(b->opener, out, err);
     *opened = rc == 0;
     if (edge_open_stays(rc)) {
-        log_line(LOG_WARN, "could not unseal; stored as received", "device",
-                 b->r->user->name, "key", o->key, "reason", err->text, NULL);
+        log_line(LOG_WARN,
+                 "could not decrypt a sealed object; stored as received",
+                 "device", b->r->user->name, "key", o->key, "reason", err->text,
+                 NULL);
         rc = 0;
     }
     return rc;
@@ -298,7 +300,9 @@ static void propose_all(struct batch *b)
     }
     /* done() comes for each, however it ends. */
     while (!latch_wait(&b->latch, proposed, 60000)) {
-        log_line(LOG_WARN, "deliveries wait for the catalogue", NULL);
+        log_line(LOG_WARN,
+                 "deliveries from a device are waiting for the catalogue",
+                 NULL);
     }
 }
 

@@ -60,7 +60,8 @@ static bool read_code(struct request *r, struct asked *a)
     uint8_t secret[PKI_TOKEN_SECRET];
 
     if (!pki_secret_parse(a->code, secret)) {
-        edge_error(r, 400, "code: the last %d characters of an enrolment code",
+        edge_error(r, 400,
+                   "code: must be the last %d characters of an enrolment code",
                    PKI_SECRET_TEXT - 1);
         return false;
     }
@@ -151,7 +152,8 @@ static void answer_enrolled(struct request *r, const struct asked *a,
         rc = meta_device_get(r->store->meta, name, &d, &err);
     }
     if (rc == 0 && memcmp(d.fingerprint, a->key, sizeof a->key) != 0) {
-        rc = err_set(&err, ERR_DENIED, "%s now has another key", name);
+        rc = err_set(&err, ERR_DENIED,
+                     "%s is now enrolled with a different key", name);
     }
     if (rc == 0) {
         answer(r, a, &d);
@@ -180,17 +182,18 @@ static void answer_again(struct request *r, const struct asked *a,
     meta_device_free(&d);
 }
 
-#define EXPIRED "the code has expired: ask for a new one"
-#define KEY_TAKEN "the key is that of an enrolled device: make a new one"
+#define EXPIRED "the enrolment code has expired: ask for a new one"
+#define KEY_TAKEN \
+    "this key already belongs to an enrolled device: make a new one"
 
 static void refuse(struct request *r, const struct asked *a, int rc,
                    const struct err *err)
 {
     switch (rc) {
         case ERR_NOT_FOUND:
-            answer_again(
-                r, a,
-                "the code is not known, or it was used: ask for a new one");
+            answer_again(r, a,
+                         "the enrolment code is not known, or was already "
+                         "used: ask for a new one");
             break;
         case ERR_TIMEOUT:
             edge_error(r, 403, EXPIRED);
@@ -292,8 +295,8 @@ static void join(struct request *r, const struct asked *a,
         answer_enrolled(r, a, name);
     } else if (rc == ERR_LIMIT) {
         answer_again(r, a,
-                     "the code has reached its limit of devices: ask for a "
-                     "new one");
+                     "the enrolment code has reached its limit of devices: ask "
+                     "for a new one");
     } else if (rc == ERR_EXISTS) {
         answer_again(r, a, KEY_TAKEN);
     } else if (rc == ERR_PRECONDITION) {
@@ -348,7 +351,7 @@ static bool take_key(struct request *r, const struct asked *a)
         rc = meta_barrier(r->store->meta, &err); /* known here from now on */
     }
     if (rc == ERR_EXISTS) {
-        edge_error(r, 403, "the key is that of another device");
+        edge_error(r, 403, "this key already belongs to another device");
         return false;
     }
     if (rc == ERR_DENIED) {

@@ -24,7 +24,7 @@ static bool judge_report(struct request *r)
     bool is_object = false;
 
     if (r->document.len > META_DEVICE_REPORT_MAX) {
-        edge_error(r, 413, "a report has at most %d bytes",
+        edge_error(r, 413, "a report may have at most %d bytes",
                    META_DEVICE_REPORT_MAX);
         return false;
     }

@@ -22,7 +22,7 @@ static const struct {
     const char *name, *field, *help;
 } figures[FLEET_FIGURE_COUNT] = {
     {"devices", NULL, "Devices."},
-    {"overdue", NULL, "Devices that are silent for longer than their habit."},
+    {"overdue", NULL, "Devices that have been silent for longer than usual."},
     {"updating", NULL, "Devices that are downloading or trying an update."},
     {"update_failed", NULL, "Devices that refused or rolled back an update."},
 #define X(name, field, help) {#name, field, help},
@@ -237,9 +237,9 @@ static void put_metrics(const struct census *c, struct buf *b)
     }
     for (int f = 0; f < FLEET_FIGURE_COUNT && c->samples[f].len > 0; f++) {
         put_head(b, "device", device_metric(f),
-                 f == FLEET_DEVICES   ? "Time since its last report."
-                 : f == FLEET_OVERDUE ? "1 if it is silent for longer than its "
-                                        "habit, else 0."
+                 f == FLEET_DEVICES   ? "Time since the device's last report."
+                 : f == FLEET_OVERDUE ? "1 if the device has been silent for "
+                                        "longer than usual, else 0."
                                       : figures[f].help);
         buf_append(b, c->samples[f].data, c->samples[f].len);
     }

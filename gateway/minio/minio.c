@@ -164,8 +164,8 @@ static void refuse_call(struct request *r)
         i++;
     }
     reply_error(r, S3_NotImplemented,
-                "Godwit does not have MinIO's call %s %.64s. Use %s", r->method,
-                path, refused[i].instead);
+                "Godwit does not support MinIO's call %s %.64s. Use %s",
+                r->method, path, refused[i].instead);
 }
 
 /* ---- who may call what ---- */

@@ -307,7 +307,7 @@ int minio_set_quota(struct minio_call *c, struct err *err)
     if (rate > 0 || requests > 0 ||
         (type[0] != '\0' && strcmp(type, "hard") != 0)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "quota: only a hard limit of bytes can be set here; use "
+                       "quota: only a hard limit on bytes can be set here; use "
                        "`godwit limit set` for others");
     }
     for (int k = 0; k < META_LIMIT_KINDS; k++) {

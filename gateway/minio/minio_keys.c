@@ -174,7 +174,7 @@ static int take_label(const struct minio_call *c, const char *field,
     const char *text = minio_text(c, field);
 
     if (strlen(text) > LABEL_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "%s: has over %d bytes", field,
+        return err_set(err, ERR_BAD_INPUT, "%s: is longer than %d bytes", field,
                        LABEL_MAX);
     }
     if (text[0] != '\0') {

@@ -312,8 +312,9 @@ static int attach_or_detach(struct minio_call *c, bool attach, struct err *err)
     }
     if (rc == 0 && a.changed.len == 0) {
         c->code = "XMinioAdminPolicyChangeAlreadyApplied";
-        rc = err_set(err, ERR_BAD_INPUT, "policies: %s",
-                     attach ? "all are attached already" : "none is attached");
+        rc = err_set(
+            err, ERR_BAD_INPUT, "policies: %s",
+            attach ? "all of them are already attached" : "none is attached");
     }
     if (rc == 0) {
         buf_printf(&c->out, "{\"policies%s\":[%s]",

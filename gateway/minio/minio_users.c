@@ -22,8 +22,8 @@ static int read_status(const struct minio_call *c, const char *status,
     }
     return *disabled && meta_format(c->r->store->meta) < FORMAT_DISABLED
                ? err_set(err, ERR_UNSUPPORTED,
-                         "status: nobody can be disabled before all servers of "
-                         "the cluster are upgraded")
+                         "status: users and groups cannot be disabled until "
+                         "all servers of the cluster are upgraded")
                : 0;
 }
 
@@ -32,7 +32,9 @@ static int mark(struct iam_record *record, void *disabled, struct err *err)
     iam_list_remove(&record->about, IAM_DISABLED);
     return !*(bool *)disabled || iam_list_put(&record->about, IAM_DISABLED, "")
                ? 0
-               : err_set(err, ERR_LIMIT, "status: there are too many tags");
+               : err_set(err, ERR_LIMIT,
+                         "status: cannot be stored, because the user or group "
+                         "has too many tags");
 }
 
 static int set_status(struct minio_call *c, const struct iam_sort *kind,
@@ -252,7 +254,7 @@ static int set_member(struct minio_call *c, const char *group, const char *name,
         rc = identities_propose(c->r, err);
     }
     if (rc == ERR_LIMIT) {
-        return err_set(err, rc, "%s: a user can be in %d groups", name,
+        return err_set(err, rc, "%s: a user can be in at most %d groups", name,
                        META_GROUPS_OF_USER_MAX);
     }
     return rc == ERR_NOT_FOUND && !in ? 0 : rc;

@@ -61,7 +61,8 @@ static int open_part(struct source *s, struct err *err)
         return err_set(err, ERR_NO_UPLOAD, "a part no longer exists");
     }
     if (s->sealed && !sse_part_key(s->upload_key, s->part.check, s->part_key)) {
-        return err_set(err, ERR_CORRUPT, "a sealed part has no salt");
+        return err_set(err, ERR_CORRUPT,
+                       "the salt of an encrypted part is missing");
     }
     s->run = (struct meta_object){.size_bytes = s->part.size_bytes,
                                   .inline_bytes = s->part.inline_bytes,
@@ -265,8 +266,9 @@ int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
     if (rc == 0) {
         rc = name_it(r, w, &m, err);
     } else if (edge_open_stays(rc)) {
-        log_line(LOG_WARN, "could not unseal; stored as received", "device",
-                 r->user->name, "key", r->key, "reason", err->text, NULL);
+        log_line(
+            LOG_WARN, "could not decrypt a sealed object; stored as received",
+            "device", r->user->name, "key", r->key, "reason", err->text, NULL);
         rc = 0;
     }
     s3_move_close(&m, rc == 0 || rc == ERR_UNKNOWN);

@@ -1,4 +1,4 @@
-/* find_expr.h: an expression about objects: read, and judged of one.
+/* find_expr.h: parses a search expression, and evaluates it for an object.
  *
  *     size > 1MiB and tag.project = "apollo" and not meta.camera like "nikon*"
  *

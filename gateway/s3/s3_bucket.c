@@ -54,7 +54,8 @@ static bool take_wish(struct request *r, struct wish *w)
     w->locked = lock != NULL && text_ieq(lock, "true");
     if (w->ownership != NULL && !access_ownership_parse(w->ownership, &kind)) {
         reply_error(r, S3_InvalidArgument,
-                    "x-amz-object-ownership: %.64s is none", w->ownership);
+                    "x-amz-object-ownership: %.64s is not a valid value",
+                    w->ownership);
         return false;
     }
     return s3_grants_bucket(r, s3_owner_name(r), kind == ACCESS_OWNER_ENFORCED,

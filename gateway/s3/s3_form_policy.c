@@ -97,7 +97,7 @@ static enum s3_error judge_triple(struct reader *r, const char *const t[3])
         return judge_range(r, t[1], t[2]);
     }
     if (t[1][0] != '$') {
-        return invalid(r, "Invalid Condition: a field begins with $");
+        return invalid(r, "Invalid Condition: a field name must begin with $");
     }
     if (strcasecmp(t[0], "eq") == 0) {
         return judge(r, "eq", t[1] + 1, t[2]);

@@ -118,8 +118,10 @@ static int set_entry(void *arg, const struct buf *old, struct buf *out,
         return err_set(err, ERR_NOT_FOUND, "there is no such configuration");
     }
     return s3_inventory_set(old, e, out) > S3_INVENTORIES_MAX
-               ? err_set(err, ERR_LIMIT, "a bucket may have at most %d",
-                         S3_INVENTORIES_MAX)
+               ? err_set(
+                     err, ERR_LIMIT,
+                     "a bucket may have at most %d inventory configurations",
+                     S3_INVENTORIES_MAX)
                : 0;
 }
 

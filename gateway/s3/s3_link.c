@@ -168,9 +168,10 @@ static bool judge_remote(struct linking *l)
     } else if (rc != 0) {
         reply_err(r, rc, &err);
     } else if (!may_use(r->store, &l->remote, l->bucket.owner)) {
-        reply_error(r, S3_AccessDenied,
-                    "buckets of this owner may not be linked to %s",
-                    rules->remote);
+        reply_error(
+            r, S3_AccessDenied,
+            "buckets of this owner may not be replicated to the remote %s",
+            rules->remote);
         rc = ERR_DENIED;
     } else {
         rc = remote_try_bucket(r->store, &l->remote, rules->bucket, &there,

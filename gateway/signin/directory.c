@@ -149,7 +149,7 @@ static int bind_reader(struct directory *d, struct err *err)
     return rc != ERR_DENIED
                ? rc
                : err_wrap(err, ERR_UNAVAILABLE,
-                          "it refuses the bind DN or its password");
+                          "the directory refuses the bind DN or its password");
 }
 
 static void note_chains(void *arg, const char *dn, const char *const *values)
@@ -518,10 +518,11 @@ int directory_fit(const struct record_row *p,
         bool of_group = strcmp(rule.claim, "group") == 0;
         char *dn;
         if (of_group && who->groups_cut) {
-            return err_set(err, ERR_DENIED,
-                           "the directory did not list all groups of %.128s "
-                           "because there are too many, and a rule needs them",
-                           who->name);
+            return err_set(
+                err, ERR_DENIED,
+                "the directory did not list all groups of %.128s because there "
+                "are too many, but a sign-in rule needs the complete list",
+                who->name);
         }
         dn = dn_canonical(rule.value);
         if (dn != NULL &&

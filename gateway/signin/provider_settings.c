@@ -99,7 +99,8 @@ int provider_settings_begin(const struct json_node *body,
                        WEB_CLIENT_MAX);
     }
     if (is_directory && name[0] == '\0') {
-        return err_set(err, ERR_BAD_INPUT, "name: a directory needs one");
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: required for an LDAP directory");
     }
     if (!is_directory && issuer_check_url(url, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "url");
@@ -159,8 +160,9 @@ static int take_clients(const struct json_node *list, struct record_row *p,
         char *name = mem_printf(WEB_CLIENT "%s", n->text);
         if (n->kind != JSON_STRING || n->text[0] == '\0' ||
             strlen(n->text) > WEB_CLIENT_MAX || !iam_list_put(l, name, "")) {
-            rc = err_set(err, ERR_BAD_INPUT,
-                         "too many, or one that is empty or too long");
+            rc = err_set(
+                err, ERR_BAD_INPUT,
+                "there are too many entries, or one is empty or too long");
         }
         free(name);
     }
@@ -287,8 +289,8 @@ static int take_console(const struct json_node *body, struct record_row *p,
 
     if (n != NULL && wanted && !possible) {
         return err_set(err, ERR_BAD_INPUT,
-                       "console: needs a name and a client, and works neither "
-                       "with jwks nor with GitHub or Google");
+                       "console: requires a provider with a name and a client "
+                       "id, and cannot be used with jwks, GitHub or Google");
     }
     if (wanted && possible) {
         return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);
@@ -399,8 +401,8 @@ static int check_match(const struct record_row *p, const char *match,
     free(canonical);
     return good ? 0
                 : err_set(err, ERR_BAD_INPUT,
-                          "a directory's rule names a group or a user by its "
-                          "whole DN");
+                          "a rule for an LDAP directory must name a group or a "
+                          "user by its full DN");
 }
 
 static int take_policies(const struct store *store, const char *policies,
@@ -408,7 +410,7 @@ static int take_policies(const struct store *store, const char *policies,
 {
     char *name;
     int rc = strlen(policies) > PROVIDER_RULE_MAX
-                 ? err_set(err, ERR_BAD_INPUT, "there are too many")
+                 ? err_set(err, ERR_BAD_INPUT, "the list is too long")
                  : 0;
 
     buf_str(out, "");

@@ -123,7 +123,8 @@ static int check_person(struct recheck *c, struct directory *d,
                             &who, err);
 
     if (rc == 0 && strcmp(who.dn, record_row_text(person, PERSON_DN)) != 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "another entry has the login name");
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "the login name now belongs to another directory entry");
     }
     if (rc == 0 && directory_fit(p, &who, &grant, NULL) != 0) {
         buf_free(&grant);
@@ -134,7 +135,7 @@ static int check_person(struct recheck *c, struct directory *d,
         end_keys(c, d, p, person, &who, err->text);
     } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
                person_revise(p, person, (const char *)grant.data)) {
-        log_end("ending the sessions of a person", p, person,
+        log_end("ending a person's sessions", p, person,
                 rc == 0 ? "a rule no longer matches" : err->text);
         store_row(c, person);
     }
@@ -159,8 +160,9 @@ static bool needs_check(const struct record_row *row,
 static void note_failure(struct recheck *c, const struct record_row *p,
                          const struct err *err)
 {
-    log_errf(LOG_WARN, "cannot check people in the directory", "%s: %s",
-             provider_label(p), err->text);
+    log_errf(LOG_WARN,
+             "cannot check whether signed-in people are still in the directory",
+             "%s: %s", provider_label(p), err->text);
     c->failed = true;
 }
 
@@ -293,7 +295,8 @@ static bool leads(void *arg)
 static const struct job_kind recheck_job = {
     JOB_NAME("recheck"),
     .purpose =
-        "ends the sessions and keys of people whom their directory has dropped",
+        "ends the sessions and keys of people who were removed from their LDAP "
+        "directory",
     .place = JOB_LEADER,
     .always = true,
     .open = recheck_open,

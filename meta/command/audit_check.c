@@ -124,7 +124,9 @@ static int check_entry(struct audit_check *c, const struct audit_line *l,
                        (unsigned long long)e->number);
     }
     if (e->clock_ms < c->clock_ms && !sets_clock_back(e)) {
-        return err_set(err, ERR_CORRUPT, "entry %llu: cluster time went back",
+        return err_set(err, ERR_CORRUPT,
+                       "entry %llu: its cluster time is earlier than that of "
+                       "the previous entry",
                        (unsigned long long)e->number);
     }
     if (c->entries == 0) {
@@ -184,8 +186,8 @@ int audit_check_end(struct audit_check *c, struct err *err)
     }
     if (c->base != c->cut) {
         return err_set(err, ERR_CORRUPT,
-                       "the log begins after entry %llu, but its last recorded "
-                       "cut was at %llu: entries were removed",
+                       "the log begins after entry %llu, but it records expiry "
+                       "only up to entry %llu: entries were removed",
                        (unsigned long long)c->base, (unsigned long long)c->cut);
     }
     return 0;

@@ -32,7 +32,7 @@ struct audit_check {
     /* Results: */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* numbers of entries */
-    uint64_t lost;        /* decisions that gateways dropped and counted */
+    uint64_t lost; /* access decisions that servers counted but could not log */
     /* Private state: */
     bool named; /* the caller supplied the keys */
     uint8_t cluster[16];

@@ -343,7 +343,7 @@ static int take_entry(const char *json, struct audit_line *out, struct err *err)
         free(text);
     }
     if (!take_hex(json, "hash", out->hash, AUDIT_HASH)) {
-        return err_set(err, ERR_CORRUPT, "hash: is none");
+        return err_set(err, ERR_CORRUPT, "hash: is missing or invalid");
     }
     return audit_entry_read(b->data, b->len, &out->entry, err);
 }
@@ -383,7 +383,8 @@ static int take_line(const char *json, struct audit_line *out, struct err *err)
                take_hex(json, "cluster", out->cluster, 16)) {
         out->kind = AUDIT_LINE_HEAD;
     } else {
-        rc = err_set(err, ERR_CORRUPT, "type: not a line type of an audit log");
+        rc = err_set(err, ERR_CORRUPT,
+                     "type: not a known type of audit log line");
     }
     free(type);
     return rc;
@@ -413,7 +414,7 @@ int audit_line_read(const char *line, size_t len, struct audit_line *out,
         }
         if (again.len != len + 1 || memcmp(again.data, line, len) != 0) {
             rc = err_set(err, ERR_CORRUPT,
-                         "differs from the format that export writes");
+                         "is not formatted as godwit audit export writes it");
         }
     }
     buf_free(&again);

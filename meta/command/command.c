@@ -481,7 +481,7 @@ int command_batch_open(struct command_batch *b, const void *p, size_t len,
     uint32_t count;
 
     if (len < BATCH_HEAD || load_u32(at) != BATCH_MAGIC) {
-        return err_set(err, ERR_CORRUPT, "entry: not a batch of commands");
+        return err_set(err, ERR_CORRUPT, "log entry: not a batch of commands");
     }
     count = load_u32(at + 4);
     if (count == 0 || count > COMMAND_BATCH_MAX) {
@@ -494,21 +494,22 @@ int command_batch_open(struct command_batch *b, const void *p, size_t len,
         size_t n;
         if (left < sizeof(uint32_t)) {
             return err_set(err, ERR_CORRUPT,
-                           "entry: truncated before command %u", i);
+                           "log entry: truncated before command %u", i);
         }
         n = load_u32(at);
         at += sizeof(uint32_t);
         left -= sizeof(uint32_t);
         if (n > left) {
-            return err_set(err, ERR_CORRUPT, "entry: truncated in command %u",
-                           i);
+            return err_set(err, ERR_CORRUPT,
+                           "log entry: truncated in command %u", i);
         }
         at += n;
         left -= n;
     }
     if (left > 7) {
         return err_set(err, ERR_CORRUPT,
-                       "entry: %zu extra bytes after the last command", left);
+                       "log entry: %zu extra bytes after the last command",
+                       left);
     }
     return 0;
 }

@@ -489,24 +489,28 @@ enum meta_drive_state {
     X(SERVER_REMOVED, 14, "the server was removed")                           \
     X(SERVER_HAS_DRIVES, 15, "the server has drives that are not removed")    \
     X(LAST_META, 16, "no other server keeps the catalogue")                   \
-    X(NOT_A_NODE, 17, "the server does not have the role node")               \
+    X(NOT_A_NODE, 17,                                                         \
+      "the server does not have the role \"node\", so it cannot have drives") \
     X(DRIVE_TAKEN, 18, "the drive belongs to another server, or was removed") \
     X(DRIVES_MAX, 19, "too many drives")                                      \
     X(DRIVE_UNKNOWN, 20, "there is no such drive")                            \
     X(DRIVE_REMOVED, 21, "the drive was removed")                             \
-    X(LAYOUT_CHANGED, 22, "the layout has changed meanwhile")                 \
-    X(REGISTRY_CHANGED, 23, "servers or drives have changed meanwhile")       \
+    X(LAYOUT_CHANGED, 22, "the data layout was changed concurrently")         \
+    X(REGISTRY_CHANGED, 23, "servers or drives were changed concurrently")    \
     X(OLDER, 29,                                                              \
-      "all servers of the cluster have a newer Godwit by now: it needs "      \
-      "theirs")
+      "all servers of the cluster have a newer Godwit by now: upgrade to "    \
+      "their version")
 /* Refusals that bucket policies cause (meta/apply/apply_policy.c). */
-#define COMMAND_POLICY_REFUSALS(X)                                            \
-    X(UNSEALED, 24, "the bucket's policy requires different sealing")         \
-    X(WEAKER, 25, "a policy's compliance retention cannot be weakened")       \
-    X(ELSEWHERE, 26, "the bucket's policy requires other zones")              \
-    X(AIMLESS, 27, "the bucket's policy requires another x-amz-meta-purpose") \
-    X(READABLE, 28, "the bucket's policy requires a sealed name")             \
-    X(OUTSIDE, 30, "a server is outside the zones that the policy allows")    \
+#define COMMAND_POLICY_REFUSALS(X)                                             \
+    X(UNSEALED, 24,                                                            \
+      "the bucket's policy requires a different kind of encryption (sealing)") \
+    X(WEAKER, 25, "a policy's compliance retention cannot be weakened")        \
+    X(ELSEWHERE, 26,                                                           \
+      "the bucket's policy requires the data to be in other zones")            \
+    X(AIMLESS, 27,                                                             \
+      "the bucket's policy requires a different x-amz-meta-purpose")           \
+    X(READABLE, 28, "the bucket's policy requires a sealed name")              \
+    X(OUTSIDE, 30, "a server is outside the zones that the policy allows")     \
     X(FOREIGN, 31, "a bucket's policy does not allow servers in this zone")
 #define COMMAND_REFUSAL_TABLE(X) \
     COMMAND_REGISTRY_REFUSALS(X) COMMAND_POLICY_REFUSALS(X)

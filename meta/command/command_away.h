@@ -46,7 +46,7 @@
 struct meta_away {
     /* Random, but bytes 8 to 10 are zero. It takes the place of a run's id. */
     uint8_t id[META_AWAY_ID];
-    uint64_t bytes; /* of this body or part, at least 1 */
+    uint64_t bytes; /* size of this body or part, at least 1 */
     /* The name under which the bytes are counted (meta_away.h): a storage
      * class, or any name with a '/' for plain bytes. */
     char place[META_AWAY_PLACE_MAX + 1];
@@ -90,12 +90,13 @@ enum meta_away_state {
 void command_away_begin(struct buf *out, const struct meta_away *a,
                         uint64_t time_ms);
 
-/* What AWAY_CHANGE does. It skips rows that are in another state. */
+/* The state changes that AWAY_CHANGE can make. Rows that are not in the
+ * expected state are skipped. */
 enum meta_away_change {
     META_AWAY_DOOM = 1, /* BEGUN or RELEASED becomes DOOMED */
     META_AWAY_FORGET,   /* a DOOMED row is removed */
     META_AWAY_MISS,     /* the remote has lost USED bytes */
-    META_AWAY_FIND,     /* ... and has them again */
+    META_AWAY_FIND,     /* the remote has those bytes again */
 };
 /* Changes the rows of @count ids of META_AWAY_ID bytes each. Propose it to
  * their partition. */
@@ -115,18 +116,19 @@ struct command_place {
     struct command_bytes read_manifest, manifest;
 };
 /* A version that shares its body with a copy first gets a body of its own; the
- * answer's body is the version's body afterwards. ERR_NO_BUCKET;
- * ERR_PRECONDITION if the version has changed; ERR_BUSY if the new bytes may
- * have been deleted; ERR_RETAINED if a retained or held version would leave the
- * drives; ERR_POLICY if it would leave its bucket's zones. */
+ * answer's body is the version's body afterwards. Fails with ERR_NO_BUCKET;
+ * with ERR_PRECONDITION if the version has changed; with ERR_BUSY if the new
+ * bytes may have been deleted; with ERR_RETAINED if a retained or held version
+ * would leave the drives; with ERR_POLICY if it would leave its bucket's
+ * zones. */
 void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms);
 
 /* Replaces the document of the storage class @name, which apply does not parse.
  * @read is its present document; "" means that there is no such class, before
  * or afterwards. The @remote, unless it is "", cannot be removed while the
- * class exists. ERR_PRECONDITION if the document has changed; ERR_NOT_FOUND for
- * an unknown remote; ERR_LIMIT. */
+ * class exists. Fails with ERR_PRECONDITION if the document has changed; with
+ * ERR_NOT_FOUND for an unknown remote; with ERR_LIMIT. */
 void command_class_put(struct buf *out, const char *name, const char *remote,
                        const char *read, const char *document,
                        uint64_t time_ms);

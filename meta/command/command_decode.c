@@ -147,7 +147,7 @@ static void take_one_item(struct decoder *d, enum command_type type,
             break;
         case COMMAND_DUE_TIMES:
             out->key = decode_text(d, "key", 1, META_KEY_MAX, false);
-            decode_note(d, "time of a key");
+            decode_note(d, "key's due time");
             out->due_ms = get_u64(&d->r);
             if (out->due_ms > (uint64_t)INT64_MAX) {
                 wire_fail(&d->r);
@@ -479,7 +479,7 @@ static void decode_object(struct decoder *d, struct command *c)
             break;
         case COMMAND_OBJECT_ATTRS:
             take_name(d, c);
-            c->content = decode_blob(d, "attrs that were read", META_ATTRS_MAX);
+            c->content = decode_blob(d, "expected attributes", META_ATTRS_MAX);
             c->attrs = decode_blob(d, "attrs", META_ATTRS_MAX);
             decode_time(d, c);
             break;

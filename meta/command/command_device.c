@@ -206,7 +206,7 @@ static void take_group(struct decoder *d, struct command *c)
     c->settings = decode_blob(d, "defaults", META_DEVICE_SETTINGS_MAX);
     c->content = decode_blob(d, "policy", META_DEVICE_SETTINGS_MAX);
     c->code = take_sized(d, "code", META_CODE_HASH, true);
-    decode_note(d, "limits of the code");
+    decode_note(d, "enrolment code limits");
     c->expires_ms = get_u64(&d->r);
     c->uses = get_u32(&d->r);
 }

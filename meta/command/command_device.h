@@ -31,7 +31,8 @@ struct command_device {
 };
 
 /* Like command_device_put, but only if the device still has @old_policy and
- * @old_settings. ERR_PRECONDITION if it has others; ERR_NOT_FOUND. */
+ * @old_settings. Fails with ERR_PRECONDITION if it has others; with
+ * ERR_NOT_FOUND. */
 void command_device_put_if(struct buf *out, const struct command_device *d,
                            const char *old_policy, const char *old_settings,
                            uint64_t time_ms);
@@ -47,24 +48,25 @@ struct command_device_group {
     uint32_t uses;
 };
 
-/* Creates or changes a group. ERR_NOT_FOUND if it is new and has no defaults;
- * ERR_EXISTS if a group already has this code. */
+/* Creates or changes a group. Fails with ERR_NOT_FOUND if it is new and has no
+ * defaults; with ERR_EXISTS if a group already has this code. */
 void command_device_group_put(struct buf *out,
                               const struct command_device_group *g,
                               uint64_t time_ms);
-/* The same, but only if the group still has @old_defaults. ERR_PRECONDITION if
- * it has others; ERR_NOT_FOUND. */
+/* The same, but only if the group still has @old_defaults. Fails with
+ * ERR_PRECONDITION if it has others; with ERR_NOT_FOUND. */
 void command_device_group_if(struct buf *out,
                              const struct command_device_group *g,
                              const char *old_defaults, uint64_t time_ms);
-/* Removes a group and its code, but no device. ERR_NOT_FOUND. */
+/* Removes a group and its code, but no device. Fails with ERR_NOT_FOUND. */
 void command_device_group_remove(struct buf *out, const char *name,
                                  uint64_t time_ms);
 
 /* Creates a device and enrols it, which takes one use of a group's code. The
- * answer's body is the device's number. ERR_NOT_FOUND if the code is unknown;
- * ERR_TIMEOUT if it expired; ERR_LIMIT if it is used up; ERR_EXISTS if another
- * device has the key; ERR_PRECONDITION if one has the name. */
+ * answer's body is the device's number. Fails with ERR_NOT_FOUND if the code is
+ * unknown; with ERR_TIMEOUT if it expired; with ERR_LIMIT if it is used up;
+ * with ERR_EXISTS if another device has the key; with ERR_PRECONDITION if one
+ * has the name. */
 void command_device_join(struct buf *out, const char *name, const char *policy,
                          const char *settings,
                          const uint8_t code_hash[META_CODE_HASH],

@@ -50,12 +50,13 @@ struct buf;
 
 /* Flags that say which parts of a version must still be replicated. */
 enum meta_owed_what {
-    META_OWED_NEW = 1,      /* a new version: its bytes and all metadata */
-    META_OWED_TAGS = 2,     /* its current tags */
-    META_OWED_LOCK = 4,     /* its retention and its legal hold */
-    META_OWED_WALK = 8,     /* older than the link; the remote may have it */
-    META_OWED_ERASED = 16,  /* a removal that is an erasure */
-    META_OWED_REPLICA = 32, /* a removal of a version from another site */
+    META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
+    META_OWED_TAGS = 2, /* its current tags */
+    META_OWED_LOCK = 4, /* its retention and its legal hold */
+    /* Predates the link, so the remote may already have it. */
+    META_OWED_WALK = 8,
+    META_OWED_ERASED = 16,  /* the version was erased, not just deleted */
+    META_OWED_REPLICA = 32, /* the removed version came from another site */
     /* These two say what the name of a removed version was. */
     META_OWED_SHARED = 64,   /* it had the bit META_VERSION_SHARED */
     META_OWED_BROUGHT = 128, /* the version brought it from its site */
@@ -72,7 +73,7 @@ enum meta_owed_what {
 enum command_replica_how {
     REPLICA_MARKER = 1, /* insert a delete marker */
     REPLICA_REMOVE,     /* remove the version */
-    REPLICA_ERASE,      /* the same, for an erasure */
+    REPLICA_ERASE,      /* remove the version, because it was erased */
 };
 /* A stamp has a time in its high bits. Its low bits are a hash of the value,
  * which breaks ties. */

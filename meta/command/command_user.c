@@ -156,7 +156,7 @@ void decode_policy(struct decoder *d, struct command *c)
     c->content = decode_blob(d, "policy", META_USER_POLICY_MAX);
     decode_time(d, c);
     if (create == REPLACE) {
-        c->attrs = decode_blob(d, "policy that was read", META_USER_POLICY_MAX);
+        c->attrs = decode_blob(d, "expected policy", META_USER_POLICY_MAX);
     }
 }
 
@@ -173,8 +173,7 @@ void decode_user(struct decoder *d, struct command *c)
             c->owner = decode_text(d, "new name", 1, META_USER_MAX, false);
             break;
         case COMMAND_USER_REMOVE_IF:
-            c->attrs =
-                decode_blob(d, "policy that was read", META_USER_POLICY_MAX);
+            c->attrs = decode_blob(d, "expected policy", META_USER_POLICY_MAX);
             break;
         case COMMAND_KEY_PUT:
             take_access_key(d, c);
@@ -213,7 +212,7 @@ void decode_key(struct decoder *d, struct command *c)
     }
     c->content = decode_blob(d, "terms", META_KEY_TERMS_MAX);
     if (!c->force) {
-        c->attrs = decode_blob(d, "terms that were read", META_KEY_TERMS_MAX);
+        c->attrs = decode_blob(d, "expected key settings", META_KEY_TERMS_MAX);
     }
 }
 

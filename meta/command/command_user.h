@@ -37,7 +37,8 @@ void command_key_change(struct buf *out, const char *user,
                         const char *access_key, const char *secret_key,
                         const struct buf *terms, const char *read,
                         uint64_t time_ms);
-/* Records a use of the key, unless a later one is known. ERR_NOT_FOUND. */
+/* Records a use of the key, unless a later one is known. Fails with
+ * ERR_NOT_FOUND. */
 void command_key_used(struct buf *out, const char *access_key,
                       const char *service, uint64_t time_ms);
 

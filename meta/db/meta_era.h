@@ -1,12 +1,13 @@
-/* meta_era.h: which line of log a database is of.
+/* meta_era.h: tells a restored or recovered catalogue from older copies.
  *
- * A restored or recovered catalogue goes on with indexes that other servers'
- * logs may have used for something else. It is of a new era: the time at which
- * it was made so, later than the era before; 0 is the first. Members of
- * different eras do not speak of the catalogue: the earlier one ends.
+ * The log of a restored or recovered catalogue may reuse indexes that other
+ * servers have for different entries. So it gets a new era: the time of the
+ * restore or recovery, always later than the previous era. The first era is 0.
+ * A server exits when it learns of a later era than its own. It keeps its copy
+ * of the catalogue, in case an operator needs it.
  *
- * It stands in the table "era" of the database, so a copy of the catalogue
- * brings it along; a database without that table is of era 0.
+ * The era is stored in the table "era", so it is part of every copy of the
+ * catalogue. A database without that table has era 0.
  *
  * Threads: as the connection's.
  */

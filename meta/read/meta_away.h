@@ -18,7 +18,7 @@ struct meta;
 
 /* What is away at one place. A run is a body or a part. */
 struct meta_away_count {
-    uint64_t runs, bytes; /* that versions and uploads refer to */
+    uint64_t runs, bytes; /* runs that versions and uploads refer to */
     uint64_t unused;      /* sealed runs that are begun or to be deleted */
     uint64_t missing;     /* sealed runs that the remote has lost */
 };

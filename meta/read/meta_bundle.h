@@ -13,7 +13,8 @@ struct meta;
 
 struct meta_hollow {
     uint64_t hi, lo; /* the run */
-    uint64_t share;  /* percent of dead space, or META_HOLLOW_ERASED */
+    /* Percent of the chunk that is deleted data, or META_HOLLOW_ERASED. */
+    uint64_t share;
 };
 
 /* Lists up to @max chunks of partition @one (meta_partition) with at least

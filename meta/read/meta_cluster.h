@@ -78,7 +78,7 @@ struct meta_registry {
     size_t server_count;
     struct meta_drive *drives;
     size_t drive_count;
-    uint32_t epoch; /* of the layout; 0: there is none */
+    uint32_t epoch; /* the layout's epoch; 0 if there is no layout */
     struct buf layout;
 };
 /* Returns ERR_NOT_FOUND if no cluster has been created. */
@@ -88,7 +88,8 @@ int meta_registry_get(struct meta *m, struct meta_registry *out,
  * server uses it to find their addresses. */
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
-void meta_registry_free(struct meta_registry *r); /* may be zeroed or freed */
+/* @r may be zeroed or already freed. */
+void meta_registry_free(struct meta_registry *r);
 
 /* Registers @fn, which is called on the apply thread when a new layout is
  * applied here, and must be quick. It is not called for a layout that arrives

@@ -53,7 +53,7 @@ int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
 int meta_devices(struct meta *m, const char *after, size_t max,
                  struct meta_device **out, size_t *count, struct err *err);
 
-/* The same from the local copy. */
+/* Like the function above, but reads the local, possibly stale copy. */
 int meta_devices_local(struct meta *m, const char *after, size_t max,
                        struct meta_device **out, size_t *count,
                        struct err *err);

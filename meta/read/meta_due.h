@@ -29,7 +29,8 @@ enum meta_due_by { META_DUE_BY_TIME, META_DUE_BY_CHANGE };
 /* A cursor that points past what was read. Zero it to start at the
  * beginning. */
 struct meta_due_place {
-    uint64_t at; /* a due time or a change number */
+    /* A due time or a change number, depending on the order of the listing. */
+    uint64_t at;
     char key[META_KEY_MAX + 1];
     uint64_t version; /* 0 if all versions of the key were read */
 };

@@ -44,10 +44,11 @@ struct meta_erase {
      * than are listed, this is a digest of the partitions' digests. */
     uint8_t digest[META_ERASE_DIGEST];
     uint64_t done_ms; /* in cluster time, or 0 */
-    uint64_t entry;   /* last log index with erased data, or 0 */
-    /* @entry for each partition from the second on; NULL if there are none. */
+    uint64_t entry;   /* last log index that contains erased data, or 0 */
+    /* Like @entry, for each partition after the first; NULL if there is only
+     * one partition. */
     uint64_t *shares;
-    uint64_t *places; /* @version for each of those partitions */
+    uint64_t *places; /* like @version, for each partition after the first */
     /* A partition has not yet recorded which versions existed at the time of
      * the request. command_erase_place makes it do so. */
     bool unplaced;

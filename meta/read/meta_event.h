@@ -32,7 +32,8 @@ int meta_event_targets(struct meta *m, struct meta_event_target **out,
 void meta_event_targets_free(struct meta_event_target *list, size_t count);
 
 struct meta_event {
-    uint64_t number; /* increases over time, also for each key */
+    /* Increases with each event, and so orders the events of a key. */
+    uint64_t number;
     uint8_t *content;
     size_t len; /* for event_read */
 };

@@ -36,15 +36,16 @@ void meta_remote_free(struct meta_remote *r); /* accepts a zeroed struct */
 struct meta_link {
     uint64_t id; /* the bucket's id in the partition that was read */
     char bucket[META_BUCKET_MAX + 1];
-    bool linked;        /* false if unlinked; its backlog is to be dropped */
-    uint64_t owed;      /* changes not yet replicated */
-    uint64_t bytes;     /* bytes of new versions not yet replicated */
-    uint64_t failed;    /* changes whose replication failed */
-    uint64_t oldest_ms; /* time of the oldest owed change; 0 if none */
-    char *trouble;      /* the reason for one failure; "" if none */
-    uint64_t walk;      /* the last walk that was started; 0 if none */
-    char *reached;      /* the last key that the walk reached */
-    bool walked;        /* the walk is complete */
+    bool linked;     /* false if unlinked; its backlog is to be dropped */
+    uint64_t owed;   /* changes not yet replicated */
+    uint64_t bytes;  /* bytes of new versions not yet replicated */
+    uint64_t failed; /* changes whose replication failed */
+    /* Time of the oldest change not yet replicated; 0 if none. */
+    uint64_t oldest_ms;
+    char *trouble; /* the reason for one failure; "" if none */
+    uint64_t walk; /* id of the last scan of existing objects; 0 if none */
+    char *reached; /* the last key that this scan reached */
+    bool walked;   /* the walk is complete */
 };
 /* Lists the links of partition @one (meta_partition) in name order. Free them
  * with meta_links_free. */

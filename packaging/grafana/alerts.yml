@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} runs and serves nothing"
+          summary: "{{ $labels.instance }} is running but cannot serve requests"
       - alert: GodwitNoLeader
         expr: godwit_catalogue_leader_known == 0
         for: 30s
@@ -26,7 +26,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} servers of the cluster are not heard"
+          summary: "{{ $value }} servers of the cluster are unreachable"
       - alert: GodwitCatalogueBehind
         expr: max(godwit_catalogue_applied_index) - godwit_catalogue_applied_index > 20000
         for: 5m
@@ -70,18 +70,18 @@ groups:
         for: 1h
         labels: {severity: info}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} is full in a week as it goes"
+          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} will be full in a week at the current rate"
       - alert: GodwitCorruptBlocks
         expr: increase(godwit_drive_corrupt_blocks_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} gave bad blocks, which are rebuilt"
+          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} returned damaged blocks, which are being rebuilt"
       - alert: GodwitScrubLate
         expr: godwit_drive_scrub_age_seconds > 90 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} was not read whole for {{ $value | humanizeDuration }}"
+          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has not been fully scrubbed for {{ $value | humanizeDuration }}"
       - alert: GodwitChunksLost
         expr: godwit_chunks_lost > 0
         for: 5m
@@ -93,13 +93,13 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} shards to rebuild and rebuilds none"
+          summary: "{{ $labels.instance }} has {{ $value }} shards to rebuild but makes no progress"
       - alert: GodwitNowhereToGo
         expr: max(godwit_slots_homeless) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots should move and no drive can take them"
+          summary: "{{ $value }} placement group slots must move, but no drive can take them"
       - alert: GodwitClockWrong
         expr: godwit_clock_wrong > 0
         for: 5m
@@ -119,18 +119,18 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} targets of events have taken none for a while"
+          summary: "{{ $value }} event targets are not accepting events"
       - alert: GodwitEventsLost
         expr: delta(godwit_events_lost[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} events found no room at their target and are lost"
+          summary: "{{ $value }} events were dropped because their target's queue was full"
       - alert: GodwitLinkLate
         expr: max(godwit_link_oldest_seconds) > 900
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "another store misses a change for {{ $value }} s"
+          summary: "replication to another store is {{ $value }} s behind"
       - alert: GodwitLinkRefused
         expr: max(godwit_link_failed) > 0
         for: 5m
@@ -160,7 +160,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} devices are silent for longer than usual (godwit edge ls)"
+          summary: "{{ $value }} devices have been silent for longer than usual (godwit edge ls)"
       - alert: GodwitMemoryShort
         expr: godwit_pool_used_bytes > 0.95 * godwit_pool_budget_bytes
         for: 10m

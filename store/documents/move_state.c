@@ -225,7 +225,8 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
     }
     if (order == MOVE_SWITCH && s->last.done_ms == 0) {
         return err_set(err, ERR_PRECONDITION,
-                       "not all names are here yet; see godwit move status");
+                       "not all objects of the old store are listed here yet; "
+                       "see godwit move status");
     }
     if (order == MOVE_END && away > 0) {
         return err_set(err, ERR_PRECONDITION,

@@ -17,9 +17,10 @@ struct buf;
 struct err;
 
 #define S3_INVENTORY_ID_MAX 64
-#define S3_INVENTORIES_MAX 1000     /* in a bucket, as on AWS */
-#define S3_INVENTORY_PREFIX_MAX 800 /* so that a report's names fit in a key \
-                                     */
+#define S3_INVENTORIES_MAX 1000 /* in a bucket, as on AWS */
+#define S3_INVENTORY_PREFIX_MAX                  \
+    800 /* so that a report's names fit in a key \
+         */
 
 /* The optional fields, in the order of their columns. */
 #define S3_INVENTORY_FIELDS(X)      \
@@ -52,7 +53,7 @@ struct s3_inventory {
     char filter[META_KEY_MAX + 1]; /* only keys with this prefix are listed */
     /* The destination: */
     char bucket[META_BUCKET_MAX + 1];
-    char account[13]; /* that must own the bucket; "" for any */
+    char account[13]; /* the account that must own the bucket; "" for any */
     char prefix[S3_INVENTORY_PREFIX_MAX + 1];
     struct s3_encryption encryption; /* SSE_NONE: the bucket's default */
 };

@@ -143,7 +143,7 @@ static enum s3_error take_arn(const char *arn, struct s3_replication *out,
         e = S3_InvalidArgument;
     } else if (out->remote[0] != '\0' && (strcmp(out->remote, remote) != 0 ||
                                           strcmp(out->bucket, bucket) != 0)) {
-        e = not_there(err, "a second destination of one bucket");
+        e = not_there(err, "A second destination for one bucket");
     } else {
         snprintf(out->remote, sizeof out->remote, "%s", remote);
         snprintf(out->bucket, sizeof out->bucket, "%s", bucket);

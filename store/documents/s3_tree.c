@@ -134,7 +134,7 @@ static void on_doctype(void *arg, const XML_Char *name, const XML_Char *sysid,
     (void)sysid;
     (void)pubid;
     (void)has_internal;
-    bad(arg, "a document type is not allowed");
+    bad(arg, "a DOCTYPE declaration is not allowed");
 }
 
 int s3_tree_read(const void *p, size_t len, const char *root,

@@ -21,11 +21,12 @@
 struct buf;
 struct err;
 
-#define S3_TREE_NODES_MAX 40000 /* 1,000 rules of 40 elements */
+/* Enough for 1,000 rules of 40 elements each. */
+#define S3_TREE_NODES_MAX 40000
 
 struct s3_node {
     char *name; /* without its namespace prefix */
-    char *text; /* of a leaf, as sent; "" for none */
+    char *text; /* the text of a leaf element, as sent; "" for none */
     struct s3_node *first, *last, *next;
     size_t children;
 };

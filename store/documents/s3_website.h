@@ -29,7 +29,7 @@ struct s3_website_rule {
      * applies before the object is looked up. */
     unsigned error;
     unsigned status;       /* HTTP status of the redirect */
-    char *protocol, *host; /* for the redirect; NULL: as in the request */
+    char *protocol, *host; /* the redirect's host; NULL keeps the request's */
     char *with;            /* replaces the prefix; NULL: keep the key */
     bool whole;            /* @with replaces the whole key */
 };

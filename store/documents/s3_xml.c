@@ -290,7 +290,7 @@ static void on_doctype(void *arg, const XML_Char *name, const XML_Char *sysid,
     (void)sysid;
     (void)pubid;
     (void)has_internal;
-    bad(arg, "a document type is not allowed");
+    bad(arg, "a DOCTYPE declaration is not allowed");
 }
 
 static int parse(struct reader *r, const void *p, size_t len)

@@ -59,9 +59,9 @@ struct access_user {
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
     /* The ARN without the account; "" for users within an account. */
     char short_arn[128];
-    struct iam_policy *policy;     /* NULL: none of its own */
-    struct iam_list tags;          /* aws:principaltag/KEY */
-    uint64_t device;               /* device number; 0 if not a device */
+    struct iam_policy *policy; /* NULL if the user has no policy of its own */
+    struct iam_list tags;      /* aws:principaltag/KEY */
+    uint64_t device;           /* device number; 0 if not a device */
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
     /* These describe the access key by which the user was looked up. */
     bool key_is_stored; /* the key is stored in the catalogue */

@@ -86,7 +86,7 @@ static int from_environment(const char *access_name, const char *secret_name,
                     strlen(c->access_key) > META_ACCESS_KEY_MAX ||
                     strlen(c->secret_key) < META_SECRET_KEY_MIN)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s needs %d to %d characters, %s at least %d",
+                     "%s must have %d to %d characters, and %s at least %d",
                      access_name, META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX,
                      secret_name, META_SECRET_KEY_MIN);
     }
@@ -185,7 +185,9 @@ void credentials_reload(struct store *store)
     struct err err = {{0}};
 
     if (read_all(store->options->data, &c, &err) != 0) {
-        log_errf(LOG_ERROR, "root's keys stay as they were", "%s", err.text);
+        log_errf(LOG_ERROR,
+                 "could not reload root's keys; keeping the current ones", "%s",
+                 err.text);
     } else {
         access_set_root(store->access, c.keys, c.count);
         log_line(LOG_INFO, "root's keys", "valid",

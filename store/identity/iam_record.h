@@ -43,7 +43,8 @@ struct err;
 struct iam_policy;
 struct iam_text;
 
-#define IAM_ID 21        /* AIDA and 17 digits or letters */
+/* Length of an id: "AIDA" and 17 digits or letters. */
+#define IAM_ID 21
 #define IAM_ID_MAX 64    /* fits an account's canonical id */
 #define IAM_ROLE "role:" /* prefix in a role's row name */
 #define IAM_POLICY "policy:"

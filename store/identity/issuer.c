@@ -167,7 +167,7 @@ static int take(void *arg, const struct http_response *r, const void *p,
 
     (void)r;
     if (len > DOCUMENT_MAX - out->len) {
-        return err_set(err, ERR_LIMIT, "its document is over %zu KiB",
+        return err_set(err, ERR_LIMIT, "its response is larger than %zu KiB",
                        DOCUMENT_MAX >> 10);
     }
     buf_append(out, p, len);

@@ -57,13 +57,14 @@ int key_terms_read(const char *text, struct key_terms *out, struct err *err)
     if (json_tree_read(text, strlen(text), &tree, NULL) != 0 ||
         json_tree_root(tree)->kind != JSON_OBJECT) {
         json_tree_free(tree);
-        return err_set(err, ERR_CORRUPT, "a key's terms are not a JSON object");
+        return err_set(err, ERR_CORRUPT,
+                       "an access key's settings are not a JSON object");
     }
     for (const struct json_node *m = json_tree_root(tree)->first;
          m != NULL && rc == 0; m = m->next) {
         if (!read_member(m, out)) {
-            rc = err_set(err, ERR_CORRUPT, "a key's term %s is not understood",
-                         m->name);
+            rc = err_set(err, ERR_CORRUPT,
+                         "an access key has the unknown setting %s", m->name);
         }
     }
     json_tree_free(tree);

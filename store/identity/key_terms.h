@@ -37,7 +37,7 @@ struct err;
 struct key_terms {
     char *policy, *name, *description, *original; /* NULL: none */
     uint64_t expires_ms;                          /* 0: never */
-    uint64_t lifetime_ms;                         /* 0: it was never rotated */
+    uint64_t lifetime_ms; /* 0 if the key was never rotated */
     bool disabled, configured;
 };
 

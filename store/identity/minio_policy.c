@@ -218,7 +218,8 @@ static int put_statements(struct rewriting *w, const struct json_node *policy,
     }
     for (size_t i = 0; i < 2 && rc == 0; i++) {
         if (strcasestr((char *)w->text.data + from, foreign[i]) != NULL) {
-            rc = err_set(err, ERR_BAD_INPUT, "%s has another value here",
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%s would have a different value in Godwit",
                          foreign[i]);
         }
     }

@@ -72,18 +72,20 @@ static int compile(const struct store *store, const char *names,
 
     while (rc == 0 && (name = provider_list_next(&names)) != NULL) {
         char *text = NULL;
-        rc =
-            count == IAM_TEXTS_MAX
-                ? err_set(err, ERR_NOT_FOUND,
-                          "the rules give more than %d policies", IAM_TEXTS_MAX)
-                : person_policy(store, name, &text, err);
+        rc = count == IAM_TEXTS_MAX
+                 ? err_set(err, ERR_NOT_FOUND,
+                           "the sign-in rules grant more than %d policies",
+                           IAM_TEXTS_MAX)
+                 : person_policy(store, name, &text, err);
         if (rc == 0) {
             texts[count++] = (struct iam_text){text, strlen(text)};
         }
         free(name);
     }
     if (rc == 0 && count == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "no rule gives a policy any more");
+        rc = err_set(
+            err, ERR_NOT_FOUND,
+            "no rule of the provider grants this person a policy any more");
     }
     if (rc == 0 && iam_read_all(IAM_IDENTITY, NULL, texts, count, out, err)) {
         rc = ERR_NOT_FOUND;
@@ -221,7 +223,7 @@ static int check_generation(const struct store *store,
     if (rc == 0 && (*lasting ? generation > c->grant.generation
                              : now_ms > c->made_ms + PERSON_UNCONFIRMED_MS)) {
         rc = err_set(err, ERR_NOT_FOUND,
-                     "the directory no longer confirms this person");
+                     "the directory no longer confirms this person's access");
     }
     return rc;
 }
@@ -327,5 +329,6 @@ int person_record(struct store *store, const struct record_row *p,
             return rc;
         }
     }
-    return err_set(err, ERR_BUSY, "too many sign-ins of this person at once");
+    return err_set(err, ERR_BUSY,
+                   "too many sign-ins of this person at once; try again");
 }

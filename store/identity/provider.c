@@ -31,8 +31,8 @@ int provider_check_format(const struct store *store, struct err *err)
     return meta_format(store->meta) >= PROVIDER_FORMAT
                ? 0
                : err_set(err, ERR_UNAVAILABLE,
-                         "this needs all servers of the cluster to be "
-                         "upgraded");
+                         "this feature is unavailable until all servers of the "
+                         "cluster are upgraded");
 }
 
 bool provider_is_name(const char *name)
@@ -317,7 +317,7 @@ static int check_present(const struct json_node *claims, const char *name,
           json_tree_member(claims, "hasgroups") != NULL))) {
         return err_set(err, ERR_DENIED,
                        "%.64s: the provider left this claim out of the token "
-                       "because it is too long, and a rule needs it",
+                       "because it is too long, but a sign-in rule needs it",
                        name);
     }
     return 0;

@@ -42,7 +42,8 @@ struct web_token;
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
 #define PROVIDER_SECRET_MAX 1024 /* bytes; Entra's have 40 */
-#define PROVIDER_RULES_MAX 80    /* settings and rules share 100 entries */
+/* Leaves room for settings among a record's 100 entries. */
+#define PROVIDER_RULES_MAX 80
 /* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
 #define PROVIDER_RULE_MAX 1024
 #define PROVIDER_RULE_ID 9 /* '#' and eight hex digits */
@@ -125,7 +126,8 @@ void provider_list_add(struct buf *list, const char *item);
 struct provider_rule {
     char id[PROVIDER_RULE_ID + 1];
     char claim[PROVIDER_RULE_MAX + 1];
-    /* @match is the whole CLAIM=VALUE. These three point into the row. */
+    /* @match is the whole CLAIM=VALUE. This field and the next two point into
+     * the row. */
     const char *match;
     const char *value;
     const char *policies;

@@ -21,7 +21,8 @@ struct store;
 #define RECORD_ROW_HASH 32 /* hex digits */
 
 struct record_row {
-    struct meta_user stored; /* its policy is NULL if the row is new */
+    /* The row as it was read; its policy is NULL if it is new. */
+    struct meta_user stored;
     struct iam_record record;
 };
 

@@ -38,7 +38,7 @@ struct session {
     /* The cached result of the last validity check. The cache's mutex guards
      * it. */
     uint64_t valid_at;          /* meta_access_revision + 1 at that check */
-    struct access_user *person; /* the person found then, or NULL */
+    struct access_user *person; /* the person found by that check, or NULL */
 };
 
 struct sessions *sessions_new(void);

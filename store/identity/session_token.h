@@ -64,8 +64,8 @@ enum session_kind {
 struct session_grant {
     char provider[META_USER_MAX + 1];   /* name of the provider's row */
     char person[SESSION_PERSON_ID + 1]; /* hash of provider and subject */
-    uint64_t generation;                /* of the person's row, or 0 */
-    char items[SESSION_GRANT_MAX + 1];  /* rules and policies: provider.h */
+    uint64_t generation; /* the generation of the person's row, or 0 */
+    char items[SESSION_GRANT_MAX + 1]; /* rules and policies: provider.h */
 };
 
 struct session_claims {

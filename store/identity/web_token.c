@@ -282,14 +282,15 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
     const char *url = iam_list_find(&provider->about, WEB_URL);
 
     if (url == NULL || strcmp(url, t->issuer) != 0) {
-        return err_set(err, ERR_MISMATCH, "iss: is not \"%.200s\"",
+        return err_set(err, ERR_MISMATCH,
+                       "iss: is not the provider's issuer \"%.200s\"",
                        url != NULL ? url : "");
     }
     t->audience = find_client(t, provider);
     if (t->audience == NULL) {
         return err_set(err, ERR_MISMATCH,
-                       "aud: Incorrect token audience: none is a client of the "
-                       "provider");
+                       "aud: Incorrect token audience: it names none of the "
+                       "provider's client ids");
     }
     return judge_times(t, (double)now_ms, err);
 }

@@ -225,7 +225,8 @@ static int take(struct filled *f, const struct meta_bundled *body,
 
     if (crc64nvme(0, old + s->at, s->bytes) != s->crc64) {
         return err_set(err, ERR_CORRUPT,
-                       "body %llu: its slice does not read back correctly",
+                       "body %llu: its slice of the shared chunk does not read "
+                       "back correctly",
                        (unsigned long long)body->body);
     }
     if (!bundle_fill_add(&f->fill, kind, s->bytes)) {

@@ -23,7 +23,7 @@ int class_each_bucket(struct store *store,
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 
-/* Records why moves of the class @c fail, or with "" that they no longer do. */
+/* Records why moves of the class @c fail. An empty reason clears that. */
 void class_note_trouble(struct store *store, const struct storage_class *c,
                         const char *trouble);
 

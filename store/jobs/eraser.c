@@ -194,7 +194,7 @@ static void eraser_close(void *state)
 
 const struct job_kind eraser_job = {
     JOB_NAME("eraser"),
-    .purpose = "carries out requests to erase objects for ever",
+    .purpose = "carries out requests to erase objects permanently",
     .place = JOB_LEADER,
     .open = eraser_open,
     .round = eraser_round,

@@ -193,7 +193,8 @@ static void *janitor_open(void *arg, struct job *job)
     j->store = arg;
     j->job = job;
     j->garbage_runs = metric_counter("godwit_garbage_runs_total", NULL,
-                                     "Runs of chunks deleted from drives.");
+                                     "Deleted or replaced uploads whose chunks "
+                                     "were removed from the drives.");
     j->uploads_aborted = metric_counter(
         "godwit_uploads_expired_total", NULL,
         "Unfinished multipart uploads aborted because of their age.");

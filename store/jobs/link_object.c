@@ -449,7 +449,8 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     sse_how_of(o->attrs, o->attrs_len, &how);
     if (how.kind == SSE_C) {
         return err_set(err, ERR_UNSUPPORTED,
-                       "only its client has the key (SSE-C)");
+                       "the object is encrypted with a key that only its "
+                       "client has (SSE-C)");
     }
     if (how.kind != SSE_NONE) {
         rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);

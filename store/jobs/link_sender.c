@@ -306,7 +306,8 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
 
     *t = (struct target){.digest = 0};
     if (rc == 0 && !s3_replication_read(c->value, c->len, &t->rules)) {
-        rc = err_set(err, ERR_PRECONDITION, "%s is not linked", l->bucket);
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket %s is not linked to a remote", l->bucket);
     }
     if (rc == 0) {
         rc = meta_remote_get(store->meta, t->rules.remote, &t->remote, err);
@@ -610,7 +611,7 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
     pthread_mutex_unlock(&l->sender->mutex);
     if (rc != 0) {
         if (rc != ERR_BUSY) {
-            log_errf(LOG_WARN, "a link does not work", "%s: %s", l->bucket,
+            log_errf(LOG_WARN, "cannot replicate a bucket", "%s: %s", l->bucket,
                      err.text);
         }
         return;

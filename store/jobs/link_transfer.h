@@ -68,7 +68,7 @@ struct link_transfer {
     bool tried; /* it may have been sent before */
 };
 
-/* Returns 0 if the remote has the change, or the rules exclude it.
+/* Returns 0 if the remote has the change, or the rules exclude it. Fails with
  * ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED and ERR_FULL mean that the remote
  * accepts nothing now; other errors concern only this change. */
 int link_transfer(const struct link_transfer *t, struct err *err);

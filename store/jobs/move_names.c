@@ -20,7 +20,8 @@ static const struct {
     const char *name, *help;
 } gauge_texts[GAUGES] = {
     {"godwit_move_buckets", "Buckets that are being moved in."},
-    {"godwit_move_away_bytes", "Bytes that old stores still have to give."},
+    {"godwit_move_away_bytes",
+     "Bytes that are still to be fetched from old stores."},
     {"godwit_move_failed",
      "Versions that could not be taken over or fetched, and moves that cannot "
      "list their old store."},

@@ -175,8 +175,9 @@ static const char *judge_entry(const struct move_pair *pair,
         second != pair->there->time_ms / 1000) {
         return "its time differs";
     }
-    return older != NULL && older < pair->here ? "it is in another order"
-                                               : NULL;
+    return older != NULL && older < pair->here
+               ? "the versions are in a different order"
+               : NULL;
 }
 
 static int visit_key(const struct move_key *k, struct move_tally *t,

@@ -19,7 +19,8 @@ struct meta_list_entry;
 
 struct policy_seen {
     const struct meta_list_entry *entry;
-    const struct store_version *version; /* the input of the verdict */
+    /* The version that the policy was evaluated for. */
+    const struct store_version *version;
     bool alone; /* a delete marker with no older version */
     struct store_verdict verdict;
     /* The rule that its sealing or its name violates, or NULL. */
@@ -32,7 +33,7 @@ struct policy_seen {
 struct policy_place {
     char *key; /* the last key seen, or NULL; free() it */
     uint64_t version;
-    size_t newer;      /* its noncurrent versions seen so far */
+    size_t newer;      /* how many noncurrent versions of that key were seen */
     uint64_t since_ms; /* creation time of the last version seen */
 };
 

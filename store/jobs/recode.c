@@ -190,7 +190,7 @@ static void on_defect(void *arg, enum object_defect defect,
     (void)defect;
     (void)key;
     err_set(err, ERR_UNAVAILABLE, "a new shard on drive %u: %s",
-            (unsigned)drive, why != NULL ? why : "it is not there");
+            (unsigned)drive, why != NULL ? why : "it is missing");
 }
 
 /* Read what was written back, and look at every shard of it. */
@@ -585,7 +585,8 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     int rc;
 
     if (!knows_codes(r, p)) {
-        return err_set(err, ERR_UNAVAILABLE, "the layout has not arrived yet");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "this server has not received the new data layout yet");
     }
     r->compress_known = same_compression(r->store, b, p->rule);
     begin(r, b->name);
@@ -703,9 +704,9 @@ static void *recode_open(void *arg, struct job *job)
 
     r->store = arg;
     r->job = job;
-    r->runs = metric_counter(
-        "godwit_runs_recoded_total", NULL,
-        "Runs of chunks rewritten to match their bucket's settings.");
+    r->runs = metric_counter("godwit_runs_recoded_total", NULL,
+                             "Uploads whose chunks were rewritten to match "
+                             "their bucket's settings.");
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
     r->store->recode = r;
     return r;

@@ -42,7 +42,8 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
 struct recode_progress {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t objects_done, objects;
-    uint64_t bytes_done, bytes; /* object bytes checked, and in total */
+    /* Object bytes checked so far, and their total. */
+    uint64_t bytes_done, bytes;
     uint64_t runs_recoded, runs_failed;
     uint64_t eta_s; /* estimate; 0 if unknown */
 };

@@ -54,8 +54,8 @@ int site_leave(struct store *store, const char *id, bool force,
 int site_status(struct store *store, bool alone, struct buf *out,
                 struct err *err);
 
-/* Creates a client for another site of the group. ERR_NOT_FOUND if this cluster
- * has no remote for it. */
+/* Creates a client for another site of the group. Fails with ERR_NOT_FOUND if
+ * this cluster has no remote for it. */
 int site_client(struct store *store, const struct site *site,
                 struct s3_client **out, struct err *err);
 

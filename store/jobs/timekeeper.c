@@ -48,8 +48,8 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
         case TIME_WAS_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "the store's time is %s, but was once %s", agreed, latest);
-            return "new objects get the later date: run godwit clock set-back "
-                   "if the clocks are right now, or else correct them";
+            return "new objects get the later of these dates: run godwit clock "
+                   "set-back if the clocks are right now, or else correct them";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, the store's time is %s",
@@ -116,7 +116,8 @@ static void tell(struct store *store)
 
     put_own(&command);
     if (meta_propose_wait(store->meta, &command, NULL, &err) != 0) {
-        log_errf(LOG_WARN, "could not report the time", "%s", err.text);
+        log_errf(LOG_WARN, "could not record this server's clock reading", "%s",
+                 err.text);
     }
     buf_free(&command);
 }
@@ -229,7 +230,7 @@ static void *timekeeper_open(void *arg, struct job *job)
 
 const struct job_kind timekeeper_job = {
     JOB_NAME("timekeeper"),
-    .purpose = "reports the time to the catalogue",
+    .purpose = "records this server's clock reading in the catalogue",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = timekeeper_open,

@@ -27,7 +27,7 @@ int remote_seal(struct store *store, const char *name, const char *secret,
     int rc;
 
     if (len == 0 || len > META_SECRET_KEY_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "secret: 1 to %d bytes",
+        return err_set(err, ERR_BAD_INPUT, "secret: must have 1 to %d bytes",
                        META_SECRET_KEY_MAX);
     }
     rc = master_keys_derive(store, MASTER_S3, &number, true, INFO, key, err);
@@ -78,8 +78,9 @@ static int judge_url(const char *url, struct err *err)
         return err_wrap(err, ERR_BAD_INPUT, "url");
     }
     if (!e.tls && !http_endpoint_is_loopback(&e)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "url: https is needed for another machine");
+        rc =
+            err_set(err, ERR_BAD_INPUT,
+                    "url: must use https, unless the store is on this machine");
     }
     http_endpoint_free(&e);
     return rc;

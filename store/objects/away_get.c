@@ -86,7 +86,8 @@ static int check_head(void *arg, const struct s3_info *info, struct err *err)
              (unsigned long long)f->get.offset);
     return range == NULL || text_starts(range, wanted)
                ? 0
-               : err_set(err, ERR_MISMATCH, "it sent another range");
+               : err_set(err, ERR_MISMATCH,
+                         "the remote sent a different range than requested");
 }
 
 /* The client never delivers more than was asked for. */
@@ -163,7 +164,8 @@ static int fill_plain(struct away_get *g, size_t room, struct err *err)
         g->hashing = false;
         digest_final(&g->md5, sum);
         if (memcmp(sum, a->md5, sizeof a->md5) != 0) {
-            return err_set(err, ERR_CORRUPT, "the bytes have another MD5");
+            return err_set(err, ERR_CORRUPT,
+                           "the bytes do not match their MD5");
         }
     }
     return 0;

@@ -334,7 +334,8 @@ static int try_reading(struct s3_client *client, const struct s3_put *put,
 
     if (rc == 0 && (got.len != put->body.size ||
                     memcmp(got.data, put->body.data, got.len) != 0)) {
-        rc = err_set(err, ERR_MISMATCH, "other bytes came back");
+        rc = err_set(err, ERR_MISMATCH,
+                     "the data read back differs from what was written");
     }
     buf_free(&got);
     if (rc != 0) {

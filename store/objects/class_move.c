@@ -197,7 +197,10 @@ static int do_run(const struct class_move *m, uint32_t i,
         rc = convert(m, &s, err);
         if (rc == ERR_LOCKED && s.is_away) {
             rc = away_thaw(m->store, &s.away, err);
-            rc = rc == 0 ? err_set(err, ERR_LOCKED, "it is being thawed") : rc;
+            rc = rc == 0
+                     ? err_set(err, ERR_LOCKED,
+                               "it is being restored from the remote's archive")
+                     : rc;
         }
     }
     if (rc == 0 && s.manifest.len > 0) {

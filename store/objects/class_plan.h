@@ -49,7 +49,7 @@ struct class_facts {
     bool is_latest;
     uint64_t since_ms; /* if noncurrent: when it was replaced */
     size_t newer;      /* if noncurrent: the newer noncurrent versions */
-    bool resident;     /* its bucket is kept to some zones */
+    bool resident;     /* its bucket is restricted to some zones */
     /* Until when it is retained: 0 if it is not, S3_LIFECYCLE_NEVER if held. */
     uint64_t kept_ms;
 };

@@ -45,10 +45,11 @@ struct storage_class {
     char bucket[META_AWAY_BUCKET_MAX + 1];
     char prefix[CLASS_PREFIX_MAX + 1]; /* random; all its keys begin with it */
     uint64_t piece_bytes;              /* a power of two */
-    uint64_t keep_ms;    /* how long released bytes stay at the remote */
-    uint64_t read_max;   /* bytes a day that each server may read; 0: any */
-    uint64_t check_ms;   /* time between comparisons with the remote */
-    uint64_t checked_ms; /* when the last one ended; 0: one is asked for */
+    uint64_t keep_ms;  /* how long released bytes stay at the remote */
+    uint64_t read_max; /* bytes a day that each server may read; 0: any */
+    uint64_t check_ms; /* time between comparisons with the remote */
+    /* When the last comparison ended; 0 requests one now. */
+    uint64_t checked_ms;
 };
 
 struct classes {

@@ -71,7 +71,8 @@ static int start_stream(struct store_get *s, struct err *err)
         s->stream = aead_stream_new(key, prefix);
         mem_wipe(key, sizeof key);
     } else {
-        return err_set(err, ERR_CORRUPT, "a sealed part has no salt");
+        return err_set(err, ERR_CORRUPT,
+                       "the salt of an encrypted part is missing");
     }
     if (s->segment == NULL) {
         s->segment = mem_alloc(SSE_SEALED);

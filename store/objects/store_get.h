@@ -27,8 +27,8 @@ struct object_get;
 struct store_get {
     struct store *store;
     const struct meta_object *object; /* with its content; must stay valid */
-    uint64_t offset;                  /* of the next byte in the object */
-    uint64_t left;                    /* bytes still to read */
+    uint64_t offset;    /* position of the next byte in the object */
+    uint64_t left;      /* bytes still to read */
     const uint8_t *key; /* data key (sse.h); NULL: not encrypted */
     bool for_store; /* a job moves the bytes; no client has asked for them */
     /* Private: */
@@ -36,7 +36,8 @@ struct store_get {
     struct meta_part part;  /* the current part */
     struct object_get *get; /* reads the current run */
     struct away_get *away;  /* ... if that is at a remote */
-    const uint8_t *bytes;   /* the bytes, if they are in the row */
+    /* The object's bytes, if they are stored in the catalogue. */
+    const uint8_t *bytes;
     uint64_t run_left;
     struct aead_stream *stream; /* decrypts an encrypted run */
     struct object_bytes ahead;  /* bytes read but not yet decrypted */

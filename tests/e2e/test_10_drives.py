@@ -213,7 +213,7 @@ def test_a_failed_drive_is_removed_and_its_disk_replaced(make_server, restart):
     held = row()["shards"]
     shutil.rmtree(s.drive(2))
     eventually(lambda: row()["state"] == "failed", what="the loss")
-    assert "once it has a new disk" in remove("2")
+    assert "replace the disk" in remove("2")
     if restart:
         s.stop()
     os.mkdir(s.drive(2))

@@ -504,7 +504,7 @@ def test_a_full_agent_refuses_or_sheds_by_policy(make_agent):
     a.put("bucket/5", b"x")
     assert a.keys("bucket") == ["1", "2", "3", "4", "5"]
     assert a.status()["shed_objects"] == 1
-    assert "shed an object for room" in a.text() and "key=bucket/0" in a.text()
+    assert "dropped an object to make room" in a.text() and "key=bucket/0" in a.text()
     a.stop()
     a.flags = ["--max-objects", "5", "--when-full", "class"]
     a.start()

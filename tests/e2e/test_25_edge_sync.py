@@ -103,7 +103,7 @@ def test_an_impostor_learns_nothing(gateway, tmp_path):
     (dict(names=("127.0.0.2",)), "does not name the host"),
     (dict(names=()), "does not name the host"),
     (dict(purpose=edge_gateway.ExtendedKeyUsageOID.CLIENT_AUTH),
-     "not for servers"),
+     "not a server certificate"),
     (dict(start=datetime.datetime(2020, 1, 1)), "has expired"),
 ])
 def test_a_certificate_must_be_for_this_server(tmp_path, what, word):
@@ -360,7 +360,7 @@ def renumbered(out):
     (right_but(lambda out: out[:-1] + bytes([out[-1] ^ 1])), "invalid answer"),
     (right_but(lambda out: out[:12] + bytes([out[12] ^ 64]) + out[13:]),
      "invalid answer"),
-    (right_but(renumbered), "other objects"),
+    (right_but(renumbered), "objects that were not sent"),
     (right_but(lambda out: out[:4] + b"\0\0\0\0" + out[8:]), "invalid answer"),
 ], ids=lambda v: v if isinstance(v, str) else "")
 def test_what_is_no_answer_delivers_nothing(make_device, gateway, fault, word):
@@ -725,7 +725,7 @@ def test_parts_of_what_was_shed_do_not_stay(make_device, gateway, killed):
         gateway.stop()
     for key, body in sent.items():
         d.put(key, body)
-    d.wait(lambda: "shed an object" in d.text())
+    d.wait(lambda: "dropped an object" in d.text())
     if killed:
         d.kill()
         gateway.start(gateway.port)
@@ -777,7 +777,7 @@ def test_what_is_shed_under_way_harms_nothing(make_device, gateway):
         d.put(key, sent[key])
     gateway.fault = None
     d.wait(lambda: d.command("flush").returncode == 0)
-    shed = set(re.findall(r'shed an object.* key=(\S+)', d.text()))
+    shed = set(re.findall(r'dropped an object.* key=(\S+)', d.text()))
     assert shed and d.holds() == 0
     assert d.status()["damaged_objects"] == 0
     stored = {k: [d.open(v[1]) for v in versions]

@@ -82,8 +82,8 @@ def test_revoked_shown_and_forgotten(store):
 
 
 @pytest.mark.parametrize("arguments, reason", [
-    (("enroll", "a b", "--bucket", "sensors"), "name: 1 to 64"),
-    (("enroll", "x" * 65, "--bucket", "sensors"), "name: 1 to 64"),
+    (("enroll", "a b", "--bucket", "sensors"), "name: must have 1 to 64"),
+    (("enroll", "x" * 65, "--bucket", "sensors"), "name: must have 1 to 64"),
     (("enroll", "dev9", "--bucket", "none"), "NoSuchBucket"),
     (("enroll", "dev9"), "--bucket"),
     (("enroll", "dev9", "--bucket", "sensors"), "godwit identity create"),

@@ -83,10 +83,10 @@ def test_a_policy_is_shown_set_obeyed_and_cleared(device, store):
     version = give(device, text)
     assert version == 1
     device.flush()
-    wait_for(lambda: "obeys 1" in show(device))
+    wait_for(lambda: "has applied 1" in show(device))
     assert show(device).endswith(text + "\n")
     out = store.cli("edge", "show", device.name, "--ca", store.tls_ca)
-    assert b"policy        version 1, obeys 1" in out.stdout
+    assert b"policy        version 1; the device has applied version 1" in out.stdout
     out = edge(store, device.name, "clear")
     assert out.stdout.decode() == f"{device.name}: version 2\n"
     device.flush()
@@ -97,10 +97,10 @@ def test_a_policy_is_shown_set_obeyed_and_cleared(device, store):
 @pytest.mark.parametrize("policy, reason", [
     ('{"rate":', "line 1, column 9"),
     ({"colour": 1}, "policy: colour: not known"),
-    ({"classes": {"3": {"deadline": "soon"}}}, "classes.3.deadline: a time"),
-    ({"redact": {"unreadable": 1}}, "redact.unreadable: refuse or seal"),
-    ({"idle_report": "31d"}, "idle_report: a time from 1s to 30d"),
-    ({"max_bytes": 5}, "max_bytes: 4MiB"),
+    ({"classes": {"3": {"deadline": "soon"}}}, "classes.3.deadline: must be a"),
+    ({"redact": {"unreadable": 1}}, "redact.unreadable: must be refuse or seal"),
+    ({"idle_report": "31d"}, "idle_report: must be a duration from 1s to 30d"),
+    ({"max_bytes": 5}, "max_bytes: must be from 4MiB"),
 ])
 def test_a_bad_policy_is_refused_at_once(device, store, policy, reason):
     out = edge(store, device.name, given=policy)
@@ -129,7 +129,7 @@ def test_all_devices_get_it_and_a_new_enrolment_keeps_it(store, device):
     assert f"{other}: version 1" in lines
     edge_device.enrolment_code(store, other, "sensors")
     out = edge(store, "--all", "show").stdout.decode()
-    assert f"{other}: version 1, the device obeys none\n" in out
+    assert f"{other}: version 1, the device has applied none\n" in out
     device.flush()
     wait_for(lambda: device.status()["policy_version"] == 1)
     store.cli("edge", "remove", other, "--ca", store.tls_ca)
@@ -186,7 +186,7 @@ def test_what_is_not_signed_for_this_device_or_not_newer(fake, tmp_path):
         5, "policy 4 refused: version: not newer than the current version 5")
     gateway.order_policy(6, {}, ca=edge_gateway.Ca(tmp_path))
     assert told(device, gateway) == (
-        5, "policy 6 refused: the signature is not by the cluster's CA")
+        5, "policy 6 refused: the signature was not made by the cluster's CA")
     gateway.order_policy(7, {}, device="dev2")
     assert told(device, gateway) == (
         5, "policy 7 refused: device: the policy is for another device")
@@ -340,12 +340,12 @@ def test_what_the_bucket_wants_left_out_is_too(device, store, tmp_path):
         body, o = device.read("a")
         assert body == b'{"t":1}' and "serial" not in o["Metadata"]
         edge_device.enrolment_code(store, "fresh", "sensors")
-        assert b'fresh: its bucket\'s policy leaves out {"metadata"' in edge(
+        assert b'fresh: its bucket\'s policy also redacts {"metadata"' in edge(
             store, "fresh", "show").stdout
         store.cli("edge", "remove", "fresh", "--ca", store.tls_ca)
     finally:
         store.cli("policy", "remove", "sensors", "--ca", store.tls_ca)
-    assert "leaves out" not in show(device)
+    assert "also redacts" not in show(device)
     assert "version 3" in show(device)
 
 
@@ -414,7 +414,7 @@ def test_full_is_as_the_policy_says(device):
     assert len(held) < 112
     st = device.status()
     assert st["shed_objects"] == 112 - len(held)
-    assert "shed an object for room" in device.text()
+    assert "dropped an object to make room" in device.text()
     give(device, {})  # flushes, at any hour
     wait_for(lambda: device.status()["objects"] == 0)
 
@@ -434,7 +434,7 @@ def test_what_is_past_its_deadline_is_shed_first_and_reported(device):
     st = device.status()
     assert st["expired_objects"] == 30 == st["shed_objects"]
     assert full > 0
-    assert "shed an object for its deadline" in device.text()
+    assert "dropped an object that was past its deadline" in device.text()
     device.flush()
 
     def reported():

@@ -127,7 +127,7 @@ def test_an_empty_tar_makes_nothing(store, bucket):
 @pytest.mark.parametrize("path", ["../x", "a/../../x", "a/..", "..", "/../x"])
 def test_no_path_leads_out(store, bucket, path):
     tar = tar_of([("a", b"1"), (path, b"2"), ("z", b"3")])
-    refused(store, bucket, tar, "InvalidArgument", "a part of the path is ..")
+    refused(store, bucket, tar, "InvalidArgument", "the path has a ")
     assert keys(store, bucket) == ["a"]  # what came before stays
     reply = put(store, bucket, tar, snowball_ignore_errors="true")
     headers = reply["ResponseMetadata"]["HTTPHeaders"]
@@ -152,7 +152,7 @@ def test_what_is_no_tar_is_refused_and_nothing_of_it_stays(store, bucket):
     refused(store, bucket, os.urandom(5000), "InvalidArgument",
             "byte 0 of the tar")
     assert keys(store, bucket) == []
-    refused(store, bucket, tar[:3000], "InvalidArgument", "is cut")
+    refused(store, bucket, tar[:3000], "InvalidArgument", "is truncated")
     changed = bytearray(tar)
     at = 512 + 5120  # the header of b
     changed[at] ^= 1

@@ -187,7 +187,7 @@ def test_a_password_stays_secret(make_server, tmp_path):
         assert added.stdout == b"ARN for notification rules: arn:aws:sqs:::secret\n"
         flow.fails("'ann' '***'")
         assert flow.define(url + "&maxlen=9").status == 200  # it is kept
-        assert b"password: the user in the URL needs one" in flow.define(
+        assert b"password: required, because the URL names a user" in flow.define(
             url.replace("127.0.0.1", "localhost")).body
         wait(lambda: b"unknown command 'AUTH'" in store.cli("event", "ls").stdout,
              "the broker's error is listed")
@@ -245,7 +245,7 @@ def test_a_missing_or_broken_sender_is_reported(tmp):
     ({"url": "amqp://ann:hunter2@h?exchange=e"}, "must not contain a password"),
     ({"url": "kafak://ann:hunter2@h/t"}, "url: it must begin with"),
     ({"url": "kafka://h/t", "password": "hunter2"}, "password: it needs a user"),
-    ({"url": "kafka://ann@h/t"}, "password: the user in the URL needs one"),
+    ({"url": "kafka://ann@h/t"}, "password: required, because the URL names a user"),
     ({"url": "nats://h/t", "password": "hunter2\n"}, "password: it must be one"),
     ({"url": "nats://h/t", "password": "x" * 1025}, "at most 1024 bytes"),
     ({"url": "nats://h/t", "password": ["x"]}, "password: it must be a string"),

@@ -110,7 +110,7 @@ def test_a_bucket_tells_what_happens(server, s3, bucket, receiver):
         assert mac == hmac.new(secret.encode(), f"{seconds}.".encode() + body,
                                hashlib.sha256).hexdigest()
 
-    assert b"still sends to it" in server.cli(
+    assert b"still sends events" in server.cli(
         "event", "target", "rm", "all", check=False).stderr
     s3.put_bucket_notification_configuration(Bucket=bucket,
                                              NotificationConfiguration={})

@@ -721,7 +721,7 @@ def test_a_bucket_tells_a_target(page, store):
     page.sees("Connection refused")  # of the test event
     page.press("Remove hook")
     page.press("Remove")
-    page.sees("a bucket still sends to it", ".wrong")
+    page.sees("a bucket still sends events", ".wrong")
     page.heard_refusal(412)
     page.press("Cancel")
     page.go("#/bucket/loud")

@@ -368,7 +368,7 @@ def test_what_cannot_be_is_refused(pair, tmp):
     pair.line.down = True
     assert pair.add("--accept", "ids,times", check=False).returncode != 0
     pair.line.down = False
-    assert b"https is needed" in pair.here.cli(
+    assert b"must use https" in pair.here.cli(
         "remote", "add", "x", "--url", "http://192.0.2.1:9000", "--access-key",
         "k", "--secret-file", pair.secret, check=False).stderr
     wrong = os.path.join(tmp, "wrong")

@@ -292,7 +292,7 @@ def test_a_kill_costs_one_page(from_fake):
     old.before = before
     move("start")
     eventually(lambda: "Uploads" in move.s3.list_multipart_uploads(**PHOTOS), timeout=300)
-    assert move.state()["state"] == "listing" and "not all names" in move("switch", ok=False)
+    assert move.state()["state"] == "listing" and "not all objects" in move("switch", ok=False)
     move.new.kill9()
     old.before = lambda *_: None
     del old.asked[:]

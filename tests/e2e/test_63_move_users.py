@@ -99,7 +99,7 @@ def test_users_may_do_what_they_may_on_minio(make_server):
         server.cli("key", "list", "bob").stdout.decode().split()[::3])
 
     assert said["bob"] == said["editors"] == "moved"
-    assert "without MinIO's actions of administration" in said["carol"]
+    assert "without its MinIO admin permissions" in said["carol"]
     for name in ("dave", "former", "BOBSERVICE0000000004"):
         assert "disabled" in said[name]
     assert "its group former is not moved" in said["frank"]
@@ -163,7 +163,7 @@ def test_nobody_is_moved_without_what_restricts_them(make_server, export):
     change("groups", former={"status": "disabled", "members": []})
     change("user_mappings", frank={"policy": "readwrite,gone"}, grace={"policy": "star"})
     said = move(server, folder)
-    assert "is here, with other keys" in said["alice"]
+    assert "exists here, with different keys" in said["alice"]
     assert "policy keep: aws:groups" in said["editors"]
     assert "its group editors is not moved" in said["bob"]
     assert "its user bob is not moved" in said["BOBSERVICE0000000001"]

@@ -252,7 +252,7 @@ def test_nothing_needs_the_directory_to_start(store, raw, office):
     office.stop()
     try:
         store.restart()
-        eventually(lambda: "cannot check people" in store.log(), timeout=120)
+        eventually(lambda: "cannot check whether" in store.log(), timeout=120)
         assert raw.get("photos", "x").status == 200
         assert ann.may() == "get"
         assert refusal(by_password(raw, "ann"))[0] == "IDPCommunicationError"

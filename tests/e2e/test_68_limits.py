@@ -180,7 +180,7 @@ def test_an_account_has_one_limit_for_its_buckets(store):
     ("set account/root --objects 99999999999G", "--objects:"),
     ("set account/root --requests 5/h", "such as 500/s"),
     ("set account/root --warn-at 101%", "1 to 100 percent"),
-    ("set account/root --warn-at 80%", "neither is set"),
+    ("set account/root --warn-at 80%", "requires a limit"),
     ("rm account/root --bytes 1", "works only with set"),
 ])
 def test_bad_input_is_named(store, words, says):

@@ -330,7 +330,7 @@ def test_what_the_release_accepts_and_prints_stays(store, root):
 
 @pytest.mark.parametrize("path, body, why", [
     ("keys", {"name": "root", "expires": "soon"}, "is neither a lifetime"),
-    ("keys", {"name": "root", "expires": "2001-01-01T00:00:00Z"}, "not in the future"),
+    ("keys", {"name": "root", "expires": "2001-01-01T00:00:00Z"}, "must be in the future"),
     ("keys", {"name": "root", "key_policy": "{}"}, "policy: "),
     ("keys", {"name": "root", "expires": "1d", "policy": document(allow("s3:*"))},
      "use key_policy"),
@@ -338,7 +338,7 @@ def test_what_the_release_accepts_and_prints_stays(store, root):
     ("keys", {"rotate": "GWNONE"}, "GWNONE: there is no such access key"),
     ("users", {"name": "u", "account": "none"}, "there is no account"),
     ("users", {"name": "u", "account": "root", "attach": "none"}, "no such policy"),
-    ("users", {"name": "u", "attach": "readonly"}, "attach: is for a user within")])
+    ("users", {"name": "u", "attach": "readonly"}, "attach: applies only to a user")])
 def test_bad_input_changes_nothing(root, path, body, why):
     def everything():
         return root.admin("GET", "users").body, [key["access_key"] for key in json.loads(

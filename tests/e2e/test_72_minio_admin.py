@@ -251,7 +251,7 @@ def test_quota_usage_and_drives(root):
 @pytest.mark.parametrize("method, call, body, query, status, why", [
     ("PUT", "add-user", b"{}", {"accessKey": "new"}, 400, "too short"),
     ("PUT", "add-user", bytes(80), {"accessKey": "new"}, 400, "secret key that signed"),
-    ("PUT", "add-user", {"secretKey": "short"}, {"accessKey": "new"}, 400, "secret key: 8 to"),
+    ("PUT", "add-user", {"secretKey": "short"}, {"accessKey": "new"}, 400, "secret key: must have 8 to"),
     ("PUT", "add-canned-policy", b"[]", {"name": "new"}, 400, "not a JSON object"),
     ("PUT", "add-canned-policy", READ, {"name": "a/b"}, 400, "name: a policy needs"),
     ("PUT", "add-canned-policy", policy({"Effect": "Allow", "NotAction": "s3:Put*"}),

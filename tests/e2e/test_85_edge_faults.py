@@ -83,7 +83,7 @@ def test_what_a_full_device_turns_away_is_counted_and_told(make_device):
         assert d.ask("PUT", "/sensors/" + d.key(f"low{i}"), b"x",
                      {"x-godwit-class": "1"})[0] == 507
     d.stop()
-    for message, count in ("rejected an object", 50), ("for room", 30):
+    for message, count in ("rejected an object", 50), ("to make room", 30):
         counts = re.findall(message + r'" count=(\d+)', d.text())
         assert sum(map(int, counts)) == count and len(counts) < 15
     d.start()

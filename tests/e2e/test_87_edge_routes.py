@@ -93,7 +93,7 @@ def test_through_a_proxy(make_device, gateway, proxy, dead, tmp_path, scheme):
     good, url = f"{scheme}://edge:p%40ss@{at}", f"https://{dead}"
     code, data = gateway.code(), tmp_path / "other"
     for bad, status, words in [
-            (f"{scheme}://edge:hidden@{at}", 1, "another user or password"),
+            (f"{scheme}://edge:hidden@{at}", 1, "a valid user and password"),
             (f"{scheme}://edge:hidden@{dead}", 1, "the proxy: "),
             (f"{scheme}://edge:hidden@127.0.0.1", 2, "--proxy: "),
             (f"ftp://edge:hidden@{at}", 2, "--proxy: ")]:

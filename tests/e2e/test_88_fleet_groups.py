@@ -187,7 +187,7 @@ def test_a_group_of_several_pages_gets_its_policy(store, tmp_path):
 
 
 @pytest.mark.parametrize("arguments, reason", [
-    (("group", "a b", "--bucket", "sensors"), "name: 1 to 64"),
+    (("group", "a b", "--bucket", "sensors"), "name: must have 1 to 64"),
     (("group", "g"), "--bucket"),
     (("group", "g", "--bucket", "none"), "NoSuchBucket"),
     (("group", "g", "--bucket", "sensors"), "recipients:"),

@@ -132,7 +132,7 @@ def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
     hour = (time.gmtime().tm_hour + 12) % 24
     d = make_device("--tail", f"f={log}", "--lines-count", "20",
                     "--max-objects", "2", "--hours", f"{hour}-{hour + 1}")
-    util.eventually(lambda: "lines wait because" in d.text(), timeout=120)
+    util.eventually(lambda: "lines are waiting" in d.text(), timeout=120)
     d.flags = d.flags[:4]
     for _ in range(4):
         d.kill()

@@ -94,8 +94,8 @@ static void document_types_are_refused(void **state)
         "<!DOCTYPE a SYSTEM \"file:///etc/passwd\"><a/>";
 
     (void)state;
-    expect_refused(bomb, sizeof bomb - 1, "document type");
-    expect_refused(outside, sizeof outside - 1, "document type");
+    expect_refused(bomb, sizeof bomb - 1, "DOCTYPE");
+    expect_refused(outside, sizeof outside - 1, "DOCTYPE");
 }
 
 static void bounds_hold(void **state)

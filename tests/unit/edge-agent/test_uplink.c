@@ -168,7 +168,7 @@ static void what_is_no_whole_answer_is_a_failure(void **state)
          "the answer ended early"},
         {"HTTP/1.1 200 OK\r\nContent-Le", ERR_CLOSED, "the answer ended early"},
         {"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nhi",
-         ERR_BAD_INPUT, "the body has more than one length"},
+         ERR_BAD_INPUT, "the headers give more than one length for the body"},
         {"HTTP/1.1 200 OK\nContent-Length: 2\n\nhi\r\n\r\n", ERR_BAD_INPUT,
          "a line does not end in CR LF"},
         {"SSH-2.0-OpenSSH_9.2\r\n\r\n", ERR_BAD_INPUT,

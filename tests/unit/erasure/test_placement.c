@@ -199,7 +199,7 @@ static void no_drive_is_an_error(void **state)
     (void)state;
     assert_int_equal(placement_choose(NULL, 0, &g, &distinct, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "there is no drive");
+    assert_string_equal(err.text, "there is no drive to place shards on");
 }
 
 int main(void)

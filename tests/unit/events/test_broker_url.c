@@ -80,7 +80,7 @@ static void a_bad_url_is_refused(void **state)
     static const char *const rows[][2] = {
         {"nsq://u:secret@h/t", "it must begin with"},
         {"kafka://u:secret@h/t", "must not contain a password"},
-        {"kafka://u:1/secret@h/t", "write @ as %40"},
+        {"kafka://u:1/secret@h/t", "must be written as %40"},
         {"kafka://h/t?secret", "kafka takes ca, cert, key, timeout, sasl"},
         {"kafka://h/t?table=x", "an option is unknown"},
         {"kafka://h/t?", "an option is unknown"},

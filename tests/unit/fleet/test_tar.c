@@ -140,14 +140,14 @@ static void what_lies_is_refused(void **state)
     tar_end(&tar);
     tar.data[0] ^= 1;
     assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);
-    assert_string_equal(
-        err.text, "byte 0 of the tar: not a header: its checksum is wrong");
+    assert_string_equal(err.text,
+                        "byte 0 of the tar: a header's checksum is wrong");
     fix(&tar, 0);
     assert_int_equal(read_all(&tar, &count, &err), 0);
     memcpy(tar.data + 124, "77777777777", 12); /* 8 GiB */
     fix(&tar, 0);
     assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "cut"));
+    assert_non_null(strstr(err.text, "truncated"));
     memset(tar.data + 124, 0xff, 12); /* a negative one */
     fix(&tar, 0);
     assert_int_equal(read_all(&tar, &count, &err), ERR_BAD_INPUT);

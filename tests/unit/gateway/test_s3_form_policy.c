@@ -63,7 +63,7 @@ static void policies_decide_as_aws_does(void **state)
         {DOC(KEY TYPE ", [\"like\", \"$key\", \"\"]"), S3_InvalidPolicyDocument,
          "unknown operation"},
         {DOC(KEY TYPE ", [\"eq\", \"key\", \"user/x\"]"),
-         S3_InvalidPolicyDocument, "begins with $"},
+         S3_InvalidPolicyDocument, "must begin with $"},
         {DOC(KEY TYPE ", [\"content-length-range\", \"a\", 2]"),
          S3_InvalidPolicyDocument, "content-length-range"},
         {"{\"expiration\": \"2023-11-14T22:13:20Z\", \"conditions\": [" KEY TYPE

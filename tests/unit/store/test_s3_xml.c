@@ -212,7 +212,7 @@ static void document_types_and_entity_bombs_are_refused(void **state)
         struct xml_delete d;
         struct err err = {{0}};
         assert_int_equal(read_delete(texts[i], &d, &err), ERR_BAD_INPUT);
-        assert_non_null(strstr(err.text, "document type"));
+        assert_non_null(strstr(err.text, "DOCTYPE"));
     }
 }
 
