@@ -189,7 +189,7 @@ static bool write_rest(struct gather *g, struct group *group)
         code = store(g, group, &group->unwritten, group->lane, &err);
     }
     intake_join(g->in, &group->waiters, code, err.text);
-    g->unwritten -= group->count - group->unwritten.count;
+    g->unwritten -= (size_t)(group->count - group->unwritten.count);
     group->unwritten = (struct start){group->text.len, group->count, 0, 0};
     group->pieces += code == 0;
     return code == 0;
