@@ -320,6 +320,22 @@ static bool is_told_here(const struct step *s)
     return s->a->partition == 0 || s->c->key.p != NULL || s->c->items.p != NULL;
 }
 
+/* A conditional command is logged under the name of its plain form, because it
+ * makes the same change, and programs search the log for that name. */
+static const char *operation_of(const struct command *c)
+{
+    switch (c->type) {
+        case COMMAND_DEVICE_PUT_IF:
+            return command_name(COMMAND_DEVICE_PUT);
+        case COMMAND_DEVICE_GROUP_IF:
+            return command_name(COMMAND_DEVICE_GROUP_PUT);
+        case COMMAND_USER_REMOVE_IF:
+            return command_name(COMMAND_USER_REMOVE);
+        default:
+            return command_name((int)c->type);
+    }
+}
+
 int audit_note_change(struct step *s)
 {
     struct buf detail = {0};
@@ -332,7 +348,7 @@ int audit_note_change(struct step *s)
     rc = log_get(s, &l);
     if (rc == 0) {
         put_detail(&detail, s->c);
-        rc = add_change(s, &l, command_name((int)s->c->type), &detail);
+        rc = add_change(s, &l, operation_of(s->c), &detail);
         buf_free(&detail);
     }
     return rc == 0 ? log_set(s, &l) : rc;

@@ -170,6 +170,9 @@ def test_changes_at_the_same_time_undo_none_of_each_other(store):
             for name, d in devices(store, "busy").items()} == {
         name: ({"zstd": True} if name in own else last, name in readers)
         for name in names if name not in removed}
+    # The audit log has the name that release 0.1.0 gives such a change.
+    logged = store.cli("audit", "ls", "--json", "--ca", store.tls_ca).stdout
+    assert b'"DEVICE_PUT"' in logged and b"DEVICE_PUT_IF" not in logged
 
 
 def test_a_group_of_several_pages_gets_its_policy(store, tmp_path):
