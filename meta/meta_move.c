@@ -22,12 +22,31 @@ int meta_move_watch(struct meta *m, const char *bucket, bool on,
     return rc;
 }
 
+/* Returns true if the table replica says that a client removed the version. */
+static bool was_removed(struct meta_db *db, uint64_t bucket, uint64_t key,
+                        uint64_t which, uint64_t modified_ms, int *rc,
+                        struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(db, STMT_REPLICA_GET);
+    bool removed;
+
+    bind_u64(s, 1, bucket);
+    bind_u64(s, 2, key);
+    bind_u64(s, 3, modified_ms);
+    bind_u64(s, 4, REPLICA_SITE_FOREIGN);
+    bind_u64(s, 5, which);
+    removed = meta_read_step(db, s, rc, err) == 1 && column_u64(s, 5) != 0 &&
+              column_u64(s, 3) != META_MOVE_WITHDRAWN;
+    meta_db_done(db, STMT_REPLICA_GET);
+    return removed;
+}
+
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err)
 {
     struct meta_db *db;
-    uint64_t id;
+    uint64_t id, hash = command_replica_key(key, strlen(key));
     int rc;
 
     m = meta_at_key(m, bucket, key);
@@ -39,11 +58,14 @@ int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
     if (rc == 0) {
         sqlite3_stmt *s = meta_db_stmt(db, STMT_GONE_GET);
         bind_u64(s, 1, id);
-        bind_u64(s, 2, command_replica_key(key, strlen(key)));
+        bind_u64(s, 2, hash);
         bind_u64(s, 3, which);
         bind_u64(s, 4, modified_ms);
         *gone = meta_read_step(db, s, &rc, err) == 1;
         meta_db_done(db, STMT_GONE_GET);
+    }
+    if (rc == 0 && !*gone) {
+        *gone = was_removed(db, id, hash, which, modified_ms, &rc, err);
     }
     meta_read_end(m, db);
     return rc;

@@ -47,6 +47,7 @@ int move_is_gone(struct step *s, uint64_t bucket, bool *gone)
     bool watched = false;
     int rc = c->replica.moved ? find(s, bucket, 0, 0, &watched) : 0;
 
+    *gone = false;
     return rc == 0 && watched
                ? find(s, bucket, command_replica_key(c->key.p, c->key.len),
                       c->replica.name, gone)

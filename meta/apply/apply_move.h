@@ -13,8 +13,8 @@
 int move_note_gone(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, uint64_t which,
                    uint64_t modified_ms);
-/* If the command moves a version into a bucket that records its deletions, this
- * sets *@gone to whether that version was deleted. Otherwise it leaves it. */
+/* Sets *@gone to whether the command moves in a version whose deletion is
+ * recorded. */
 int move_is_gone(struct step *s, uint64_t bucket, bool *gone);
 /* Removes all rows of a bucket. */
 int move_forget(struct step *s, uint64_t bucket);

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "crypto/digest.h"
 #include "meta/apply/apply_move.h"
+#include "meta/command/command_move.h"
 
 #define REMEMBER_MS ((uint64_t)7 * 86400000)
 
@@ -316,21 +317,34 @@ static bool bucket_takes_replica(const struct step *s)
             (null || (s->bucket_flags & BUCKET_SUSPENDED) != 0));
 }
 
+/* Returns true if @r shows that the command's replica is here or was removed. A
+ * move may bring again what it has itself removed, or replaced by another null
+ * version, because the old store may give the same id and time twice. */
+static bool was_here(const struct command_replica *c,
+                     const struct replica_row *r)
+{
+    if (!r->there || !c->moved) {
+        return r->there;
+    }
+    return r->removed_ms != 0 ? r->tags_stamp != META_MOVE_WITHDRAWN
+                              : c->name != META_VERSION_NULL;
+}
+
 /* @v is the newest version of the key. */
 static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
 {
     const struct command_replica *c = &s->c->replica;
     struct replica_row r;
     uint64_t high = 0;
-    bool newer;
+    bool newer, gone = false;
     int rc = read_named(s, bucket, &r);
 
     if (rc == 0) {
-        rc = move_is_gone(s, bucket, &r.there);
+        rc = move_is_gone(s, bucket, &gone);
     }
     if (!bucket_takes_replica(s)) {
         s->status = ERR_BUCKET_STATE;
-    } else if (r.there || c->site == c->here) {
+    } else if (gone || was_here(c, &r) || c->site == c->here) {
         s->status = ERR_EXISTS;
     }
     if (rc != 0 || s->status != 0) {
@@ -429,6 +443,9 @@ static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
     int rc;
 
     r->removed_ms = now_ms > s->c->time_ms ? now_ms : s->c->time_ms + 1;
+    if (s->c->replica.moved) {
+        r->tags_stamp = META_MOVE_WITHDRAWN;
+    }
     rc = write_row(s, bucket, r);
     if (rc != 0 || now_ms < REMEMBER_MS) {
         return rc;
@@ -466,6 +483,10 @@ int replica_note_removed(struct step *s, uint64_t bucket,
         return 0;
     }
     rc = read_of(s, bucket, key, v, &r);
+    /* A move asks for a renamed version by its id in the old store. */
+    if (rc == 0 && (v->flags & VERSION_IS_MOVED) != 0 && r.origin != v->name) {
+        rc = move_note_gone(s, bucket, key, r.origin, v->modified_ms);
+    }
     if (rc != 0 || r.site != 0) {
         return rc == 0 ? write_removed(s, bucket, &r) : rc;
     }

@@ -365,6 +365,17 @@ static int drop(struct step *s, uint64_t bucket,
     return rc == 0 && row != USAGE_MARKER ? apply_body_release(s, v->body) : rc;
 }
 
+/* A moved null version that is overwritten counts as deleted. What replaces it
+ * may be dated earlier, so deleting that would not keep it away. */
+static int note_overwritten(struct step *s, uint64_t bucket,
+                            const struct command_bytes *key,
+                            const struct version_row *v)
+{
+    return (v->flags & VERSION_IS_MOVED) != 0
+               ? move_note_gone(s, bucket, key, v->name, v->modified_ms)
+               : 0;
+}
+
 /* A null version takes the place of the one in the history. */
 static int drop_null(struct step *s, uint64_t bucket,
                      const struct command_bytes *key)
@@ -372,6 +383,9 @@ static int drop_null(struct step *s, uint64_t bucket,
     struct version_row v;
     int rc = history_null(s, bucket, key, &v);
 
+    if (rc == 0 && v.there) {
+        rc = note_overwritten(s, bucket, key, &v);
+    }
     return rc == 0 && v.there ? drop(s, bucket, key, &v) : rc;
 }
 
@@ -386,6 +400,8 @@ int version_make_room(struct step *s, uint64_t bucket,
     *kept = s->place.late;
     if (replaces && has_history(s) && !null) {
         rc = drop_null(s, bucket, key);
+    } else if (replaces && old->there) {
+        rc = note_overwritten(s, bucket, key, old);
     }
     if (rc == 0 && !*kept && old->there && has_history(s) &&
         !(replaces && null)) {

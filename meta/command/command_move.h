@@ -6,6 +6,9 @@
  * gets ERR_EXISTS for a version id that is gone, and for a null version that is
  * not newer than the deletion. Removals by the move itself are not recorded.
  *
+ * A removed version's row in the table replica refuses it too, so that it stays
+ * away during a move that begins within a week.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_MOVE_H
@@ -14,6 +17,10 @@
 #include <stdbool.h>
 
 struct buf;
+
+/* The tags stamp in the table replica of a version that a move has removed
+ * because the old store had deleted it. A move may bring it again. */
+#define META_MOVE_WITHDRAWN 1
 
 /* Makes one partition record the deletions of @bucket, or stop that. Stopping
  * removes a limited number of rows; the answer's body is 1 if the command must

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "meta/command/command_link.h"
+#include "meta/command/command_move.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
 
@@ -392,6 +393,104 @@ static void no_two_versions_of_a_key_get_one_id(void **state)
     base_close(&b);
 }
 
+/* ---- moves ---- */
+
+static void watch(struct base *b, bool on)
+{
+    command_move_watch(&b->command, "b", on);
+    assert_int_equal(go(b), 0);
+}
+
+/* Brings or removes a version as the pass of a move does. */
+static int by_move(struct base *b, const char *id, uint64_t ms, uint8_t how)
+{
+    struct command_more more = of_other(name_of(id), ms, how);
+
+    more.replica.site = REPLICA_SITE_FOREIGN;
+    more.replica.id = id;
+    more.replica.id_len = strlen(id);
+    more.replica.moved = true;
+    if (how == REPLICA_REMOVE) {
+        encode_delete(&b->command, "k", 1, &more);
+    } else {
+        encode_put(&b->command, "k", "m", 1, &more);
+    }
+    return go(b);
+}
+
+static void forget_removals(struct base *b)
+{
+    assert_int_equal(
+        sqlite3_exec(b->db.sqlite, "DELETE FROM replica WHERE removed > 0",
+                     NULL, NULL, NULL),
+        SQLITE_OK);
+}
+
+static void a_move_brings_no_renamed_version_back(void **state)
+{
+    char id[META_VERSION_ID_MAX + 1];
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put_here(&b, "a", 100);
+    version_name_text(b.version, id);
+    watch(&b, true);
+    assert_int_equal(by_move(&b, id, 200, 0), 0);
+    assert_true(b.version != name_of(id));
+    remove_here(&b, b.version);
+    assert_int_equal(by_move(&b, id, 200, 0), ERR_EXISTS);
+    forget_removals(&b); /* as after a week */
+    assert_int_equal(by_move(&b, id, 200, 0), ERR_EXISTS);
+    assert_order(&b, "a");
+    base_close(&b);
+}
+
+static void a_second_move_brings_back_only_what_a_move_removed(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    watch(&b, true);
+    assert_int_equal(by_move(&b, UUID, 100, 0), 0);
+    assert_int_equal(by_move(&b, OPAQUE, 200, 0), 0);
+    remove_here(&b, name_of(UUID));
+    assert_int_equal(by_move(&b, OPAQUE, 200, REPLICA_REMOVE), 0);
+    assert_order(&b, "");
+    watch(&b, false);
+    watch(&b, true);
+    assert_int_equal(by_move(&b, UUID, 100, 0), ERR_EXISTS);
+    assert_int_equal(by_move(&b, OPAQUE, 200, 0), 0);
+    assert_order(&b, "m");
+    base_close(&b);
+}
+
+static void a_move_brings_no_overwritten_null_version_back(void **state)
+{
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    command_bucket_create(&b.command, "b", "me", 1);
+    assert_int_equal(go(&b), 0);
+    watch(&b, true);
+    /* The old store may write a key several times within one second. */
+    assert_int_equal(by_move(&b, "null", 9000, 0), 0);
+    assert_int_equal(by_move(&b, "null", 9001, 0), 0);
+    assert_int_equal(by_move(&b, "null", 9001, REPLICA_REMOVE), 0);
+    assert_int_equal(by_move(&b, "null", 9000, 0), 0);
+    put_here(&b, "a", 100);
+    put_here(&b, "b", 101); /* it is dated by this store's slower clock */
+    encode_delete(&b.command, "k", 102, NULL);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(by_move(&b, "null", 9000, 0), ERR_EXISTS);
+    assert_int_equal(by_move(&b, "null", 9500, 0), 0);
+    base_close(&b);
+}
+
+/* ---- listings ---- */
+
 static void a_listing_goes_on_behind_a_version_that_was_removed(void **state)
 {
     struct meta_list_query q = {
@@ -717,6 +816,9 @@ int main(void)
         cmocka_unit_test(foreign_versions_keep_ids_times_and_order),
         cmocka_unit_test(a_foreign_null_version_replaces_only_an_older_one),
         cmocka_unit_test(no_two_versions_of_a_key_get_one_id),
+        cmocka_unit_test(a_move_brings_no_renamed_version_back),
+        cmocka_unit_test(a_second_move_brings_back_only_what_a_move_removed),
+        cmocka_unit_test(a_move_brings_no_overwritten_null_version_back),
         cmocka_unit_test(a_listing_goes_on_behind_a_version_that_was_removed),
         cmocka_unit_test(a_listing_takes_no_origin_for_a_name),
         cmocka_unit_test(sites_end_equal),
