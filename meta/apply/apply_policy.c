@@ -13,6 +13,7 @@
 #include "base/wire.h"
 #include "erasure/map_list.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_away.h"
 #include "policy/store_policy.h"
 
 /* What was read last, kept with its bytes: as long as they are the same, it is
@@ -225,13 +226,19 @@ static int realm_of(struct step *s, const uint8_t *manifest, uint32_t *realm)
 int policy_judge_content(struct step *s, uint64_t bucket)
 {
     const struct store_policy *p;
+    struct meta_away away;
     uint32_t realm = 0;
     int rc = policy_of(s, bucket, &p);
 
     if (rc != 0 || p == NULL || p->realm == 0 || s->c->kind == COMMAND_EMPTY) {
         return rc;
     }
-    if (s->c->kind == COMMAND_MANIFEST) {
+    if (s->c->kind == COMMAND_MANIFEST &&
+        command_away_decode(s->c->content.p, s->c->content.len, &away)) {
+        /* This store has not placed plain bytes; it will fetch them into the
+         * bucket's zones. */
+        realm = away.sealed ? 0 : p->realm;
+    } else if (s->c->kind == COMMAND_MANIFEST) {
         realm = p->realm;
         rc = realm_of(s, s->c->content.p, &realm);
     }

@@ -17,6 +17,7 @@
 #include "base/wire.h"
 #include "erasure/map_list.h"
 #include "erasure/map_plan.h"
+#include "meta/command/command_away.h"
 #include "policy/store_policy.h"
 #include "tests/lib/apply_base.h"
 
@@ -558,6 +559,49 @@ static void what_keeps_to_a_zone_is_put_nowhere_else(void **state)
     base_close(&b);
 }
 
+static void what_keeps_to_a_zone_can_be_moved_in(void **state)
+{
+    static const uint8_t upload[META_UPLOAD_ID] = {1};
+    struct base b;
+
+    (void)state;
+    for (int layout = 1; layout >= 0; layout--) { /* only partition 0 has one */
+        init(&b);
+        if (layout) {
+            make_layout(&b);
+        }
+        command_bucket_config(&b.command, "clinic", META_CONFIG_STORE_POLICY,
+                              RESIDENT, strlen(RESIDENT));
+        assert_int_equal(go(&b), 0);
+        command_upload_create(&b.command, "clinic", "up", upload, "", 0, NOW);
+        assert_int_equal(go(&b), 0);
+        for (int sealed = 0; sealed < 2; sealed++) {
+            const struct meta_away a = {
+                .bytes = 3,
+                .place = "move/clinic",
+                .remote = "old",
+                .bucket = "clinic",
+                .key = "k",
+                .object_bytes = 3,
+                .sealed = sealed,
+                .piece_shift = sealed ? META_AWAY_SHIFT_MIN : 0,
+                .wrapped = {(const uint8_t *)"key", sealed ? 3 : 0}};
+            struct buf manifest = {0};
+            struct meta_content content;
+            command_away_encode(&a, &manifest);
+            content =
+                (struct meta_content){3, NULL, manifest.data, manifest.len};
+            command_object_put(&b.command, "clinic", "k", NULL, &content, "e",
+                               "", 0, NOW);
+            assert_int_equal(go(&b), sealed ? ERR_POLICY : 0);
+            command_part_put(&b.command, upload, 1, &content, "e", NULL, NOW);
+            assert_int_equal(go(&b), sealed ? ERR_POLICY : 0);
+            buf_free(&manifest);
+        }
+        base_close(&b);
+    }
+}
+
 static void a_document_that_is_none_is_refused(void **state)
 {
     static const char of_another[] =
@@ -592,6 +636,7 @@ int main(void)
         cmocka_unit_test(no_readable_name_comes_in),
         cmocka_unit_test(every_collision_ends_as_declared),
         cmocka_unit_test(what_keeps_to_a_zone_is_put_nowhere_else),
+        cmocka_unit_test(what_keeps_to_a_zone_can_be_moved_in),
         cmocka_unit_test(a_document_that_is_none_is_refused),
     };
 
