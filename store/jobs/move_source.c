@@ -289,30 +289,19 @@ int move_source_describe(const struct move_source *s,
     return rc == 0 ? move_facts_finish(&out->facts, err) : rc;
 }
 
-/* Most uploads have parts of one size, so two requests usually tell all. */
+/* It asks for every part, because the first, the last and the total do not show
+ * whether those between are of one size. */
 static int ask_sizes(const struct move_source *s, const struct s3_version *v,
                      uint64_t total, uint64_t *sizes, unsigned count,
                      struct err *err)
 {
-    const char *id = move_source_id(v);
     uint64_t sum = 0;
-    bool even;
-    int rc = s3_client_part_size(s->client, s->bucket, v->key, id, 1, count,
-                                 &sizes[0], err);
+    int rc = 0;
 
-    if (rc == 0 && count > 1) {
-        rc = s3_client_part_size(s->client, s->bucket, v->key, id, count, count,
-                                 &sizes[count - 1], err);
-    }
-    even = sizes[0] * (count - 1) + sizes[count - 1] == total;
-    for (unsigned i = 1; rc == 0 && i + 1 < count; i++) {
-        sizes[i] = sizes[0];
-        if (!even) {
-            rc = s3_client_part_size(s->client, s->bucket, v->key, id, i + 1,
-                                     count, &sizes[i], err);
-        }
-    }
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0; rc == 0 && i < count; i++) {
+        rc =
+            s3_client_part_size(s->client, s->bucket, v->key, move_source_id(v),
+                                i + 1, count, &sizes[i], err);
         sum += sizes[i] <= total ? sizes[i] : total + 1;
     }
     return rc == 0 && sum != total ? ERR_UNSUPPORTED : rc;

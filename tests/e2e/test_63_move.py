@@ -95,7 +95,7 @@ def test_a_bucket_is_whole_before_its_bytes_are_here(from_godwit):
                                ContentType="image/x-odd", Metadata={"by": "Ada", "none": ""},
                                CacheControl="no-store", ChecksumAlgorithm="SHA256")
     old.put_object(**PHOTOS, Key="sealed", Body=blob(70000), ServerSideEncryption="AES256")
-    upload(old, "parts", [70000, 100, 90000, 5], Tagging="a=b")
+    upload(old, "parts", [70000, 50000, 90000, 5], Tagging="a=b")  # as large as even parts
     upload(old, "sealed parts", [70000, 70000, 9], ServerSideEncryption="AES256")
     versioning(old, "Suspended")
     old.delete_object(**PHOTOS, Key="large")
