@@ -26,6 +26,7 @@
 #include "store/jobs/cleanness.h"
 #include "store/jobs/erase_walk.h"
 #include "store/jobs/eraser.h"
+#include "store/jobs/move.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
@@ -282,6 +283,25 @@ static bool parse_subject(struct request *r, struct command_erase *e,
                                        "subject field; use FIELD=VALUE");
 }
 
+/* An erasure covers only what is here, and a move may bring more of the same.
+ * Returns false if an error reply was sent. */
+static bool has_no_move(struct request *r, const char *bucket)
+{
+    struct move_state state;
+    struct err err = {{0}};
+    int rc = move_get(r->store, bucket, &state, &err);
+
+    if (rc == 0) {
+        reply_error(
+            r, S3_PreconditionFailed,
+            "bucket: it is being moved in, so more versions may arrive; "
+            "erase after godwit move end");
+    } else if (rc != ERR_NOT_FOUND) {
+        reply_err(r, rc, &err);
+    }
+    return rc == ERR_NOT_FOUND;
+}
+
 /* What a dry run finds. */
 struct tally {
     struct store *store;
@@ -411,7 +431,8 @@ void admin_erase(struct request *r)
     struct err err = {{0}};
     int rc;
 
-    if (!admin_is_ready(r) || !parse(r, &e) || !parse_subject(r, &e, field)) {
+    if (!admin_is_ready(r) || !parse(r, &e) || !parse_subject(r, &e, field) ||
+        !has_no_move(r, e.bucket)) {
         return;
     }
     if (request_param(r, "dry-run") != NULL) {

@@ -259,6 +259,22 @@ static int see_copies(struct step *s, uint64_t body, struct command_item *item)
     return rc;
 }
 
+/* The version's key does not protect bytes that are still in an old store. */
+static int see_away(struct step *s, uint64_t body, struct command_item *item)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_AWAY);
+    bool away;
+    int rc;
+
+    bind_u64(q, 1, body);
+    rc = step_find(s, q, &away);
+    meta_db_done(s->db, STMT_BODY_AWAY);
+    if (rc == 0 && away) {
+        item->how = META_ERASED_BYTES;
+    }
+    return rc;
+}
+
 static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
                      struct row *r)
 {
@@ -266,6 +282,10 @@ static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
     int rc = version_find(s, bucket, &item->key, item->version, &v);
 
     if (rc != 0 || !is_seen(&v, item) || is_kept(s, &v, r)) {
+        return rc;
+    }
+    rc = item->how == META_ERASED_KEY ? see_away(s, v.body, item) : 0;
+    if (rc != 0) {
         return rc;
     }
     /* A key that is destroyed makes bytes unreadable wherever they lie. */

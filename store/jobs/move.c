@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
+#include "meta/read/meta_erase.h"
 #include "meta/read/meta_link.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/move_job.h"
@@ -118,8 +119,9 @@ const char *const move_verbs[MOVE_VERBS] = {"start", "switch", "prove", "end"};
 
 struct asked {
     const struct move_request *request;
-    uint64_t away; /* bytes */
-    bool empty;    /* the bucket has no version */
+    uint64_t away;    /* bytes */
+    bool empty;       /* the bucket has no version */
+    uint64_t erasure; /* an unfinished one of the bucket, or 0 */
 };
 
 static int apply_request(const struct asked *a, struct move_state *s,
@@ -165,6 +167,12 @@ static int change(void *arg, const struct buf *old, struct buf *out,
         if (r->verb != MOVE_DO_START) {
             return no_move(err);
         }
+        if (a->erasure != 0) {
+            return err_set(err, ERR_PRECONDITION,
+                           "its erasure %llu is unfinished and would miss what "
+                           "is moved in; wait, or cancel it",
+                           (unsigned long long)a->erasure);
+        }
         snprintf(s.remote, sizeof s.remote, "%s", r->remote);
         s.started_ms = clock_real_ms();
         s.mirrors = a->empty;
@@ -193,6 +201,27 @@ static int is_empty(struct store *store, const char *bucket, bool *empty,
     return rc;
 }
 
+/* Erasures by the bucket's policy do not count, because they repeat for
+ * whatever becomes due. */
+static int find_erasure(struct store *store, const char *bucket, uint64_t *id,
+                        struct err *err)
+{
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc = meta_erase_pending(store->meta, 0, META_ERASE_OPEN_MAX, &list,
+                                &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].selector != META_ERASE_POLICY &&
+            strcmp(list[i].bucket, bucket) == 0) {
+            *id = list[i].id;
+        }
+        meta_erase_free(&list[i]);
+    }
+    free(list);
+    return rc;
+}
+
 int move_request(struct store *store, const struct move_request *r,
                  struct err *err)
 {
@@ -218,6 +247,9 @@ int move_request(struct store *store, const struct move_request *r,
     }
     if (rc == 0) {
         rc = move_away(store, r->bucket, &away, err);
+    }
+    if (rc == 0 && r->verb == MOVE_DO_START) {
+        rc = find_erasure(store, r->bucket, &a.erasure, err);
     }
     if (rc == 0) {
         a.away = away.bytes;

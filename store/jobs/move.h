@@ -53,8 +53,9 @@ struct move_request {
 };
 /* Records a request, which the jobs then carry out. Starting a running move
  * makes its next pass begin now. Returns ERR_NO_BUCKET; ERR_NOT_FOUND if the
- * bucket has no move; ERR_PRECONDITION if it is not ready or is from another
- * remote; or, for a start, an error of move_ask_remote. */
+ * bucket has no move; ERR_PRECONDITION if it is not ready, is from another
+ * remote, or would begin during an erasure; or, for a start, an error of
+ * move_ask_remote. */
 int move_request(struct store *store, const struct move_request *r,
                  struct err *err);
 

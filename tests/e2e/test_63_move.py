@@ -268,6 +268,29 @@ def test_what_is_deleted_during_its_arrival_never_returns(from_fake, versioned):
     assert move.prove() == {"deleted_here": 2}
 
 
+def test_erasures_and_moves_exclude_each_other(from_fake):
+    old, move = from_fake()
+    old.put("ann", b"1")
+    move.s3.create_bucket(**PHOTOS, ObjectLockEnabledForBucket=True)
+    move.s3.put_object(**PHOTOS, Key="held", Body=b"1", ObjectLockLegalHoldStatus="ON")
+    move.new.cli("erase", "s3://photos/held")
+    assert "erasure 1 is unfinished" in move("start", ok=False)
+    move.new.cli("erase", "cancel", "1")
+
+    move.look()
+    begun = move.s3.create_multipart_upload(**PHOTOS, Key="ann")["UploadId"]
+    for more in (), ("--dry-run",):
+        done = move.new.cli("erase", "s3://photos/ann", *more, check=False, text=True)
+        assert done.returncode == 1 and "is being moved in" in done.stderr
+    move.s3.abort_multipart_upload(**PHOTOS, Key="ann", UploadId=begun)  # it is still there
+    move.fetch()
+    move("end", "--force")
+
+    move.new.cli("erase", "s3://photos/ann", "--wait", timeout=300)
+    assert move.look()["deleted_here"] == 1
+    assert keys(move.s3) == ["held"]
+
+
 def test_a_write_here_is_not_overwritten_by_a_clock_that_is_ahead(from_fake):
     old, move = from_fake(versioned=False)
     old.ahead_ms = 600_000

@@ -18,6 +18,7 @@
 
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "meta/command/command_away.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/apply_base.h"
 
@@ -366,6 +367,35 @@ static void who_is_clean_never_goes_back(void **state)
 
 #define TEST(f) cmocka_unit_test(f)
 
+static void no_key_protects_bytes_in_an_old_store(void **state)
+{
+    const struct meta_away a = {.bytes = 3,
+                                .place = "move/b",
+                                .remote = "old",
+                                .bucket = "b",
+                                .key = "k",
+                                .object_bytes = 3};
+    struct command_erased item = {"k", 0, 100, 3, KEY};
+    struct buf manifest = {0};
+    struct base b;
+
+    (void)state;
+    init(&b);
+    command_away_encode(&a, &manifest);
+    command_object_put(
+        &b.command, "b", "k", NULL,
+        &(struct meta_content){3, NULL, manifest.data, manifest.len}, "etag",
+        "", 0, 100);
+    assert_int_equal(go(&b), 0);
+    item.version = b.version;
+    assert_int_equal(pass(&b, ask(&b), &item, 1, true, true), 0);
+    assert_int_equal(field(&b, "versions"), 1);
+    assert_int_equal(field(&b, "keys"), 0);
+    assert_int_equal(number(&b, "SELECT how FROM erased"), BYTES);
+    buf_free(&manifest);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +408,7 @@ int main(void)
         TEST(the_digest_is_of_all_that_was_erased),
         TEST(requests_are_numbered_cancelled_and_bounded_by_their_bucket),
         TEST(who_is_clean_never_goes_back),
+        cmocka_unit_test(no_key_protects_bytes_in_an_old_store),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
