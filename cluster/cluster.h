@@ -57,7 +57,8 @@ struct cluster_keys {
 };
 #define CLUSTER_KEYS 2
 
-/* Parses a list such as "gateway,node". ERR_BAD_INPUT names an unknown role. */
+/* Parses a list such as "gateway,node". Returns ERR_BAD_INPUT, with the name in
+ * the message, for an unknown role. */
 int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
 struct cluster_options {
@@ -120,8 +121,9 @@ void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
  */
 void cluster_use_drives(struct cluster *c, struct drives *d);
 /* Hands over the open object store. The cluster keeps its placement groups in
- * step with the layout, and on the leader moves slots. Call it with NULL before
- * closing the store; that waits until the store is no longer in use. */
+ * step with the layout, and on the leader moves shards between drives. Call it
+ * with NULL before closing the store; that waits until the store is no longer
+ * in use. */
 void cluster_use_objects(struct cluster *c, struct object_store *s);
 
 /* Callbacks that read and store the root keys (crypto/root_key.h), which are
@@ -191,9 +193,10 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
  * a chunk id with the low 24 bits of @lo clear. Blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
-/* Lists the slots that are being copied to drives that the layout does not name
- * yet. @out needs room for OBJECT_ARRIVALS_MAX. A move that is not listed was
- * either committed or abandoned. After an error the list is unknown. Blocks. */
+/* Lists the placement group slots whose shards are being copied to drives that
+ * the layout does not name yet. @out needs room for OBJECT_ARRIVALS_MAX. A move
+ * that is not listed was either committed or abandoned. After an error the list
+ * is unknown. Blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
@@ -210,9 +213,10 @@ struct cluster_progress {
 void cluster_progress(struct cluster *c, struct cluster_progress *out);
 
 /* ---- certificates by the cluster's CA (crypto/pki.h) ----
- * Made here or, without the CA's key, by another server; may wait for it. After
- * cluster_start. Errors of pki_issue_*; ERR_UNAVAILABLE: nobody who could is
- * heard. */
+ * This server issues them if it has the CA's key. Otherwise the call asks
+ * another server, and waits for it. Call these functions after cluster_start.
+ * They return the errors of pki_issue_*, or ERR_UNAVAILABLE if no server with
+ * the key is reachable. */
 
 /* Returns the current CA certificate for clients. A later call may return a
  * newer one. */
@@ -232,7 +236,8 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 /* Creates a token for @uses joins until @expires_ms. The caller wipes and frees
  * *@out. @by is the requester for the audit log, or NULL. Returns ERR_BAD_INPUT
  * if a value exceeds its limit (meta/command/command.h), ERR_PRECONDITION while
- * the cluster is being founded, ERR_LIMIT or ERR_UNAVAILABLE. */
+ * the cluster is being founded, ERR_LIMIT if there are too many tokens, and
+ * ERR_UNAVAILABLE if the catalogue is unavailable. */
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);

@@ -19,7 +19,8 @@ struct err;
 
 struct cluster_forecast {
     struct map_survival now; /* with the drives that are reachable now */
-    /* If the server or drive failed now, before any repair. */
+    /* What the data would survive if the server or drive failed now, before any
+     * repair. */
     struct map_survival stopped;
     struct map_survival moved; /* after its shards have moved to other drives */
     /* Placement group slots for which no other drive is left. */

@@ -48,8 +48,9 @@ struct identity {
     struct buf https_key, https_cert;
 };
 
-/* Reads DATA/identity. Missing files leave their fields empty, and server 0.
- * ERR_CORRUPT names a file that is damaged or belongs to another cluster. */
+/* Reads DATA/identity. If files are missing, their fields stay empty and
+ * @out->server is 0. Returns ERR_CORRUPT, naming the file, if one is damaged or
+ * belongs to another cluster. */
 int identity_load(const char *data, struct identity *out, struct err *err);
 void identity_free(struct identity *id); /* wipes */
 
@@ -71,8 +72,8 @@ int identity_ca_renew(struct identity *id, uint64_t now_s, bool *renewed,
  * @cert is for another key or cluster. */
 int identity_ca_take(struct identity *id, const struct buf *cert,
                      struct err *err);
-/* Creates a certificate request for the HTTPS port, and its key if that is
- * missing. */
+/* Creates a certificate request for the HTTPS port. It first creates the port's
+ * key if that is missing. */
 int identity_https_request(struct identity *id, struct buf *request,
                            struct err *err);
 /* Stores the HTTPS certificate. Returns ERR_BAD_INPUT if it is not an HTTPS

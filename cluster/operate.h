@@ -39,8 +39,9 @@ int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
 
 enum cluster_remove {
     CLUSTER_REMOVE_EMPTY, /* only if it is drained and empty */
-    /* Rebuild its shards from the others. Refused if too few are left, or if it
-     * is healthy and not being drained. */
+    /* Rebuild its shards from those on other drives. This is refused if too few
+     * shards are left, or if the server or drive is healthy and not being
+     * drained. */
     CLUSTER_REMOVE_GONE,
     CLUSTER_REMOVE_LOSING, /* even if too few shards are left */
 };
@@ -74,8 +75,8 @@ struct cluster_zones {
 /* Ensures that the layout has placement groups for the code @policy within
  * @zones. With @look_only, it only checks that this is possible. Returns
  * ERR_NOT_FOUND for an unknown zone, ERR_PRECONDITION if the drives cannot hold
- * the code (the message says what it would survive), ERR_LIMIT or
- * ERR_UNAVAILABLE. */
+ * the code (the message says which failures the code would survive). It can
+ * also fail with ERR_LIMIT or ERR_UNAVAILABLE. */
 int cluster_add_policy(struct cluster *c, struct ec_policy policy,
                        const struct cluster_zones *zones, bool look_only,
                        struct err *err);

@@ -39,8 +39,8 @@ struct meta_options {
     /* Log entries kept for lagging members; 0: 4096. */
     uint32_t trailing_entries;
     /* These are for a cluster. If @net is NULL, this is the only voter. */
-    /* Must be open but not yet started. The caller keeps it valid, and stops it
-     * before meta_close. */
+    /* The network must be open but not yet started. The caller keeps it valid,
+     * and stops it before meta_close. */
     struct net *net;
     uint32_t server;     /* this server's id, from 1 */
     const char *address; /* this server's address on the cluster port */
@@ -57,8 +57,8 @@ struct meta_options {
 /* Opens or creates the catalogue. On a single server it returns once it has
  * applied its log and is the leader; if the disk is too full for that
  * (meta_room.h), it serves only reads. In a cluster it returns at once, and
- * meta_barrier tells when it can serve. Errors: ERR_VERSION, ERR_CORRUPT (with
- * file and offset), ERR_IO. */
+ * meta_barrier tells when it can serve. It can fail with ERR_VERSION, ERR_IO or
+ * ERR_CORRUPT, whose message gives the file and offset. */
 int meta_open(const struct meta_options *options, struct meta **out,
               struct err *err);
 /* Prepares for meta_close. Running and later reads fail with ERR_CLOSED. Writes
@@ -117,8 +117,9 @@ struct meta_proposal {
     /* Receives a code for each key of OBJECTS_DELETE. The caller supplies
      * META_DELETE_MAX bytes, or NULL. */
     uint8_t *codes;
-    /* Supplied like @codes. For each key with META_CODE_MADE_MARKER,
-     * meta_propose_wait stores the version of the new delete marker. */
+    /* The caller supplies this array as it does @codes. For each key with
+     * META_CODE_MADE_MARKER, meta_propose_wait stores the version of the new
+     * delete marker. */
     uint64_t *markers;
     void *owner;        /* for the caller's use */
     uint64_t queued_us; /* this and @next are private to the catalogue */
@@ -212,11 +213,13 @@ struct meta_object {
     uint8_t *inline_bytes; /* NULL unless stored in the row and requested */
     uint8_t *manifest;     /* NULL when inline, empty or multipart */
     size_t manifest_len;
-    /* Its name (version_name.h); 0 in a bucket that was never versioned. */
+    /* The version's name (version_name.h); 0 in a bucket that was never
+     * versioned. */
     uint64_t version;
-    uint64_t number;                  /* or META_VERSION_NULL */
-    char id[META_VERSION_ID_MAX + 1]; /* "" unless the name is a hash */
-    bool is_moved;                    /* a replica that was moved in */
+    uint64_t number; /* the version's number, or META_VERSION_NULL */
+    /* The S3 version id if the version's name is a hash of it; otherwise "". */
+    char id[META_VERSION_ID_MAX + 1];
+    bool is_moved;   /* a replica that was migrated from an old store */
     bool is_marker;  /* a delete marker has only a version and a time */
     bool is_replica; /* replicated from elsewhere (command_link.h) */
     bool hold;
@@ -313,9 +316,10 @@ struct meta_list_entry {
     uint8_t upload[META_UPLOAD_ID]; /* only in a listing of uploads */
     /* Only in a listing of versions: */
     uint64_t version; /* its name (version_name.h) */
-    char *id;         /* NULL unless the name is a hash */
-    /* Higher than for all earlier versions in its partition, unless it is a
-     * replica that arrived after a newer version of its key. */
+    char *id; /* the S3 version id if @version is its hash; otherwise NULL */
+    /* This number is higher than that of all earlier versions in the partition,
+     * unless the version is a replica that arrived after a newer version of its
+     * key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
 };
@@ -359,7 +363,8 @@ void meta_garbage_free(struct meta_garbage *g);
  * @lo are its chunk id with the low 24 bits clear. It also returns true on an
  * error, so that the caller deletes nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
-/* The same but ignoring garbage rows: true if the bytes are still needed. */
+/* Like meta_run_known, but ignores garbage rows. So it returns true if the
+ * bytes are still needed. */
 bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn

@@ -115,12 +115,12 @@ int meta_backup_name(const char *part, const char *path, struct err *err);
 
 /* Checks that the file at @path is intact. ERR_CORRUPT says whether it is not a
  * backup, incomplete or damaged. ERR_VERSION means that a newer Godwit wrote
- * it. Other errors are ERR_IO and ERR_NOT_FOUND. @out may be NULL. */
+ * it. It can also fail with ERR_IO or ERR_NOT_FOUND. @out may be NULL. */
 int meta_backup_check(const char *path, struct meta_backup_info *out,
                       struct err *err);
-/* Writes the database of @partition durably to the new file @db_path, if it is
- * intact. @roots may be NULL. Returns ERR_DENIED if the backup was sealed with
- * none of those keys, but still fills @out. */
+/* Writes the database of @partition durably to the new file @db_path, if the
+ * backup is intact. @roots may be NULL. Returns ERR_DENIED if none of the keys
+ * in @roots opens a sealed backup, but still fills @out. */
 int meta_backup_extract(const char *path, unsigned partition,
                         const char *db_path, const struct root_keys *roots,
                         struct meta_backup_info *out, struct err *err);

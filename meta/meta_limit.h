@@ -35,8 +35,8 @@ int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
  * does nothing until all rows are counted. Returns ERR_BUSY if other turns
  * interrupted it repeatedly. */
 int meta_limit_enforce(struct meta *m, const char *subject, struct err *err);
-/* The same, but only if this server's copy shows that the allowances are wrong
- * or uneven. */
+/* Like meta_limit_enforce, but acts only if this server's copy shows that the
+ * allowances are wrong or uneven. */
 int meta_limit_tend(struct meta *m, const struct meta_limit *limit,
                     struct err *err);
 

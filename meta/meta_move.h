@@ -1,4 +1,4 @@
-/* meta_move.h: what was deleted here while a bucket is moved in.
+/* meta_move.h: tracks deletions while a bucket is migrated from an old store.
  *
  * meta/command/command_move.h gives the rules.
  *
@@ -13,11 +13,12 @@
 struct err;
 struct meta;
 
-/* Makes all partitions record the deletions of @bucket, or forget them. */
+/* Makes all partitions record the deletions in @bucket or, if @on is false,
+ * stop recording and forget them. */
 int meta_move_watch(struct meta *m, const char *bucket, bool on,
                     struct err *err);
-/* Sets *@gone to whether the old store's version @which, of the time
- * @modified_ms, was deleted here. */
+/* Sets *@gone to whether the old store's version @which, last modified at
+ * @modified_ms, was deleted in this store. */
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err);

@@ -21,8 +21,9 @@ struct err;
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
-    uint32_t server;  /* 1 on a single server */
-    bool member;      /* in a cluster: its registry must list this server */
+    uint32_t server; /* 1 on a single server */
+    /* Set in a cluster. The rebuilt catalogue must then list this server. */
+    bool member;
     const char *from; /* a backup, or NULL to use the catalogue in dir */
     const struct root_keys *roots; /* keys to unseal the backup, or NULL */
     bool replace;                  /* a catalogue in dir may be set aside */
@@ -32,7 +33,7 @@ struct meta_rebuild {
     uint64_t log_unread;
     uint64_t applied; /* out */
     uint64_t made_ms; /* out: when the backup was made */
-    char *aside;      /* out: the old folder's path, to free(); or NULL */
+    char *aside; /* out: the old folder's path, or NULL; the caller frees it */
 };
 
 /* Returns ERR_EXISTS if dir has a catalogue and @replace is false; ERR_MISMATCH

@@ -33,13 +33,14 @@ void meta_records_free(struct meta_record *list, size_t count);
 struct meta_record_change {
     const char *bucket;
     enum meta_record_kind kind;
-    /* Computes the new value from the @old one. Either is empty for no record.
-     * It is called again whenever another writer came first. An error ends the
-     * change. */
+    /* Computes the new value from the @old one. An empty value, old or new,
+     * means that there is no record. The function is called again whenever
+     * another writer came first. If it returns an error, the change is
+     * abandoned. */
     int (*change)(void *arg, const struct buf *old, struct buf *out,
                   struct err *err);
     void *arg;
-    /* For the audit log; both are NULL if it is to get no entry. */
+    /* These two go into the audit log. Set both to NULL to log nothing. */
     const char *note;
     const struct command_actor *actor;
 };

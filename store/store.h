@@ -57,7 +57,7 @@ struct store {
     uint64_t start_ms;
     atomic_bool ready;
     atomic_bool leaving; /* shutting down: serving, but closing connections */
-    struct cluster *cluster; /* NULL: alone */
+    struct cluster *cluster; /* NULL on a standalone server */
     struct workers *cluster_workers;
     /* In a cluster, this thread opens the objects once the catalogue has a
      * majority. */

@@ -31,7 +31,7 @@ struct audit_check {
     size_t key_count; /* if 0, the first signer's key is added and trusted */
     /* Results: */
     uint64_t lines, entries, checkpoints;
-    uint64_t first, last; /* numbers of entries */
+    uint64_t first, last; /* the numbers of the first and the last entry */
     uint64_t lost; /* access decisions that servers counted but could not log */
     /* Private state: */
     bool named; /* the caller supplied the keys */
@@ -43,8 +43,9 @@ struct audit_check {
 
 /* Starts a check. @c must be zeroed, except for the keys. */
 void audit_check_begin(struct audit_check *c);
-/* Checks the next line, without its newline. ERR_CORRUPT names the line and the
- * problem; the check cannot continue after it. */
+/* Checks the next line, without its newline. Returns ERR_CORRUPT, naming the
+ * line and the problem, if the line is wrong; the check cannot continue after
+ * that. */
 int audit_check_line(struct audit_check *c, const char *line, size_t len,
                      struct err *err);
 int audit_check_end(struct audit_check *c, struct err *err);

@@ -142,7 +142,8 @@ void audit_set_bytes(struct audit_entry *e, enum audit_text which,
 
 /* Appends a draft: the entry's bytes from offset 16 on. */
 void audit_draft_put(struct buf *out, const struct audit_entry *e);
-/* Decodes a draft; @out points into @p. ERR_CORRUPT says where it is bad. */
+/* Decodes a draft; @out points into @p. Returns ERR_CORRUPT, and says where, if
+ * the draft is malformed. */
 int audit_draft_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
 /* The same for a whole entry, in the form that is hashed. */

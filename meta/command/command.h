@@ -62,7 +62,7 @@ struct meta_master_key; /* values.h */
 #define META_ERASE_BY_MAX 256
 #define META_ERASE_OPEN_MAX 10000              /* unfinished requests */
 #define META_ERASE_LISTED_MAX 10000            /* versions listed per request */
-#define META_DELIVERED_MAX ((uint64_t)1 << 20) /* limit of sequence - floor */
+#define META_DELIVERED_MAX ((uint64_t)1 << 20) /* see struct command_more */
 
 #define META_AUDIT_BATCH_MAX 500 /* audit entries per command */
 
@@ -83,11 +83,11 @@ struct meta_master_key; /* values.h */
 #define META_ADDRESS_MAX 255
 #define META_NOTE_MAX 255
 #define META_USES_MAX 100000
-#define META_TOKENS_MAX 1000       /* operators create them by hand */
-#define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
-#define META_SERVERS_MAX 256       /* active; each stores the catalogue */
-#define META_DRIVES_MAX 10000      /* active; placement's limit */
-#define META_SERVER_ID_MAX 0xffffu /* placement's node is 16 bits */
+#define META_TOKENS_MAX 1000      /* operators create them by hand */
+#define META_SERVER_DRIVES_MAX 64 /* active drives of one server */
+#define META_SERVERS_MAX 256  /* active servers; each stores the catalogue */
+#define META_DRIVES_MAX 10000 /* active; placement's limit */
+#define META_SERVER_ID_MAX 0xffffu /* placement uses 16-bit server ids */
 #define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
 #define META_ZONE_ID_MAX 0xffffu
 
@@ -105,13 +105,14 @@ void command_user_put(struct buf *out, const char *name, bool create,
 void command_user_replace(struct buf *out, const char *name, const void *read,
                           size_t read_len, const void *policy,
                           size_t policy_len, uint64_t time_ms);
-/* Renames a user, who keeps all access keys. ERR_NOT_FOUND, ERR_EXISTS. */
+/* Renames a user, keeping its keys. Fails with ERR_NOT_FOUND or ERR_EXISTS. */
 void command_user_rename(struct buf *out, const char *name, const char *to);
 /* Makes the user or group command at @start fail with ERR_EXISTS if another in
  * its account has that name, ignoring case. Call before command_add_actor. */
 void command_add_alone(struct buf *out, size_t start);
-/* Removes a user, its keys and its account's groups (NAME/...). ERR_NOT_FOUND;
- * ERR_PRECONDITION if it owns buckets or its account still has users. */
+/* Removes a user, its keys and its account's groups (NAME/...). Fails with
+ * ERR_NOT_FOUND; with ERR_PRECONDITION if it owns buckets or its account still
+ * has users. */
 void command_user_remove(struct buf *out, const char *name);
 /* These work as for users. A group's policy applies to all its members. */
 void command_group_put(struct buf *out, const char *name, bool create,
@@ -119,14 +120,16 @@ void command_group_put(struct buf *out, const char *name, bool create,
 void command_group_replace(struct buf *out, const char *name, const void *read,
                            size_t read_len, const void *policy,
                            size_t policy_len, uint64_t time_ms);
-/* Renames a group, which keeps its members. ERR_NOT_FOUND, ERR_EXISTS. */
+/* Renames a group, keeping members. Fails with ERR_NOT_FOUND or ERR_EXISTS. */
 void command_group_rename(struct buf *out, const char *name, const char *to);
 void command_group_remove(struct buf *out, const char *name);
-/* Adds a user to a group if @in is set, or else removes the user from it.
- * ERR_LIMIT; ERR_NOT_FOUND if the group, user or membership does not exist. */
+/* Adds a user to a group if @in is set, or else removes the user from it. Fails
+ * with ERR_LIMIT if the user is in too many groups; with ERR_NOT_FOUND if the
+ * group, user or membership does not exist. */
 void command_group_member(struct buf *out, const char *group, const char *user,
                           bool in);
-/* ERR_NOT_FOUND if there is no such user; ERR_EXISTS if the key is taken. */
+/* Adds an access key. Fails with ERR_NOT_FOUND if there is no such user; with
+ * ERR_EXISTS if the key is taken. */
 void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms);
 /* Removes an access key. Fails with ERR_NOT_FOUND. */
@@ -141,7 +144,7 @@ void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
-/* Disables or enables all versions of the master key @name. ERR_NOT_FOUND. */
+/* Disables or enables every version of key @name. Fails with ERR_NOT_FOUND. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
 /* Replaces the root key; @keys are all master keys, rewrapped. Each starts with
  * its root key's fingerprint; MASTER_KEY_PUT then refuses any other with
@@ -162,7 +165,7 @@ void command_audit_append(struct buf *out, const struct audit_settings *set,
 void command_audit_draft(struct buf *out, const struct audit_entry *e);
 /* Stores a signed checkpoint and drops entries older than the settings allow,
  * up to a checkpoint. Only the log's verifier checks the signature, not apply.
- * ERR_PRECONDITION if the entry is missing or has another hash. */
+ * Fails with ERR_PRECONDITION if the entry is missing or has another hash. */
 void command_audit_checkpoint(struct buf *out,
                               const struct audit_checkpoint *c);
 
@@ -182,28 +185,28 @@ void command_add_actor(struct buf *out, size_t start,
 
 /* Creates a device, or replaces its IAM policy and settings. @code_hash sets a
  * code for enrolling, or enrolling again, before @expires_ms; NULL keeps any
- * pending code. The device's state stays as it is until it enrols. ERR_EXISTS
- * if another device has this code. */
+ * pending code. The device's state stays as it is until it enrols. Fails with
+ * ERR_EXISTS if another device has this code. */
 void command_device_put(struct buf *out, const char *name, const void *policy,
                         size_t policy_len, const void *settings,
                         size_t settings_len, const uint8_t *code_hash,
                         uint64_t expires_ms, uint64_t time_ms);
-/* Enrols a device; the answer's body is its number. ERR_NOT_FOUND if the code
- * is unknown or used; ERR_TIMEOUT if it expired; ERR_EXISTS if another device
- * has the key. Here and for revoke and remove, the answer's version is the
- * device number that became invalid, or 0. */
+/* Enrols a device; the answer's body is its number. Fails with ERR_NOT_FOUND if
+ * the code is unknown or used; with ERR_TIMEOUT if it expired; with ERR_EXISTS
+ * if another device has the key. Here and for revoke and remove, the answer's
+ * version is the device number that became invalid, or 0. */
 void command_device_enroll(struct buf *out,
                            const uint8_t code_hash[META_CODE_HASH],
                            const uint8_t fingerprint[META_FINGERPRINT],
                            uint64_t time_ms);
-/* Replaces a device's public key. ERR_DENIED if the device is not enrolled or
- * was revoked; ERR_EXISTS if another device has the key. */
+/* Replaces a device's public key. Fails with ERR_DENIED if the device is not
+ * enrolled or was revoked; with ERR_EXISTS if another device has the key. */
 void command_device_key(struct buf *out, uint64_t number,
                         const uint8_t fingerprint[META_FINGERPRINT],
                         uint64_t time_ms);
-/* Denies the device access until it is enrolled again. ERR_NOT_FOUND. */
+/* Denies the device access until it enrols again. Fails with ERR_NOT_FOUND. */
 void command_device_revoke(struct buf *out, const char *name, uint64_t time_ms);
-/* Removes the device but keeps the objects that it delivered. ERR_NOT_FOUND. */
+/* Removes a device, but not its delivered objects. Fails with ERR_NOT_FOUND. */
 void command_device_remove(struct buf *out, const char *name);
 /* Replaces the device's last status report. Fails with ERR_DENIED. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
@@ -247,10 +250,12 @@ enum meta_erase_selector {
 struct command_erase {
     const char *bucket;
     enum meta_erase_selector selector;
-    const char *key;           /* the key or prefix to erase, or "" */
-    uint64_t version;          /* for VERSION; else the current meta_position */
-    const char *field, *value; /* SUBJECT uses both, DEVICE @value; else "" */
-    const char *reason, *by;   /* the reason and the requester */
+    const char *key; /* the key or prefix to erase, or "" */
+    /* The version for META_ERASE_VERSION, or else the current meta_position. */
+    uint64_t version;
+    /* META_ERASE_SUBJECT uses both, _DEVICE only @value. Unused ones are "". */
+    const char *field, *value;
+    const char *reason, *by; /* the reason and the requester */
 };
 
 /* How a version's bytes became unreadable. */
@@ -266,7 +271,7 @@ enum meta_erased_how {
 struct command_erased {
     const char *key;
     uint64_t version;                 /* a number or META_VERSION_NULL */
-    uint64_t modified_ms, size_bytes; /* as the proposer read them */
+    uint64_t modified_ms, size_bytes; /* the values that the proposer saw */
     enum meta_erased_how how;
 };
 
@@ -304,7 +309,8 @@ void command_add_more(struct buf *out, size_t start,
 /* Creates a bucket. Fails with ERR_BUCKET_EXISTS. */
 void command_bucket_create(struct buf *out, const char *bucket,
                            const char *owner, uint64_t time_ms);
-/* ERR_NO_BUCKET, ERR_BUCKET_NOT_EMPTY (objects or uploads in progress). */
+/* Deletes a bucket. Fails with ERR_NO_BUCKET, or with ERR_BUCKET_NOT_EMPTY if
+ * it has objects or uploads in progress. */
 void command_bucket_delete(struct buf *out, const char *bucket);
 
 /* The kinds of bucket configuration, with their wire values. The gateway
@@ -357,23 +363,23 @@ void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
 /* Stores an object. Without versioning it replaces the old one, whose bytes
- * become garbage unless shared. ERR_NO_BUCKET, ERR_PRECONDITION, ERR_NO_KEY;
- * ERR_NO_LOCK if it needs Object Lock and the bucket has none; ERR_RETAINED if
- * it would replace a locked version. */
+ * become garbage unless shared. Fails with ERR_NO_BUCKET, ERR_PRECONDITION or
+ * ERR_NO_KEY; with ERR_NO_LOCK if it needs Object Lock and the bucket has none;
+ * with ERR_RETAINED if it would replace a locked version. */
 void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
                         const void *attrs, size_t attrs_len, uint64_t time_ms);
 /* Points @body (or its @part, if not 0) to the rewritten copy @content. The old
  * bytes are in the run @hi, @lo (low 24 bits clear), or inline if both are 0.
- * The old run becomes garbage unless it is shared. ERR_PRECONDITION if the body
- * was replaced, deleted or recoded meanwhile. */
+ * The old run becomes garbage unless it is shared. Fails with ERR_PRECONDITION
+ * if the body was replaced, deleted or recoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
 /* Deletes a version; if none is named in a versioned bucket, it creates a
- * delete marker. A missing key or version is an error only with if_match.
- * ERR_NO_BUCKET, ERR_RETAINED. */
+ * delete marker. A missing key or version is an error only with if_match. Fails
+ * with ERR_NO_BUCKET or ERR_RETAINED. */
 void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            const struct meta_condition *condition,
                            uint64_t time_ms);
@@ -402,8 +408,8 @@ void command_object_copy(struct buf *out, const char *src_bucket,
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
-/* Replaces the attrs of version @which. ERR_PRECONDITION unless they equal
- * @read; ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER. */
+/* Replaces the attrs of version @which. Fails with ERR_PRECONDITION unless they
+ * equal @read; with ERR_NO_BUCKET, _NO_KEY, _NO_VERSION or _IS_MARKER. */
 void command_object_attrs(struct buf *out, const char *bucket, const char *key,
                           uint64_t which, const void *read, size_t read_len,
                           const void *attrs, size_t attrs_len,
@@ -414,7 +420,7 @@ void command_upload_create(struct buf *out, const char *bucket, const char *key,
                            const void *attrs, size_t attrs_len,
                            uint64_t time_ms);
 /* Stores or replaces part @number (1..META_PARTS_MAX). @check is NULL or the
- * part's checksum as text, which listings show. ERR_NO_UPLOAD. */
+ * part's checksum as text, which listings show. Fails with ERR_NO_UPLOAD. */
 void command_part_put(struct buf *out, const uint8_t upload[META_UPLOAD_ID],
                       uint32_t number, const struct meta_content *content,
                       const char *etag, const char *check, uint64_t time_ms);
@@ -575,38 +581,40 @@ struct command_server_update {
     const char *address, *endpoint, *zone;
     uint32_t roles, format;
 };
-/* Updates a server. ERR_NOT_FOUND, ERR_EXISTS (address), ERR_LIMIT;
- * ERR_PRECONDITION if it was removed, would lose the role node while it has
- * drives, or would lose the role meta as the last server with it. */
+/* Updates a server. Fails with ERR_NOT_FOUND or ERR_LIMIT; with ERR_EXISTS if
+ * the address is taken; with ERR_PRECONDITION if the server was removed, would
+ * lose the role node while it has drives, or would lose the role meta as the
+ * last server with that role. */
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update);
 /* Sets JOINED or DRAINING. Draining a server empties its drives, but does not
  * change their states. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed. */
 void command_server_state(struct buf *out, uint32_t server,
                           enum meta_server_state state);
-/* Removes a server, and with @force its drives too. It is idempotent.
- * ERR_NOT_FOUND; ERR_PRECONDITION if it still has drives and @force is not set,
- * or if it is the last server with the role meta. */
+/* Removes a server, and with @force its drives too. It is idempotent. Fails
+ * with ERR_NOT_FOUND; with ERR_PRECONDITION if it still has drives and @force
+ * is not set, or if it is the last server with the role meta. */
 void command_server_remove(struct buf *out, uint32_t server, bool force);
-/* Adds a drive and answers with its id; it is idempotent. ERR_NOT_FOUND for an
- * unknown server; ERR_EXISTS if the uuid is taken; ERR_LIMIT; ERR_PRECONDITION
- * if the server is removed or is not a node. */
+/* Adds a drive and answers with its id; it is idempotent. Fails with ERR_LIMIT;
+ * with ERR_NOT_FOUND for an unknown server; with ERR_EXISTS if the uuid is
+ * taken; with ERR_PRECONDITION if the server is removed or is not a node. */
 void command_drive_add(struct buf *out, uint32_t server,
                        const struct command_drive *drive, uint64_t time_ms);
-/* Sets a drive's state. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed, but
- * removal is idempotent. Before a removal the proposer checks that no placement
- * group in layout @epoch (0: no layout) uses the drive. If that layout is no
- * longer current, the answer is ERR_PRECONDITION unless @force is set. */
+/* Sets a drive's state. Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if it was
+ * removed, but removal is idempotent. Before a removal the proposer checks that
+ * no placement group in layout @epoch (0: none) uses the drive. If that layout
+ * is no longer current, the answer is ERR_PRECONDITION unless @force is set. */
 void command_drive_state(struct buf *out, uint16_t drive,
                          enum meta_drive_state state, uint32_t epoch,
                          bool force);
-/* @weight must be > 0. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed. */
+/* Sets a drive's weight, which must be > 0. Fails with ERR_NOT_FOUND; with
+ * ERR_PRECONDITION if the drive was removed. */
 void command_drive_weight(struct buf *out, uint16_t drive, uint32_t weight);
 /* Expires up to META_DELETE_MAX versions under a bucket's rules. It silently
  * skips a version whose time or size has changed, that is locked, or whose
  * @due_ms the cluster time has not reached. META_VERSION_CURRENT acts like a
  * delete without a version id. Any other version is removed permanently, unless
- * it is the current one. ERR_NO_BUCKET. */
+ * it is the current one. Fails with ERR_NO_BUCKET. */
 struct command_expiry {
     const char *key;
     uint64_t version;
@@ -620,7 +628,7 @@ void command_expire(struct buf *out, const char *bucket,
  * during a build, then an id of the rules. @position is the meta_position at
  * the build's start; ERR_PRECONDITION if another has begun since or the bucket
  * was recreated. META_DUE_NONE drops up to META_DELETE_MAX rows of the index;
- * the answer's body says whether more remain. ERR_NO_BUCKET. */
+ * the answer's body says whether more remain. Fails with ERR_NO_BUCKET. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
@@ -628,7 +636,7 @@ void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
 /* Sets when to check up to META_DELETE_MAX keys again (0: when they change),
  * and marks changes up to number @changes (0: none) as seen. @position is the
  * meta_position at which the caller began to read; ERR_PRECONDITION if another
- * caller has read keys at a later one. ERR_NO_BUCKET. */
+ * caller has read keys at a later one. Also fails with ERR_NO_BUCKET. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -636,15 +644,15 @@ struct command_due {
 void command_due_times(struct buf *out, const char *bucket, uint64_t position,
                        uint64_t changes, const struct command_due *items,
                        size_t count);
-/* Requests an erasure; the answer's body is its number. ERR_NO_BUCKET;
- * ERR_LIMIT if too many requests are unfinished. */
+/* Requests an erasure; the answer's body is its number. Fails with
+ * ERR_NO_BUCKET; with ERR_LIMIT if too many requests are unfinished. */
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
 /* Permanently removes up to META_DELETE_MAX unchanged versions for erasure
  * @request. It keeps and counts those under legal hold, then those under any
  * retention. @begin starts a pass and resets the counts; @end completes the
- * request unless a version was kept. ERR_NOT_FOUND; ERR_PRECONDITION if the
- * request is complete or cancelled. */
+ * request unless a version was kept. Fails with ERR_NOT_FOUND; with
+ * ERR_PRECONDITION if the request is complete or cancelled. */
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
@@ -730,12 +738,12 @@ void command_select(struct buf *out, const void *p, size_t len,
                     const uint16_t *of, unsigned which);
 /* ---- events: event.h ---- */
 
-/* Sets a target's URL, its signing @secret (NULL keeps it) and its queue size
- * @room. ERR_BAD_INPUT if a new target has no secret; ERR_LIMIT. */
+/* Sets a target's URL, signing @secret (NULL keeps it) and queue size @room.
+ * Fails with ERR_LIMIT, or with ERR_BAD_INPUT if a new target has no secret. */
 void command_event_target(struct buf *out, const char *name, const char *url,
                           const char *secret, uint64_t room, uint64_t time_ms);
-/* Removes a target and its queued events. ERR_NOT_FOUND; ERR_PRECONDITION if
- * the rules of a bucket use it. */
+/* Removes a target and its queued events. Fails with ERR_NOT_FOUND; with
+ * ERR_PRECONDITION if the rules of a bucket use it. */
 void command_event_target_remove(struct buf *out, const char *name);
 /* Records that the target accepted all events up to number @upto (0: none).
  * @trouble says why a delivery failed, or is "". */
@@ -782,15 +790,15 @@ struct command {
     const uint8_t *fingerprint; /* META_FINGERPRINT bytes */
     const uint8_t *uuid;        /* DRIVE_ADD: META_DRIVE_UUID bytes */
     uint64_t expires_ms;        /* TOKEN_CREATE */
-    uint64_t revision; /* LAYOUT_CHANGE, ROOT_KEY; DUE_RULES: the rules */
+    uint64_t revision; /* LAYOUT_CHANGE, ROOT_KEY; DUE_RULES: the rules' id */
     uint32_t uses;     /* TOKEN_CREATE */
     uint32_t server, roles, format;
     uint32_t drive, weight;
     uint8_t state; /* enum meta_server_state, _drive_state, _erase_selector */
     bool force, alone;                       /* alone: command_add_alone */
     struct command_bytes access_key, secret; /* KEY_PUT, KEY_REMOVE */
-    enum meta_config_kind config; /* BUCKET_CONFIG; its value is content */
-    /* struct command_more */
+    enum meta_config_kind config; /* BUCKET_CONFIG; its value is in @content */
+    /* The fields of struct command_more. */
     uint64_t version;
     struct command_bytes versions; /* u64 each; NULL: all current */
     struct command_bytes tags;     /* NULL: not given */
@@ -800,21 +808,22 @@ struct command {
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor, mark;
     struct command_replica replica;
-    struct command_bytes settings; /* DEVICE_PUT; its policy is content */
+    struct command_bytes settings; /* DEVICE_PUT; its policy is in @content */
     /* These are for ERASE_BEGIN. GROUP_MEMBER has its user in @by. */
     struct command_bytes field, value, reason, by;
-    uint64_t request;    /* the other ERASE_* commands */
-    bool begin, end;     /* ERASE_SOME, _SHARE */
-    bool sees_copies;    /* ... detect shared bytes; new commands always do */
-    bool kept;           /* ERASE_SHARE */
-    const uint8_t *code; /* META_CODE_HASH bytes or NULL; a checkpoint's hash */
+    uint64_t request; /* the other ERASE_* commands */
+    bool begin, end;  /* ERASE_SOME, _SHARE */
+    bool sees_copies; /* detect bytes shared by copies; new commands set it */
+    bool kept;        /* ERASE_SHARE */
+    /* The hash (META_CODE_HASH bytes) of a code or of a checkpoint, or NULL. */
+    const uint8_t *code;
     /* These are for AUDIT_APPEND. AUDIT_CHECKPOINT has its number in @revision,
      * its key in @fingerprint and its signature in @content. */
     bool audit_set;
     struct audit_settings audit;
     struct command_bytes actor; /* read with command_read_actor */
     uint64_t ticket;            /* BUCKET_CLOSE, BUCKET_DELETE */
-    uint8_t flags;              /* BUCKET_SHADOW; its lock is content */
+    uint8_t flags; /* BUCKET_SHADOW; its Object Lock setting is in @content */
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
     const uint8_t *amounts;     /* read with command_amount */
     /* These commands reuse fields. EVENT_TARGET: @address (URL), @revision
@@ -822,20 +831,23 @@ struct command {
      * @address (URL), @field (region), @by (users). OWED_TOLD: @revision
      * (number), @after (retry time), @number (failures), @reason (trouble).
      * OWED_WALK: @revision (walk id), @value (key reached). */
-    unsigned partition; /* AUDIT_APPEND: the source; 0 for a gateway */
+    unsigned partition; /* AUDIT_APPEND: source partition; 0 for a gateway */
     /* AUDIT_APPEND: the range in @partition. DUE_TIMES: position and changes.
      * DUE_RULES: position. CLOCK_SET_BACK: latest_ms. */
     uint64_t after, upto;
 };
 
 struct command_item {
-    /* OBJECTS_DELETE, EXPIRE; the draft of AUDIT_APPEND; a name in ROOT_KEY. */
+    /* A key for OBJECTS_DELETE and EXPIRE, a draft entry for AUDIT_APPEND, or a
+     * master key's name for ROOT_KEY. */
     struct command_bytes key;
-    /* OBJECTS_DELETE, UPLOAD_COMPLETE; the wrapped key in ROOT_KEY. */
+    /* An ETag (OBJECTS_DELETE, UPLOAD_COMPLETE) or a wrapped key (ROOT_KEY). */
     struct command_bytes etag;
-    /* UPLOAD_COMPLETE, ROOT_KEY; the server in CLOCK_VOTE and CLOCK_FOLLOW. */
+    /* A part number for UPLOAD_COMPLETE, a key version for ROOT_KEY, or a
+     * server id for CLOCK_VOTE and CLOCK_FOLLOW. */
     uint32_t number;
-    uint64_t id;         /* GARBAGE_DONE; CLOCK_VOTE, _FOLLOW: its time */
+    /* A garbage id (GARBAGE_DONE) or a server's time (CLOCK_VOTE, _FOLLOW). */
+    uint64_t id;
     uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
     const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
     /* These are for EXPIRE and ERASE_SOME; DUE_TIMES uses only @due_ms. */

@@ -2,14 +2,14 @@
  *
  * A body or part is *away* if its manifest has version 4, which names an object
  * in a remote's bucket instead of chunks on the drives (docs/DISK.md gives the
- * encoding). Any command that takes a manifest takes this one, once the
+ * encoding). Every command that takes a manifest accepts this version, once the
  * cluster's format is META_FORMAT_AWAY. There are two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
  *            They are never deleted from the remote.
  *   sealed   This store uploaded the bytes for a storage class, encrypted and
  *            under a random name. The manifest holds the only data key. A row
- *            of the table away tracks them from before the upload until after
+ *            of the table "away" tracks them from before the upload until after
  *            their deletion:
  *
  *                BEGUN -> USED -> RELEASED -> DOOMED -> (no row)
@@ -44,7 +44,8 @@
 #define META_CLASSES_MAX 64 /* operators create them by hand */
 
 struct meta_away {
-    /* Random, but bytes 8 to 10 are zero. It takes the place of a run's id. */
+    /* This id is random, except that bytes 8 to 10 are zero. It takes the place
+     * of a run's id. */
     uint8_t id[META_AWAY_ID];
     uint64_t bytes; /* size of this body or part, at least 1 */
     /* The name under which the bytes are counted (meta_away.h): a storage
@@ -52,7 +53,9 @@ struct meta_away {
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
-    char key[META_KEY_MAX + 1]; /* if sealed, the prefix of its pieces */
+    /* The remote object's key or, for sealed bytes, the prefix of the keys of
+     * their pieces. */
+    char key[META_KEY_MAX + 1];
     bool sealed;
 
     /* Plain bytes only: */
@@ -63,9 +66,11 @@ struct meta_away {
     bool has_md5;          /* @md5 is the MD5 of exactly these @bytes */
     uint8_t md5[16];
 
-    /* Sealed bytes only. They point into the manifest that was decoded. */
+    /* These fields are for sealed bytes only. @wrapped and @copy point into the
+     * manifest that was decoded. */
     uint8_t piece_shift; /* each remote object holds 2^piece_shift bytes */
-    struct command_bytes wrapped; /* the data key; empty in the table away */
+    /* The data key. It is empty in a row of the table "away". */
+    struct command_bytes wrapped;
     struct command_bytes copy; /* manifest of a restored copy on the drives */
 };
 
@@ -77,7 +82,7 @@ void command_away_encode(const struct meta_away *a, struct buf *out);
 bool command_away_decode(const void *manifest, size_t len,
                          struct meta_away *out);
 
-/* The states of a row of the table away, with their stored values. */
+/* The states of a row of the table "away", with their stored values. */
 enum meta_away_state {
     META_AWAY_BEGUN = 1, /* being uploaded; a body may come to refer to it */
     META_AWAY_USED,
@@ -86,7 +91,8 @@ enum meta_away_state {
 };
 
 /* Records sealed bytes before their upload begins; @a has no data key. Propose
- * it to the partition of the body. Fails with ERR_EXISTS. */
+ * the command to the partition of the body. Fails with ERR_EXISTS if these
+ * bytes already have a row. */
 void command_away_begin(struct buf *out, const struct meta_away *a,
                         uint64_t time_ms);
 
@@ -98,37 +104,40 @@ enum meta_away_change {
     META_AWAY_MISS,     /* the remote has lost USED bytes */
     META_AWAY_FIND,     /* the remote has those bytes again */
 };
-/* Changes the rows of @count ids of META_AWAY_ID bytes each. Propose it to
- * their partition. */
+/* Applies @change to @count rows, whose @ids have META_AWAY_ID bytes each.
+ * Propose the command to the partition that holds these rows. */
 void command_away_change(struct buf *out, const char *place,
                          enum meta_away_change change, const uint8_t *ids,
                          size_t count);
 
-/* Changes where one version is stored, as the proposer read it. */
+/* A change of where one version is stored. The read_* fields hold the values
+ * that the proposer read. */
 struct command_place {
     const char *bucket, *key;
     uint64_t version; /* META_VERSION_NULL or a number */
     uint64_t body;
-    struct command_bytes read_attrs, attrs; /* before and after */
+    /* The version's attributes before and after the change. */
+    struct command_bytes read_attrs, attrs;
     /* If @manifest is not empty, it replaces @read_manifest in the body or, if
      * @part is not 0, in that part. */
     uint32_t part;
     struct command_bytes read_manifest, manifest;
 };
-/* A version that shares its body with a copy first gets a body of its own; the
- * answer's body is the version's body afterwards. Fails with ERR_NO_BUCKET;
- * with ERR_PRECONDITION if the version has changed; with ERR_BUSY if the new
- * bytes may have been deleted; with ERR_RETAINED if a retained or held version
- * would leave the drives; with ERR_POLICY if it would leave its bucket's
- * zones. */
+/* Makes the change @p. A version that shares its body with a copy first gets a
+ * body of its own; the answer's body is the version's body afterwards. Fails
+ * with ERR_NO_BUCKET; with ERR_PRECONDITION if the version has changed; with
+ * ERR_BUSY if the new bytes may have been deleted; with ERR_RETAINED if a
+ * retained or held version would leave the drives; with ERR_POLICY if it would
+ * leave its bucket's zones. */
 void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms);
 
 /* Replaces the document of the storage class @name, which apply does not parse.
- * @read is its present document; "" means that there is no such class, before
- * or afterwards. The @remote, unless it is "", cannot be removed while the
+ * @read is the current document, or "" to create the class. An empty @document
+ * removes the class. The @remote, unless it is "", cannot be removed while the
  * class exists. Fails with ERR_PRECONDITION if the document has changed; with
- * ERR_NOT_FOUND for an unknown remote; with ERR_LIMIT. */
+ * ERR_NOT_FOUND for an unknown remote; with ERR_LIMIT if there are too many
+ * classes. */
 void command_class_put(struct buf *out, const char *name, const char *remote,
                        const char *read, const char *document,
                        uint64_t time_ms);

@@ -46,8 +46,8 @@ struct command_bundled {
 };
 
 /* Moves bodies to slices of one new chunk, skipping any whose run has changed.
- * @content is the new manifest of any one of them. All must be in one
- * partition. Fails with ERR_PRECONDITION if the runs of all have changed. */
+ * @content is the new manifest of any one of them. All bodies must be in one
+ * partition. Fails with ERR_PRECONDITION if every body was skipped. */
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);

@@ -31,8 +31,8 @@ struct command_device {
 };
 
 /* Like command_device_put, but only if the device still has @old_policy and
- * @old_settings. Fails with ERR_PRECONDITION if it has others; with
- * ERR_NOT_FOUND. */
+ * @old_settings. Fails with ERR_PRECONDITION if they have changed, and with
+ * ERR_NOT_FOUND if there is no such device. */
 void command_device_put_if(struct buf *out, const struct command_device *d,
                            const char *old_policy, const char *old_settings,
                            uint64_t time_ms);
@@ -54,19 +54,21 @@ void command_device_group_put(struct buf *out,
                               const struct command_device_group *g,
                               uint64_t time_ms);
 /* The same, but only if the group still has @old_defaults. Fails with
- * ERR_PRECONDITION if it has others; with ERR_NOT_FOUND. */
+ * ERR_PRECONDITION if they have changed, and with ERR_NOT_FOUND if there is no
+ * such group. */
 void command_device_group_if(struct buf *out,
                              const struct command_device_group *g,
                              const char *old_defaults, uint64_t time_ms);
-/* Removes a group and its code, but no device. Fails with ERR_NOT_FOUND. */
+/* Removes a group and its enrolment code, but keeps its devices. Fails with
+ * ERR_NOT_FOUND. */
 void command_device_group_remove(struct buf *out, const char *name,
                                  uint64_t time_ms);
 
 /* Creates a device and enrols it, which takes one use of a group's code. The
  * answer's body is the device's number. Fails with ERR_NOT_FOUND if the code is
  * unknown; with ERR_TIMEOUT if it expired; with ERR_LIMIT if it is used up;
- * with ERR_EXISTS if another device has the key; with ERR_PRECONDITION if one
- * has the name. */
+ * with ERR_EXISTS if another device has the key; with ERR_PRECONDITION if
+ * another device has the name. */
 void command_device_join(struct buf *out, const char *name, const char *policy,
                          const char *settings,
                          const uint8_t code_hash[META_CODE_HASH],

@@ -18,10 +18,10 @@
  *   than that of the last change, and OBJECT_RETAIN nothing unless it is
  *   stricter. They succeed even if the version is not there.
  *
- * With an id, the version gets that id, unless another version of the key has
- * it. A version of REPLICA_SITE_FOREIGN follows those with the same time, and
- * may also go into a suspended bucket. If its id is "null", it may go into any
- * bucket, and replaces an older null version.
+ * If the struct has an id, the version gets that id, unless another version of
+ * the key has it. A version from REPLICA_SITE_FOREIGN is inserted after the
+ * versions with the same time, and may also go into a suspended bucket. If its
+ * id is "null", it may go into any bucket, and replaces an older null version.
  *
  * So sites that exchange the same changes, in any order and any number of
  * times, end with the same versions in the same order.
@@ -39,7 +39,8 @@
 
 struct buf;
 
-#define META_FORMAT_REPLICAS 7 /* the first format that accepts them */
+/* The first format that accepts commands with a struct command_replica. */
+#define META_FORMAT_REPLICAS 7
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
 #define META_REMOTE_URL_MAX 1024
@@ -53,14 +54,16 @@ enum meta_owed_what {
     META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
     META_OWED_TAGS = 2, /* its current tags */
     META_OWED_LOCK = 4, /* its retention and its legal hold */
-    /* Predates the link, so the remote may already have it. */
+    /* The version predates the link, so the remote may already have it. */
     META_OWED_WALK = 8,
     META_OWED_ERASED = 16,  /* the version was erased, not just deleted */
     META_OWED_REPLICA = 32, /* the removed version came from another site */
-    /* These two say what the name of a removed version was. */
-    META_OWED_SHARED = 64,   /* it had the bit META_VERSION_SHARED */
-    META_OWED_BROUGHT = 128, /* the version brought it from its site */
-    /* With META_OWED_WALK: it was a delete marker, or not the current one. */
+    /* The next two flags describe the name (version_name.h) that a removed
+     * version had. */
+    META_OWED_SHARED = 64,   /* the name had the bit META_VERSION_SHARED */
+    META_OWED_BROUGHT = 128, /* the name was given by another site */
+    /* Used only with META_OWED_WALK. The version was a delete marker, or was
+     * not the current version. */
     META_OWED_OLDER = 64,
 };
 /* A removal is queued in its own row, with this bit set in the version. It thus
@@ -117,8 +120,8 @@ void command_owed_told(struct buf *out, const char *bucket,
 /* Marks up to META_DELETE_MAX versions from before the link as owed, if they
  * are still current. It also records that walk @id has reached the key
  * @reached, or the last key if @end is set. All keys must be in one partition.
- * With @history, which needs format 8, they need not be current. Fails with
- * ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
+ * With @history, which needs format 8, noncurrent versions are marked too.
+ * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
 struct command_walked {
     const char *key;
     uint64_t version;
@@ -128,9 +131,9 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
 
-/* Makes a bucket give its new versions names that no other site gives
- * (version_name_shared), for as long as it exists. Each partition needs the
- * command. Fails with ERR_NO_BUCKET. */
+/* From now on, the bucket's new versions get names that are unique across sites
+ * (version_name_shared). This lasts as long as the bucket exists. Each
+ * partition needs the command. Fails with ERR_NO_BUCKET. */
 void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
 
 /* Begins a value of META_CONFIG_REPLICATION, which consists of the u64 time

@@ -1,9 +1,10 @@
-/* command_site.h: the items that the clusters of a site group keep alike.
+/* command_site.h: the items that the clusters of a site group keep in sync.
  *
- * An item is a user, a bucket, a setting or the like, as a name and a value
- * that only store/jobs/site_state.h reads. Of two values, the one with the
- * higher stamp wins, so clusters that exchange their items in any order end
- * with the same ones. The first partition stores them.
+ * An item describes a user, a bucket, a setting or the like. It has a name and
+ * a value, which only store/jobs/site_state.h interprets. Of two values, the
+ * one with the higher stamp wins, so clusters that exchange their items in any
+ * order end up with the same values. The catalogue's first partition stores the
+ * items.
  *
  * Pure functions. Threads: any.
  */
@@ -17,16 +18,18 @@
 #include "base/buf.h"
 
 #define META_FORMAT_SITES 8
-#define SITE_NAME_MAX 512 /* the names of a group and a user, and a prefix */
+#define SITE_NAME_MAX 512 /* fits a prefix, a group name and a user name */
 
 struct site_item {
     char *name;
     uint64_t stamp;   /* the time of the change, in ms */
-    struct buf value; /* empty: it was deleted */
-    /* These concern only this cluster. A command sets them if @local is set. */
+    struct buf value; /* empty if the item was deleted */
+    /* The remaining fields concern only this cluster. A command stores @seen
+     * and @trouble only if @local is set. */
     bool local;
-    uint64_t seen;   /* what this cluster had when it last looked: site_seen */
-    char *trouble;   /* why it does not have the value; NULL: no reason */
+    /* A digest of what this cluster had at the last comparison (site_seen). */
+    uint64_t seen;
+    char *trouble;   /* why the value could not be applied here, or NULL */
     uint64_t number; /* grows with each new value; it is not encoded */
 };
 
@@ -41,11 +44,12 @@ void site_items_free(struct site_items *items); /* wipes the values */
 
 /* Appends the encoded item. Clusters send items to each other in this form. */
 void site_item_encode(const struct site_item *item, struct buf *out);
-/* Appends the encoded items to @out. Returns false if they are malformed. */
+/* Decodes the items at @p and appends them to @out. Returns false if they are
+ * malformed. */
 bool site_items_decode(const void *p, size_t len, struct site_items *out);
 
-/* Stores each of the @encoded items, unless the stored one wins. With @clear,
- * it first removes all items. */
+/* Stores each of the @encoded items, unless the item already stored under its
+ * name wins (see above). With @clear, it first removes all items. */
 void command_site_items(struct buf *out, bool clear, const struct buf *encoded);
 
 #endif

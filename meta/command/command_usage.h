@@ -23,7 +23,8 @@ struct buf;
 #define META_SUBJECT_MAX (sizeof META_ACCOUNT_PREFIX - 1 + META_USER_MAX)
 /* The most rows that one command counts, because it blocks all others. */
 #define META_COUNT_ROWS_MAX 10000
-/* Stored as the position of the count once all buckets are counted. */
+/* Once all buckets are counted, this value is stored in place of the position
+ * that counting has reached. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */
@@ -58,8 +59,8 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
 /* Counts the usage of about @rows more existing rows (1..META_COUNT_ROWS_MAX)
  * in one partition. From then on, every change to a counted key updates the
  * counts. The answer's body is 1 once all rows are counted. After the first
- * such command, older versions that do not count refuse to open the database.
- */
+ * such command, older releases, which do not count usage, refuse to open the
+ * database. */
 void command_usage_count(struct buf *out, uint32_t rows);
 
 /* Changes the limits of @subject. Fails with ERR_NO_BUCKET, or with

@@ -1,5 +1,5 @@
-/* command_user.h: commands on the terms and the last use of an access key,
- * and the conditional removal of a user.
+/* command_user.h: commands that set an access key's restrictions ("terms"),
+ * record its last use, and remove a user conditionally.
  *
  * The terms, such as a key's own policy, are opaque to the catalogue;
  * store/identity/key_terms.h describes them. The other commands on users and

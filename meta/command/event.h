@@ -87,7 +87,7 @@ struct event {
     enum event_type type;
     uint64_t time_ms;
     uint64_t size_bytes;
-    uint64_t version; /* its name; 0: unversioned */
+    uint64_t version; /* the version's name; 0 if unversioned */
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
     struct command_bytes id; /* the version's id, if its name is a hash */

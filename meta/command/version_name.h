@@ -3,13 +3,16 @@
  * A version has a *number*, which orders the versions of its key in this
  * catalogue, and a *name*, by which commands and reads find it:
  *
- *     name                   S3's version id
- *     META_VERSION_NULL      "null"
- *     below ..._SHARED       16 hex digits; usually the version's number
- *     with ..._SHARED        a UUID that contains the name. A linked bucket
- * adds its site to the number, so no two stores give the same id. also with
- * ..._HASHED   another store's id, of which the name is a hash. The version's
- * row has the text.
+ *     name                S3's version id
+ *     META_VERSION_NULL   "null"
+ *     below SHARED        16 hex digits; the name is usually the number
+ *     with SHARED         a UUID that contains the name
+ *     SHARED and HASHED   another store's id; the name is its hash
+ *
+ * SHARED and HASHED are the bits META_VERSION_* below. A replicated ("linked")
+ * bucket makes a SHARED name by adding an offset for its site to the number, so
+ * no two stores give out the same id. If a name is a hash, the version's row
+ * holds the text of the id.
  *
  * Pure functions. Threads: any.
  */
@@ -31,27 +34,32 @@
 #define META_VERSION_MARKER ((uint64_t)1 << 63)
 
 #define META_VERSION_ID_MAX 128 /* Backblaze B2's have about 100 characters */
-#define META_FORMAT_IDS 8       /* the first format with names beyond numbers */
+/* The first format in which a version's name can differ from its number. */
+#define META_FORMAT_IDS 8
 
-/* The site of all versions that no linked Godwit made. Their origin is their
- * name. */
+/* The site id of every version that was not created by a linked Godwit. The
+ * field @origin of such a version holds its name. */
 #define REPLICA_SITE_FOREIGN 1
 
 /* Marks a change as replicated from another bucket, called a *site*. A version
  * is identified by the site that created it, its number there and its time.
  * command_link.h describes how commands use this. */
 struct command_replica {
-    uint64_t site; /* where it was made; 0: not replicated */
+    uint64_t site; /* the site that created the version; 0: not replicated */
     uint64_t origin;
     uint64_t modified_ms;
     uint64_t here;  /* the site id of the receiving bucket */
     uint64_t stamp; /* OBJECT_TAGS, OBJECT_HOLD: the higher stamp wins */
     uint8_t how;    /* OBJECT_DELETE: enum command_replica_how */
     /* These need META_FORMAT_IDS. */
-    const char *id; /* the id that the version keeps, without a NUL; or NULL */
+    /* The S3 version id that the version keeps (not NUL-terminated), or
+     * NULL. */
+    const char *id;
     size_t id_len;
-    uint64_t name; /* of @id, or 0; it is not encoded */
-    bool moved;    /* with @id: it was moved in, and is no copy of anything */
+    uint64_t name; /* the name for @id, or 0; it is not encoded */
+    /* Used only with @id. The version was migrated from an old store
+     * (command_move.h), and does not count as a replica. */
+    bool moved;
 };
 
 /* Returns the name of the version id @text, or 0 if that is not a valid id.

@@ -21,8 +21,8 @@ struct err;
  * false if the reserve was empty, in which case retrying a write is useless. */
 bool meta_reserve_give(const char *dir, uint64_t bytes);
 
-/* Grows the reserve in @dir to @bytes, or as far as the disk allows. Errors:
- * ERR_FULL, ERR_READ_ONLY, ERR_IO. */
+/* Grows the reserve in @dir to @bytes, or as far as the disk allows. Returns
+ * ERR_FULL, ERR_READ_ONLY or ERR_IO if the file cannot grow that far. */
 int meta_reserve_fill(const char *dir, uint64_t bytes, struct err *err);
 
 /* Returns the size of the reserve in @dir, or 0 if there is none. */

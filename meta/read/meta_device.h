@@ -80,8 +80,8 @@ void meta_device_group_free(struct meta_device_group *g);
  * of delivered objects. */
 bool meta_knows_fleets(const struct meta *m);
 
-/* Returns true if it supports conditional changes of devices and groups, and so
- * the updates that groups offer. */
+/* Returns true if the cluster's format supports conditional changes of devices
+ * and groups. A group needs those to offer updates to its devices. */
 bool meta_knows_updates(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
@@ -101,8 +101,8 @@ uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
 /* Sets *@yes if @delivery to this key was already applied. Use it when the
  * command cannot be proposed again, such as for an upload that no longer exists
- * because it was completed. An earlier delivery with another mark gives
- * ERR_MISMATCH. */
+ * because it was completed. Returns ERR_MISMATCH if the earlier delivery had
+ * another fingerprint (@delivery->mark). */
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);

@@ -19,8 +19,9 @@
 
 #include "meta/meta.h"
 
-/* Gets the number of the @count-th change, or of the last if there are fewer,
- * or 0 if there is none. */
+/* Gets the number of the @count-th entry in the list of changed keys. If the
+ * list is shorter, it gets the number of the last entry, or 0 if the list is
+ * empty. */
 int meta_due_changes(struct meta *one, const char *bucket, size_t count,
                      uint64_t *number, struct err *err);
 

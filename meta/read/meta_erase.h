@@ -89,7 +89,7 @@ void meta_erased_free(struct meta_erased *list, size_t count);
 struct meta_erase_clean {
     uint32_t server;
     unsigned partition;
-    uint64_t upto; /* it has wiped its traces up to this log index */
+    uint64_t upto; /* the server has wiped all traces up to this log index */
 };
 /* Lists the servers' reports; free() the array. A server that is not listed has
  * never reported. */

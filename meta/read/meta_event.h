@@ -35,7 +35,7 @@ struct meta_event {
     /* Increases with each event, and so orders the events of a key. */
     uint64_t number;
     uint8_t *content;
-    size_t len; /* for event_read */
+    size_t len; /* the length of @content, which event_read decodes */
 };
 /* Lists the first @max events queued for @target, in order. @m must be a single
  * partition, as for EVENT_SENT. Free them with meta_events_free. */

@@ -58,7 +58,7 @@ struct meta_owed {
     /* A version number or META_VERSION_NULL. META_OWED_REMOVAL is set in it if
      * the change is a removal. */
     uint64_t version;
-    uint64_t number;      /* for OWED_TOLD */
+    uint64_t number;      /* identifies the change in command_owed_told */
     unsigned what;        /* enum meta_owed_what */
     uint64_t modified_ms; /* for a removal: the version's time */
     uint64_t size_bytes;
@@ -73,8 +73,9 @@ void meta_owed_free(struct meta_owed *list, size_t count);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 /* Returns whether a change of version number @version is still owed. Sets
- * *@walked to the walk that has completed the key's partition, or to 0. It
- * reads the local copy and does not wait for other servers. */
+ * *@walked to the id of the walk that has finished scanning the key's
+ * partition, or to 0. It reads the local copy and does not wait for other
+ * servers. */
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
                                   const char *key, uint64_t version,
                                   uint64_t *walked);

@@ -1,6 +1,6 @@
-/* meta_site.h: reads what the clusters of a site group keep alike.
+/* meta_site.h: reads what the clusters of a site group keep in sync.
  *
- * Both functions fill an empty list in name order. Free it even after a
+ * Both functions fill an empty list in name order. Free the list even after a
  * failure.
  *
  * Threads: any.
@@ -16,8 +16,9 @@ struct meta;
 /* Reads the stored items (command_site.h). */
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
 
-/* Reads what this cluster really has, from one snapshot. The fields of names
- * and values are separated by line feeds, and each value begins with '+':
+/* Reads this cluster's actual buckets, users and so on as items, from one
+ * snapshot. The fields of names and values are separated by line feeds, and
+ * each value begins with '+':
  *
  *     name                       value
  *     bucket BUCKET              + OWNER

@@ -47,10 +47,12 @@ int meta_limits_of_bucket(struct meta *m, bool local, const char *bucket,
                           struct meta_limit out[2], struct err *err);
 
 /* Lists the subjects for which the partition @one has an allowance, from the
- * local copy. All their values are 0. Free the array with free(). */
+ * local copy. Only the field @subject of each entry is filled in; @value is all
+ * zeros. Free the array with free(). */
 int meta_allowed_local(struct meta *one, struct meta_limit **out, size_t *count,
                        struct err *err);
-/* Fills one entry of @out for each partition. */
+/* Gets the usage and the allowance of @subject in each partition. @out needs
+ * one entry for each partition. */
 int meta_shares(struct meta *m, bool local, const char *subject,
                 struct meta_share *out, struct err *err);
 

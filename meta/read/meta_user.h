@@ -36,7 +36,7 @@ struct meta_key {
     uint64_t created_ms;
     char *terms;                        /* NULL: none */
     uint64_t used_ms;                   /* 0: no use is recorded */
-    char service[META_SERVICE_MAX + 1]; /* of that use */
+    char service[META_SERVICE_MAX + 1]; /* the service of the last use */
 };
 
 /* Lists all users in name order. Free each element, then the array. */

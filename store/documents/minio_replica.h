@@ -9,12 +9,13 @@
 #ifndef GODWIT_STORE_MINIO_REPLICA_H
 #define GODWIT_STORE_MINIO_REPLICA_H
 
-#define MINIO_SERVER "MinIO" /* starts its Server header */
+#define MINIO_SERVER "MinIO" /* the start of MinIO's Server header */
 #define MINIO_REPLICATION "x-minio-source-replication-request"
 #define MINIO_TIME "x-minio-source-mtime"
 #define MINIO_ETAG "x-minio-source-etag"
 #define MINIO_MARKER "x-minio-source-deletemarker"
-/* With "false", MinIO does not ask its own targets for a version it lacks. */
+/* If this header is "false", MinIO does not ask its own replication targets for
+ * a version that it lacks. */
 #define MINIO_PROXY "x-minio-source-proxy-request"
 #define MINIO_STATUS "x-amz-replication-status"
 

@@ -5,8 +5,8 @@
  *
  *     x-amz-godwit-replica: SITE/NUMBER/MILLISECONDS
  *
- * A second header has the version's id, which the replica keeps.
- * docs/WIRE.md has the requests that carry this header.
+ * A second header carries the S3 version id, which the replica keeps.
+ * docs/WIRE.md describes the requests that carry these headers.
  *
  * Pure functions. Threads: any.
  */
@@ -22,8 +22,9 @@ struct meta_bucket;
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_ID_HEADER "x-amz-godwit-version-id"
 #define REPLICA_ETAG_HEADER "x-amz-godwit-etag"
-/* Sent by a link that goes both ways. Its value is REPLICA_BOTH; in a site
- * group it is the bucket's owner, or META_ROOT_USER. */
+/* A link that replicates in both directions sends this header. The value is
+ * REPLICA_BOTH, except in a site group, where it is the bucket's owner or
+ * META_ROOT_USER. */
 #define REPLICA_LINK_HEADER "x-amz-godwit-link"
 #define REPLICA_BOTH "*"
 #define REPLICA_SUBRESOURCE "godwit-replica"
@@ -43,11 +44,12 @@ const char *replica_name_text(const struct command_replica *r,
                               char out[REPLICA_NAME_MAX]);
 /* Sets the site, origin and time of @out. Returns false if @text is invalid. */
 bool replica_name_parse(const char *text, struct command_replica *out);
-/* Lets the version keep the id @id, which must stay valid as long as @out is in
- * use. Returns false if it is not a valid id. */
+/* Stores in @out that the replica keeps the version id @id, which must stay
+ * valid as long as @out is in use. Returns false if it is not a valid id. */
 bool replica_keep_id(const char *id, struct command_replica *out);
-/* Fills @out for a version of a store that is not a linked Godwit, which goes
- * to the site @here. Returns false if @id or @modified_ms is invalid. */
+/* Fills @out for a version that goes to the site @here and comes from a store
+ * other than a linked Godwit. Returns false if @id or @modified_ms is
+ * invalid. */
 bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
                      struct command_replica *out);
 

@@ -1,7 +1,7 @@
 /* s3_inventory.h: the inventory configurations of a bucket.
  *
- * They are all in the bucket's record META_RECORD_INVENTORY, ordered by id.
- * docs/DISK.md gives its format.
+ * A bucket's configurations are all stored in its record META_RECORD_INVENTORY,
+ * ordered by id. docs/DISK.md gives the record's format.
  *
  * Source: AWS S3 API Reference, PutBucketInventoryConfiguration.
  * Pure functions. Threads: any.
@@ -18,9 +18,8 @@ struct err;
 
 #define S3_INVENTORY_ID_MAX 64
 #define S3_INVENTORIES_MAX 1000 /* in a bucket, as on AWS */
-#define S3_INVENTORY_PREFIX_MAX                  \
-    800 /* so that a report's names fit in a key \
-         */
+/* This limit lets the names of a report's objects fit in a key. */
+#define S3_INVENTORY_PREFIX_MAX 800
 
 /* The optional fields, in the order of their columns. */
 #define S3_INVENTORY_FIELDS(X)      \
@@ -65,7 +64,8 @@ enum s3_error s3_inventory_read(const void *p, size_t len,
                                 struct s3_inventory *out, struct buf *stored,
                                 struct err *err);
 
-/* Returns the start of the next day in UTC, or of the next Sunday. */
+/* Returns the start of the next day in UTC, or with @weekly the start of the
+ * next Sunday. */
 uint64_t s3_inventory_next_ms(bool weekly, uint64_t now_ms);
 
 /* One configuration in the record. */
@@ -82,8 +82,8 @@ bool s3_inventory_next(struct wire_reader *r, struct s3_inventory_entry *out);
 bool s3_inventory_find(const struct buf *record, const char *id,
                        struct s3_inventory_entry *out);
 /* Appends a copy of @record in which @entry is added, or replaces the one with
- * its id. An entry without a document removes that one. Returns the number of
- * entries in the copy. */
+ * its id. If @entry has no document, the entry with its id is removed instead.
+ * Returns the number of entries in the copy. */
 size_t s3_inventory_set(const struct buf *record,
                         const struct s3_inventory_entry *entry,
                         struct buf *out);

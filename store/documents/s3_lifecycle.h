@@ -103,7 +103,8 @@ uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
                              const struct s3_lifecycle_rule **rule);
 
 /* Calls @fn with the class and the due time of each transition that applies to
- * a version. @since_ms and @newer are those of a @noncurrent one. */
+ * a version. If the version is @noncurrent, @since_ms and @newer are as in
+ * s3_lifecycle_noncurrent. */
 void s3_lifecycle_transitions(
     const struct s3_lifecycle *l, const struct s3_lifecycle_object *o,
     bool noncurrent, uint64_t since_ms, size_t newer,

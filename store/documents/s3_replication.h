@@ -42,15 +42,17 @@ struct s3_replication_rule {
 };
 
 #define S3_REPLICATION_RATE_MIN 1024
-#define S3_REPLICATION_FORMAT \
-    8 /* for the elements Godwit and ReplicaKmsKeyID */
+/* The cluster format that the elements Godwit and ReplicaKmsKeyID need. */
+#define S3_REPLICATION_FORMAT 8
 
 struct s3_link_options {
-    bool both;     /* the remote takes changes only while it replicates too */
-    bool group;    /* a site group keeps this link (store/jobs/site_state.h) */
+    /* The link is two-way. The remote accepts changes only while it also
+     * replicates back to this bucket. */
+    bool both;
+    bool group; /* a site group manages this link (store/jobs/site_state.h) */
     uint64_t rate; /* bytes a second; 0: no limit */
-    /* It sends from the start of one hour to the start of the other, in UTC. If
-     * they are equal, it always does. */
+    /* The link sends only from the start of @from_hour to the start of
+     * @to_hour, in UTC. If the two are equal, it sends at all times. */
     unsigned from_hour, to_hour;
 };
 
@@ -60,7 +62,7 @@ struct s3_replication {
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when the bucket was linked */
     uint64_t walk;     /* id of the scan for older objects; 0: none needed */
-    bool has_options;  /* it needs S3_REPLICATION_FORMAT */
+    bool has_options;  /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;
@@ -84,7 +86,8 @@ struct s3_link_plan {
 };
 /* Appends the ReplicationConfiguration for @plan. */
 void s3_replication_write(const struct s3_link_plan *plan, struct buf *out);
-/* Appends the document of the stored @value, with another destination. */
+/* Appends the document in the stored @value, with its destination changed to
+ * @bucket at @remote. */
 void s3_replication_redirect(const struct buf *value, const char *remote,
                              const char *bucket, struct buf *out);
 

@@ -2,9 +2,9 @@
  *
  * Parsing uses expat. It refuses external entities and DOCTYPEs, allows
  * S3_XML_DEPTH_MAX levels and S3_XML_TEXT_MAX bytes of text per element, and
- * ignores namespaces and unknown elements. ERR_BAD_INPUT gives the line and the
- * reason; ERR_UNSUPPORTED names an element that asks for an unsupported
- * feature.
+ * ignores namespaces and unknown elements. The readers return ERR_BAD_INPUT,
+ * with the line and the reason, for a bad document. They return
+ * ERR_UNSUPPORTED, naming the element, if one asks for an unsupported feature.
  *
  * Threads: any.
  */
@@ -24,7 +24,7 @@ struct err;
 #define S3_XML_DEPTH_MAX 8
 #define S3_XML_TEXT_MAX 8192
 
-/* ---- written ---- */
+/* ---- writing ---- */
 
 void xml_open(struct buf *b, const char *name);
 void xml_close(struct buf *b, const char *name);
@@ -48,7 +48,7 @@ void xml_owner_fields(struct buf *b, const char *access_key);
 /* Appends an element such as <ChecksumCRC32C>value</ChecksumCRC32C>. */
 void xml_checksum(struct buf *b, enum digest_kind kind, const char *value);
 
-/* ---- read ---- */
+/* ---- reading ---- */
 
 struct xml_delete {
     bool quiet;

@@ -17,11 +17,12 @@
  * with the reason in *@why, if it is invalid. */
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
 bool version_id_valid(const char *text);
-/* Formats a version's name, ignoring the META_VERSION_MARKER bit. For a version
- * with another store's id, the result is a second id that finds it too. */
+/* Formats a version's name, ignoring the META_VERSION_MARKER bit. If the
+ * version keeps another store's id, the result is not that id but an alias,
+ * which finds the same version. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
-/* Returns the id that S3 shows for a version. @id is the field of that name of
- * a struct meta_object or meta_list_entry. */
+/* Returns the id that S3 shows for a version. @id is the field "id" of the
+ * version's struct meta_object or meta_list_entry. */
 const char *version_id_shown(uint64_t version, const char *id,
                              char out[VERSION_ID_TEXT]);
 

@@ -97,7 +97,7 @@ struct access_bucket {
     bool requester_pays;
     unsigned block; /* of enum access_block */
     enum access_ownership ownership;
-    struct acl acl;                  /* without grants: private */
+    struct acl acl; /* if it has no grants, the bucket is private */
     struct s3_encryption encryption; /* the default for uploads */
     struct s3_logging *logging;      /* access logging; NULL: off */
     struct s3_website *website;      /* NULL: not a website */
@@ -110,9 +110,9 @@ struct access *access_new(void);
 void access_free(struct access *a); /* accepts NULL */
 
 /* ---- root ----
- * Root may have two keys while one takes the place of the other. What root
- * owns, and the ids of its account, go by the account's name, which the
- * catalogue keeps: it is root's access key of the day when that was written. */
+ * Root may have two keys while one replaces the other. Ownership and the ids of
+ * root's account therefore depend on the account's name, not on a key. The
+ * catalogue stores that name once; it is the access key that root had then. */
 
 #define ACCESS_ROOT_KEYS 2
 

@@ -39,7 +39,8 @@ struct store;
 #define PERSON_GENERATION "generation"
 #define PERSON_UNTIL "until_ms" /* no session expires after this time */
 
-/* Returns true if @u is a person, who signed with a session or a key. */
+/* Returns true if @u is a person, whether the request was signed with a session
+ * or with an access key. */
 bool person_is(const struct access_user *u);
 
 /* Returns the document of a policy, which the caller frees. @name is that of a
@@ -70,8 +71,8 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 
 /* ---- people of a directory ---- */
 
-/* Records a new session in its person's row, and sets its generation. It waits
- * for the catalogue. */
+/* Records the new session @c in its person's row, and sets the generation in
+ * @c. It waits for the catalogue. */
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);

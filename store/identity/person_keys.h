@@ -7,9 +7,9 @@
  * "keys", and only for a limited time after that confirmation. Removing the row
  * removes the keys.
  *
- * The row has PERSON_DIRECTORY (for either kind of provider) and PERSON_GRANT,
- * which is absent while no rule fits. For a directory it also has PERSON_DN and
- * PERSON_LOGIN. Its further entries are:
+ * The row has the entries PERSON_DIRECTORY (for either kind of provider) and
+ * PERSON_GRANT, which is absent while no rule matches the person. For a
+ * directory it also has PERSON_DN and PERSON_LOGIN. Its further entries are:
  *
  *     provider       the name of the provider's row
  *     user           the person's name, /person:PROVIDER:LOGIN
@@ -56,9 +56,10 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
  * is NULL. Returns true if the caller must store the row. */
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
-/* Does the same to the stored key row of @subject at the provider @p, if there
- * is one. @issued_ms is the time of the token that says so, or 0; a token that
- * is older than the last one changes nothing. It waits for the catalogue. */
+/* Applies person_keys_revise to the stored key row of @subject at the provider
+ * @p, if there is one. @issued_ms is when the token that gave these rights was
+ * issued, or 0; a token that is older than the last one changes nothing. It
+ * waits for the catalogue. */
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
                         uint64_t issued_ms, uint64_t now_ms, struct err *err);
@@ -67,9 +68,9 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms);
 
 /* Creates the user that the keys of @row_name act as, from the local copy of
- * the catalogue; release it with access_user_free. Its key_expires_ms is when
- * the confirmation runs out. Returns ERR_NOT_FOUND if the keys have no rights.
- */
+ * the catalogue; release it with access_user_free. The user's key_expires_ms is
+ * when the provider's confirmation expires. Returns ERR_NOT_FOUND if the keys
+ * have no rights. */
 int person_keys_user(const struct store *store, const char *row_name,
                      struct access_user **out, struct err *err);
 

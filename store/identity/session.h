@@ -69,8 +69,8 @@ int session_asker(struct store *store, struct session *s,
                   struct access_user **out, struct err *err);
 
 /* Creates a session for @u, requested with @access_key, and appends its token.
- * @claims has the requested settings; this fills in the user, mark and key. Can
- * return ERR_UNAVAILABLE. */
+ * @claims has the requested settings; this function fills in its fields user,
+ * mark and access_key. Can return ERR_UNAVAILABLE. */
 int session_make(const struct store *store, const struct access_user *u,
                  const char *access_key, struct session_claims *claims,
                  struct session_keys *keys, struct buf *token, struct err *err);

@@ -30,8 +30,8 @@ int sign_out_command(const struct store *store, const struct session *s,
  * ended. Any other error means that the lookup failed. */
 int sign_out_check(const struct store *store, const struct session *s,
                    struct err *err);
-/* Returns true if @row_name is that of a list whose sessions have all expired.
- */
+/* Returns true if @row_name names such a row, and all sessions in it have
+ * expired. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
 
 #endif

@@ -63,8 +63,9 @@ void web_provider_row(const char *url, char out[META_USER_MAX + 1]);
 /* Returns when a verified token was issued, or 0 if it does not say. */
 uint64_t web_token_issued_ms(const struct web_token *t);
 
-/* Parses a token without verifying its signature. ERR_BAD_INPUT names the
- * invalid part. Call web_token_free even after a failure. */
+/* Parses a token without verifying its signature. Returns ERR_BAD_INPUT, naming
+ * the invalid part, if the token is malformed. Call web_token_free even after a
+ * failure. */
 int web_token_read(const char *text, struct web_token *out, struct err *err);
 void web_token_free(struct web_token *t);
 

@@ -48,8 +48,8 @@ void audit_obey(struct audit *a, const struct audit_settings *set);
  * ERR_UNAVAILABLE if this server has no root key, and ERR_NOT_FOUND if the log
  * is empty. */
 int audit_sign(struct store *store, uint64_t *number, struct err *err);
-/* Appends @payload as a JSON Web Signature (crypto/jws.h) by the log's key.
- * Returns ERR_UNAVAILABLE if this server has no root key. */
+/* Appends @payload as a JSON Web Signature (crypto/jws.h), signed with the
+ * log's key. Returns ERR_UNAVAILABLE if this server has no root key. */
 int audit_sign_document(struct store *store, const void *payload, size_t len,
                         struct buf *out, struct err *err);
 /* Gets the public signing key. Returns false if this server has no root key. */

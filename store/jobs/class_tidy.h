@@ -1,4 +1,5 @@
-/* class_tidy.h: what the transition job does between its passes.
+/* class_tidy.h: housekeeping for storage classes, which the job "transition"
+ * does between its passes over the buckets.
  *
  * Threads: any that may block on the catalogue.
  */
@@ -17,13 +18,14 @@ int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);
 
-/* Has the uploads deleted that failed or were cut off, once they began longer
- * ago than --orphan-age, and records which classes have become empty. No upload
- * may be under way on this server. */
+/* Marks failed or interrupted uploads to remotes for deletion, if they began
+ * more than --orphan-age ago. It also records which classes have become empty.
+ * No upload to a remote may be running on this server. */
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 
-/* Records why moves of the class @c fail. An empty reason clears that. */
+/* Records @trouble as the reason why moves of the class @c fail. An empty
+ * string clears the reason. */
 void class_note_trouble(struct store *store, const struct storage_class *c,
                         const char *trouble);
 

@@ -19,7 +19,7 @@ struct meta_erase_clean;
 struct cleanness {
     struct meta_erase_clean *said;
     size_t count;
-    uint32_t *servers; /* that keep the catalogue */
+    uint32_t *servers; /* the servers that store the catalogue */
     size_t server_count;
     uint32_t own; /* this server */
     /* An old catalogue folder here that still has traces, or NULL. */

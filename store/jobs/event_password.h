@@ -18,13 +18,15 @@ struct store;
 
 #define EVENT_PASSWORD_NONE "no password is set"
 
-/* Sets *@secret, which the caller frees. An empty @password means none. Returns
- * ERR_BAD_INPUT if it is too long, or an error of master_keys_derive. */
+/* Encrypts @password into *@secret, which the caller frees. An empty @password
+ * means none. Returns ERR_BAD_INPUT if the password is too long, or an error of
+ * master_keys_derive. */
 int event_password_seal(struct store *store, const struct broker_url *url,
                         const char *password, char **secret, struct err *err);
 
 /* Decrypts @secret into @out, which is empty if there is no password. The
- * caller wipes it. Returns ERR_MISMATCH, or an error of master_keys_derive. */
+ * caller wipes it. Returns ERR_MISMATCH if @secret cannot be decrypted, or an
+ * error of master_keys_derive. */
 int event_password_open(struct store *store, const struct broker_url *url,
                         const char *secret, char out[BROKER_PASSWORD_MAX + 1],
                         struct err *err);

@@ -2,8 +2,9 @@
  *
  * An event stays in the catalogue from its change until the target answers 2xx,
  * so a crash loses none but may repeat one. The leader sends each target one
- * message at a time, in order, with up to 100 events. It retries after 250 ms
- * to a minute. A target that hangs does not delay the others.
+ * message at a time, in order, with up to 100 events. It retries after a delay
+ * of between 250 ms and a minute. A target that hangs does not delay the
+ * others.
  *
  * A message is signed: x-godwit-signature: t=SECONDS,v1=HEX, the HMAC-SHA256 by
  * the target's secret of "SECONDS.BODY".

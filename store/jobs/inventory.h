@@ -2,7 +2,7 @@
  *
  * The leader writes a report as soon as a configuration is stored, and then
  * every day or every Sunday, in UTC. A report that fails is tried again after
- * an hour. These are its objects, of which the checksum is written last:
+ * an hour. A report consists of these objects; the checksum is written last:
  *
  *     PREFIX/BUCKET/ID/data/RANDOM.csv.gz
  *     PREFIX/BUCKET/ID/hive/dt=YYYY-MM-DD-HH-MM/symlink.txt
@@ -23,10 +23,11 @@ struct store;
 char *inventory_key(const char *bucket, const struct s3_inventory *c,
                     const char *name);
 
-/* Checks that the owner of @bucket may write @key to the destination. That
- * bucket must have the same owner, unless the owner is root or its policy
- * allows the owner's account. A Deny in its policy always applies. Returns
- * ERR_DENIED or ERR_NO_BUCKET otherwise. */
+/* Checks that the owner of @bucket may write @key to the destination bucket of
+ * @c. That is allowed if both buckets have the same owner, if the owner of
+ * @bucket is root, or if the destination's policy allows that owner's account.
+ * A Deny in that policy always applies. Returns ERR_DENIED if the write is not
+ * allowed, and ERR_NO_BUCKET if a bucket is missing. */
 int inventory_may_write(struct store *store, const char *bucket,
                         const struct s3_inventory *c, const char *key,
                         struct err *err);

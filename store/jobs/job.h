@@ -67,7 +67,7 @@ void job_wake(struct job *job);
  */
 void job_pause(struct job *job, bool paused);
 
-/* ---- of the round, and of threads that it has work for it ---- */
+/* ---- called by the round, and by threads that work for it ---- */
 
 /* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
@@ -79,7 +79,7 @@ void job_begin(struct job *job, const char *task, uint64_t total);
 /* Reports that @amount more steps or bytes are done. */
 void job_did(struct job *job, uint64_t amount);
 
-/* ---- what it does ---- */
+/* ---- reporting a job's progress ---- */
 
 enum job_state { JOB_IDLE, JOB_RUNNING, JOB_PAUSED, JOB_ELSEWHERE };
 

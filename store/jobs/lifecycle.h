@@ -23,8 +23,8 @@ void lifecycle_free(struct lifecycle *l);
 
 /* Starts the job's next round at once, if the job is running. */
 void lifecycle_wake(struct lifecycle *l);
-/* Returns true if the job has found versions that are due for another storage
- * class since the last call. */
+/* Returns true if, since the last call, the job has found versions that are due
+ * to move to another storage class. */
 bool lifecycle_take_moves(struct lifecycle *l);
 
 /* Updates the cached rules after a change through this server. A @len of 0

@@ -1,4 +1,5 @@
-/* link_remote.h: asks a remote what it is, and whether a bucket can be linked.
+/* link_remote.h: finds out what kind of store a remote is, and whether a bucket
+ * can be replicated ("linked") to it.
  *
  * Threads: any that may block.
  */
@@ -19,21 +20,23 @@ enum remote_kind { REMOTE_PLAIN, REMOTE_GODWIT, REMOTE_MINIO };
 const char *remote_kind_name(enum remote_kind kind);
 
 /* Checks that the remote store answers and accepts the key, and finds out what
- * it is. A key that may not list buckets leaves that open: *@kind is then
- * REMOTE_PLAIN. Blocks for a few seconds at most. */
+ * kind of store it is. If the key may not list buckets, the kind cannot be
+ * determined, and *@kind is REMOTE_PLAIN. Blocks for a few seconds at most. */
 int remote_try(struct store *store, const struct meta_remote *r,
                enum remote_kind *kind, struct err *err);
 
 struct remote_bucket {
     enum remote_kind kind;
-    uint64_t site; /* in a Godwit: its site (store/documents/replica_name.h) */
+    /* The bucket's site id (store/documents/replica_name.h), if the remote is a
+     * Godwit. */
+    uint64_t site;
     bool versioned;
 };
-/* Asks the store of @client about its @bucket. */
+/* Asks the store that @client connects to about the bucket @bucket. */
 int remote_ask_bucket(struct s3_client *client, const char *bucket,
                       struct remote_bucket *out, struct err *err);
-/* The same, but returns ERR_BUCKET_STATE if the remote @bucket is not
- * versioned, because overwritten objects would be lost there. */
+/* Like remote_ask_bucket, but returns ERR_BUCKET_STATE if the remote @bucket is
+ * not versioned, because overwritten objects would be lost there. */
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct remote_bucket *out,
                       struct err *err);

@@ -1,9 +1,9 @@
 /* link_transfer.h: sends one change of a linked bucket to its remote.
  *
  * It sends the present state of the version, so ten changes of its tags are one
- * request. Objects go in their own parts, which gives them the same ETag. The
- * remote is another Godwit (link_site.c), a MinIO (link_minio.c) or any other
- * S3 store (link_plain.c).
+ * request. A multipart object is sent with its original parts, so that it gets
+ * the same ETag. The remote is another Godwit (link_site.c), a MinIO
+ * (link_minio.c) or any other S3 store (link_plain.c).
  *
  * Threads: a worker's; it waits for the remote.
  */
@@ -26,20 +26,20 @@ struct s3_replication;
 struct store;
 
 #define LINK_SITE_UNKNOWN 0 /* the remote has not been asked yet */
-#define LINK_SITE_PLAIN 1   /* it only speaks S3 */
+#define LINK_SITE_PLAIN 1   /* the remote supports only plain S3 */
 #define LINK_SITE_MINIO UINT64_MAX
-#define LINK_UPLOADS 16 /* as many as a link has transfers */
+#define LINK_UPLOADS 16 /* one for each concurrent transfer of a link */
 
 /* What the transfers of a link share. */
 struct link_shared {
     /* The remote bucket's site (replica_name.h), or LINK_SITE_*. */
     atomic_ullong site;
     atomic_bool ended; /* transfers that wait for the rate limit must end */
-    uint64_t own_site; /* of the bucket here */
+    uint64_t own_site; /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
     uint64_t rate;                  /* bytes a second; 0: no limit */
 
-    pthread_mutex_t mutex; /* for the rest */
+    pthread_mutex_t mutex; /* guards the fields below */
     struct pace pace;
     /* Multipart uploads that a later attempt may resume. */
     struct link_upload {
@@ -62,13 +62,13 @@ struct link_transfer {
     struct store *store;
     struct s3_client *client;
     const struct s3_replication *rules;
-    const char *bucket; /* here */
+    const char *bucket; /* the local bucket */
     struct link_shared *shared;
     const struct meta_owed *owed;
-    bool tried; /* it may have been sent before */
+    bool tried; /* the change may have been sent before */
 };
 
-/* Returns 0 if the remote has the change, or the rules exclude it. Fails with
+/* Returns 0 if the remote has the change, or the rules exclude it. The errors
  * ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED and ERR_FULL mean that the remote
  * accepts nothing now; other errors concern only this change. */
 int link_transfer(const struct link_transfer *t, struct err *err);

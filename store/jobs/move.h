@@ -1,14 +1,17 @@
-/* move.h: moves buckets in from an old store, names first.
+/* move.h: migrates ("moves") buckets from an old store into this one.
  *
+ * The names and metadata of the versions are copied first, and their bytes
+ * later. A *pass* lists the old store and takes over the versions that are new.
  * store/documents/move_state.h explains the steps. Three jobs on the leader
- * carry them out, so that none waits for another:
+ * carry them out, so that no step waits for another:
  *
  *     move-names   runs the passes (move_names.c, move_take.c)
- *     move-bytes   fetches the bytes that are away (move_bytes.c)
+ *     move-bytes   fetches the bytes from the old store (move_bytes.c)
  *     move-proof   compares both stores on request (move_proof.c)
  *
- * A pass or proof saves its position after each page of 1,000 versions, so a
- * crash or a new leader costs one page. Requests only change the state.
+ * A pass or a comparison ("proof") saves its position after each page of 1,000
+ * versions, so only one page is repeated after a crash or a change of leader.
+ * An operator's request only changes the stored state of the move.
  *
  * Threads: any that may block.
  */
@@ -20,18 +23,18 @@
 
 struct store;
 
-/* Gets the state of a bucket's move. Returns ERR_NO_BUCKET, or ERR_NOT_FOUND if
- * it has none. */
+/* Gets the state of a bucket's move. Returns ERR_NO_BUCKET if there is no such
+ * bucket, and ERR_NOT_FOUND if the bucket has no move. */
 int move_get(struct store *store, const char *bucket, struct move_state *out,
              struct err *err);
 /* Counts the bytes of @bucket that are still in the old store. */
 int move_away(struct store *store, const char *bucket,
               struct meta_away_count *out, struct err *err);
 
-/* Asks a remote for the document @setting of @bucket, or for its buckets if
- * that is NULL, and appends the answer as /-/moves/source gives it. Returns
- * ERR_NOT_FOUND if there is no such remote, and ERR_PRECONDITION if it refuses
- * or does not answer. */
+/* Asks a remote for the document @setting of @bucket, or for its list of
+ * buckets if @bucket is NULL, and appends the answer in the JSON form of
+ * /-/moves/source. Returns ERR_NOT_FOUND if there is no such remote, and
+ * ERR_PRECONDITION if the remote refuses or does not answer. */
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
                     const char *setting, struct buf *json, struct err *err);
 
@@ -42,26 +45,26 @@ enum move_verb {
     MOVE_DO_END,
     MOVE_VERBS
 };
-extern const char *const move_verbs[MOVE_VERBS]; /* their names */
+extern const char *const move_verbs[MOVE_VERBS]; /* the name of each verb */
 
 struct move_request {
     enum move_verb verb;
     const char *bucket, *remote;
-    bool force; /* SWITCH, END: even if versions have failed */
+    bool force; /* SWITCH, END: proceed even if some versions failed to move */
     bool bytes; /* PROVE: read all bytes */
     const struct command_actor *actor;
 };
 /* Records a request, which the jobs then carry out. Starting a running move
- * makes its next pass begin now. Returns ERR_NO_BUCKET; ERR_NOT_FOUND if the
- * bucket has no move; ERR_PRECONDITION if it is not ready, is from another
- * remote, or would begin during an erasure; or, for a start, an error of
- * move_ask_remote. */
+ * makes its next pass begin now. Returns ERR_NO_BUCKET if there is no such
+ * bucket; ERR_NOT_FOUND if the bucket has no move; ERR_PRECONDITION if the move
+ * is not ready for this request, is from another remote, or would begin during
+ * an erasure; or, for a start, an error of move_ask_remote. */
 int move_request(struct store *store, const struct move_request *r,
                  struct err *err);
 
-/* Appends the last proof of @bucket as a JSON Web Signature by the audit log's
- * key. Returns ERR_PRECONDITION if it has no finished proof, and
- * ERR_UNAVAILABLE if this server has no root key. */
+/* Appends the last proof of @bucket as a JSON Web Signature, signed with the
+ * audit log's key. Returns ERR_PRECONDITION if the bucket has no finished
+ * proof, and ERR_UNAVAILABLE if this server has no root key. */
 int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
                       struct err *err);
 

@@ -23,7 +23,8 @@ struct policy_seen {
     const struct store_version *version;
     bool alone; /* a delete marker with no older version */
     struct store_verdict verdict;
-    /* The rule that its sealing or its name violates, or NULL. */
+    /* The rule that the version violates by how it or its name is encrypted
+     * ("sealed"), or NULL. */
     const struct store_rule *unsealed_by;
     bool elsewhere; /* some of its bytes are outside the policy's zones */
 };

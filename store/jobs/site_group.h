@@ -2,12 +2,13 @@
  *
  * A cluster joins in three steps, so that it joins wholly or not at all:
  *
- * 1. It fetches the items of a site, and checks that they fit its own.
+ * 1. It fetches a site's items, and checks them for conflicts with its own.
  * 2. That site checks that it can reach the cluster, and accepts its key.
  * 3. The cluster stores the list of sites, in one command.
  *
  * Up to step 3 no user, bucket or object has changed anywhere. From then on the
- * job "sites" does the rest, whatever crashes. docs/WIRE.md has the requests.
+ * job "sites" does the rest, even if servers crash. docs/WIRE.md describes the
+ * requests.
  *
  * Functions return ERR_PRECONDITION or ERR_BAD_INPUT with a message for the
  * operator, or an error of the catalogue.
@@ -31,15 +32,18 @@ struct store;
 #define SITE_INVITE_PATH SITE_PATH "/invite"
 
 struct site_join {
-    const char *url, *region;        /* of the other cluster */
-    const char *access_key, *secret; /* of its root; they are not stored */
-    const char *own_url;             /* by which the others reach this one */
+    const char *url, *region; /* of the other cluster */
+    /* The root credentials of the other cluster. They are not stored. */
+    const char *access_key, *secret;
+    const char *own_url; /* the URL at which other sites reach this cluster */
 };
-/* Joins the group of another cluster, or forms one with it. */
+/* Joins the group of another cluster, or forms a new group with that
+ * cluster. */
 int site_join(struct store *store, const struct site_join *j, struct err *err);
-/* Appends the encoded items for step 1, unless no cluster can join this one. */
+/* Appends this cluster's encoded items, for step 1 of another cluster's join.
+ * Fails if no cluster can join this one, as when the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
-/* Step 2, for the encoded item of the new site. */
+/* Performs step 2. @p is the encoded item that describes the new site. */
 int site_invite(struct store *store, const void *p, size_t len,
                 struct err *err);
 /* Stores the encoded items that another site has sent. */

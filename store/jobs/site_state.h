@@ -1,20 +1,22 @@
 /* site_state.h: what a cluster knows of its site group.
  *
  * A *site group* is up to three clusters, its *sites*, that keep their buckets,
- * bucket settings, users, groups, policies and keys alike. Each such thing is
+ * bucket settings, users, groups, policies and keys in sync. Each such thing is
  * an *item* (meta/command/command_site.h), named as in meta/read/meta_site.h.
- * So is each site:
+ * Each site is an item too, with this name and value:
  *
  *     site ID  + CLUSTER URL REGION SECRET
  *
- * The stored items say what should be, and the sites send them to each other.
- * The job "sites" compares them with what is present. What has changed here
- * since it last looked becomes the item's new value; any other difference is
- * removed by the catalogue's ordinary commands (site_apply.c). Objects travel
- * by links, which form a ring in the order of the sites' ids.
+ * The *stored* items describe the desired state, and the sites send them to
+ * each other. The job "sites" compares them with the *present* items, which
+ * describe this cluster's actual state. A change made here since the last
+ * comparison becomes the stored item's new value. For any other difference, the
+ * job applies the stored value with the catalogue's ordinary commands
+ * (site_apply.c). Objects are replicated by bucket links, which form a ring in
+ * the order of the sites' ids.
  *
- * Each cluster has its own root account. Items call it META_ROOT_USER, and have
- * placeholders for its ids.
+ * Each cluster has its own root account. In items, that account is called
+ * META_ROOT_USER, and its ids are replaced by placeholders.
  *
  * Threads: any that may block; a state belongs to its caller.
  */
@@ -35,11 +37,10 @@ struct store;
 #define SITES_MAX 3 /* a change passes through each site of the ring */
 #define SITE_ID_TEXT 17
 #define SITE_CLUSTER_TEXT 33
-#define SITE_KEY_PREFIX \
-    "GODWITSITE" /* and its id: a site's key at the others */
-#define SITE_REMOTE_PREFIX                             \
-    "site-" /* and its id: the remote that leads to it \
-             */
+/* This prefix and a site's id form its access key at the other sites. */
+#define SITE_KEY_PREFIX "GODWITSITE"
+/* This prefix and a site's id form the name of the remote that leads to it. */
+#define SITE_REMOTE_PREFIX "site-"
 #define SITE_FIELDS_MAX 4
 
 /* The kinds of items, in an order in which they can be created. */
@@ -51,12 +52,15 @@ enum site_kind {
     SITE_BUCKET,
     SITE_SETTING,
     SITE_SITE,
-    SITE_KINDS /* of a later version: it is passed on, but has no effect here */
+    /* A kind that only a later release knows. Such an item is passed on to
+     * other sites, but has no effect here. */
+    SITE_KINDS
 };
 enum site_kind site_kind_of(const char *name);
 
 /* The fields of a name after its kind, or of a value after its '+'. Missing
- * fields are "". The last of @count fields has all the rest. */
+ * fields are "". If a value has more than @count fields, the last field holds
+ * the whole remainder. */
 struct site_fields {
     char *copy;
     size_t len;
@@ -67,14 +71,16 @@ void site_split_value(const struct buf *value, size_t count,
                       struct site_fields *out);
 void site_fields_free(struct site_fields *f); /* wipes them */
 
-/* A site, or one that has left; then all strings but @id are "". */
+/* A current or former site. If the site has left the group, all strings except
+ * @id are "". */
 struct site {
     char id[SITE_ID_TEXT];
     bool member;
     struct site_fields fields;
     const char *cluster, *url, *region, *secret;
 };
-/* Returns false, with nothing to free, if @item is no valid site. */
+/* Returns false, with nothing to free, if @item does not describe a valid
+ * site. */
 bool site_read(const struct site_item *item, struct site *out);
 /* Appends the item of a new site with a random id and secret. */
 void site_make(const char *cluster, const char *url, const char *region,
@@ -83,14 +89,16 @@ void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
     struct site_items stored;
-    struct site_items present; /* in the form of items; without sites */
-    struct site *sites;        /* by id, with those that have left */
+    struct site_items present; /* the actual state, without site items */
+    struct site *sites;        /* ordered by id; includes former sites */
     size_t site_count, members;
-    const struct site *own;  /* NULL: this cluster is in no group */
-    const struct site *next; /* in the ring; NULL: there is no other */
+    const struct site *own; /* NULL: this cluster is in no group */
+    /* The next site in the ring, or NULL if there is no other site. */
+    const struct site *next;
 };
 /* Reads the state into the zeroed @out, which must be freed even after a
- * failure. Outside a group it reads what is present only with @always. */
+ * failure. If this cluster is in no group, @out->present is filled only if
+ * @always is set. */
 int site_state_read(struct store *store, bool always, struct site_state *out,
                     struct err *err);
 void site_state_free(struct site_state *s);
@@ -100,11 +108,12 @@ void site_state_free(struct site_state *s);
 /* Finds an item in a list that is in name order, or returns NULL. */
 struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
-/* Returns the digest of what is @present; 0 if that is NULL or deleted. */
+/* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Returns an item's field seen: half of the digest of what was present, and
- * half of the digest of what was about to be applied. After a crash either may
- * be present, and neither is a change that was made here. */
+/* Computes the field @seen of an item from half of each of two digests: that of
+ * the value that was present, and that of the value about to be applied. After
+ * a crash either value may be present, and neither counts as a change made
+ * here. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a copy of the name, stamp and value of @item. */
 struct site_item *site_copy(const struct site_item *item,
@@ -112,16 +121,17 @@ struct site_item *site_copy(const struct site_item *item,
 
 /* Compares the stored items with what is present. @record gets the items to be
  * stored: the changes made here, stamped @now_ms or later, and those whose
- * field seen changes. @wanted gets the items that must be applied. */
+ * field @seen changes. @wanted gets the items that must be applied. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
 /* ---- site_root.c ---- */
 
-/* Turns what meta_site_present has read into items. It drops what stays local.
- */
+/* Converts the result of meta_site_present, in place, to the form that the
+ * sites exchange. It drops the items that are not shared with other sites. */
 void site_export(const struct store *store, struct site_items *present);
-/* Appends the value of @item, with this cluster's root in it. */
+/* Appends the value of @item, with the placeholders for root replaced by this
+ * cluster's root account. */
 void site_import(const struct store *store, const struct site_item *item,
                  struct buf *out);
 /* Returns true if the sites share the bucket setting @kind. */
@@ -132,10 +142,11 @@ bool site_shares_setting(uint64_t kind);
 /* Stores @items, in as many commands as it takes. */
 int site_store(struct store *store, const struct site_items *items,
                struct err *err);
-/* Makes this cluster have @item. */
+/* Changes this cluster's actual state to match @item. */
 int site_apply(struct store *store, const struct site_state *s,
                const struct site_item *item, struct err *err);
-/* Creates the access key of @site here, or removes it unless @valid. */
+/* Creates the access key of @site in this cluster, or removes the key if @valid
+ * is false. */
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
 /* Creates the remote that leads from @own to @site; removes it if @own is NULL.
@@ -148,14 +159,17 @@ int site_set_remote(struct store *store, const struct site *own,
 /* Enables the versioning of @bucket, if it is not enabled yet. */
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);
-/* Links @bucket to the site @next. With NULL, it removes the group's link. */
+/* Links @bucket to the site @next. If @next is NULL, it removes the link that
+ * the group made. */
 int site_link(struct store *store, const char *bucket, const struct site *next,
               struct err *err);
 /* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be linked. */
 int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
 
 struct site_backlog {
-    uint64_t owed; /* changes, scans, and buckets that are not linked yet */
+    /* Counts unsent changes, unfinished scans, and buckets that are not linked
+     * yet. */
+    uint64_t owed;
     char trouble[320];
 };
 /* Adds up what the buckets have yet to send to the next site. */

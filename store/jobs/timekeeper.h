@@ -23,7 +23,7 @@ enum time_trouble {
     TIME_GOOD,
     TIME_WAS_AHEAD,  /* the cluster's time was once later than now */
     TIME_OWN_AHEAD,  /* this clock is ahead of the cluster's time */
-    TIME_OWN_BEHIND, /* likewise */
+    TIME_OWN_BEHIND, /* this clock is behind the cluster's time */
 };
 
 struct time_facts {

@@ -1,4 +1,4 @@
-/* version_end.h: computes when a version expires, and where it belongs.
+/* version_end.h: computes when a version expires, and its storage class.
  *
  * A lifecycle rule or the bucket's policy can expire it, but never during a
  * hold or retention. In a versioned bucket, a lifecycle rule only adds a delete

@@ -97,8 +97,10 @@ int master_keys_check(struct store *store, const char *name, bool wait,
 
 /* ---- administration; these wait ---- */
 
-/* Creates a master key or, with @rotate, a new version of one. Can return
- * ERR_EXISTS, ERR_NOT_FOUND, ERR_DENIED, ERR_LIMIT or ERR_UNAVAILABLE. */
+/* Creates a master key or, with @rotate, a new version of one. Returns
+ * ERR_EXISTS if the key to create exists, ERR_NOT_FOUND if the key to rotate
+ * does not, ERR_DENIED if the key is disabled, ERR_LIMIT if there are too many
+ * keys, and ERR_UNAVAILABLE if the root key or the catalogue is unavailable. */
 int master_keys_add(struct store *store, const char *name, bool rotate,
                     uint32_t *number, struct err *err);
 int master_keys_disable(struct store *store, const char *name, bool disabled,

@@ -1,7 +1,9 @@
-/* away_put.h: uploads, thaws and deletes the sealed bytes of a storage class.
+/* away_put.h: uploads, restores and deletes the encrypted bytes that a storage
+ * class keeps at a remote.
  *
  * The remote gets only ciphertext under random names. away_get.h describes the
- * pieces, and meta/command/command_away.h how the catalogue tracks them.
+ * pieces into which the bytes are split, and meta/command/command_away.h how
+ * the catalogue tracks them.
  *
  * Threads: any that may block.
  */
@@ -22,15 +24,16 @@ struct s3_client;
 struct storage_class;
 struct store;
 
-/* Returns the prefix of the keys of a catalogue partition in the class @c. The
- * caller frees it. */
+/* Returns the prefix of the remote keys under which the class @c stores the
+ * bytes of one catalogue partition. The caller frees it. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
-/* Uploads the stored bytes of @run, whose body is in @partition, reads all of
- * them back, and appends their manifest to @manifest only if they are the same.
- * The caller then proposes the manifest. Whatever is never used is deleted from
- * the remote later, even after a crash. Errors: ERR_PRECONDITION if the class
- * no longer takes objects, and those of store_get_take and the S3 client. */
+/* Uploads the stored bytes of @run, whose body is in @partition, and reads all
+ * of them back. Only if they match does it append their manifest to @manifest.
+ * The caller then proposes the manifest. An upload that is never used is
+ * deleted from the remote later, even after a crash. Returns ERR_PRECONDITION
+ * if the class no longer accepts objects, or an error of store_get_take or the
+ * S3 client. */
 int away_put(struct store *store, const struct storage_class *c,
              unsigned partition, const struct meta_part *run,
              const struct away_pace *pace, struct buf *manifest,
@@ -44,8 +47,8 @@ int away_change(struct meta *one, const char *place,
 /* Asks the remote to make archived bytes readable for some days. That may take
  * hours, and asking again does no harm. */
 int away_thaw(struct store *store, const struct meta_away *a, struct err *err);
-/* Deletes one object from a remote, with all its versions if it has some. It is
- * no error if there is none. */
+/* Deletes one object from a remote, with all its versions if it has some. A
+ * missing object is not an error. */
 int away_delete_key(struct s3_client *client, const char *bucket,
                     const char *key, struct err *err);
 

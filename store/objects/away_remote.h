@@ -1,8 +1,9 @@
-/* away_remote.h: what a server keeps for the remotes that hold its bytes.
+/* away_remote.h: a server's clients, threads and buffers for the remote stores
+ * that hold object data.
  *
  * Each remote has a client, whose connections are reused, and threads of its
- * own for reads, so that a slow remote delays only the reads that need it. Both
- * are made at their first use.
+ * own for reads, so that a slow remote delays only the reads that need it. The
+ * client and the threads are created on first use.
  *
  * Threads: any. Only away_client_get blocks.
  */
@@ -22,22 +23,24 @@ struct store;
 struct workers;
 
 struct away *away_new(void);
-/* Ends all requests to remotes, and the threads. Call it after the last request
- * from a client, and before the jobs are stopped. */
+/* Aborts all requests to remotes, and stops their threads. Call it after the
+ * last request from a client, and before the jobs are stopped. */
 void away_leave(struct away *away);
 void away_free(struct away *away);
 
 /* Gets a client with the remote's present address and key; give it back with
  * away_client_put, which accepts NULL. Errors are those of meta_remote_get and
- * remote_client. After away_leave, its requests fail with ERR_CLOSED. */
+ * remote_client. After away_leave, the client's requests fail with
+ * ERR_CLOSED. */
 int away_client_get(struct store *store, const char *remote,
                     struct s3_client **out, struct err *err);
 void away_client_put(struct store *store, struct s3_client *client);
 
 /* Returns the threads for reads from @remote. */
 struct workers *away_workers(struct store *store, const char *remote);
-/* Reserves a place for a request that waits for a remote on one of the store's
- * common workers. Returns false if a quarter of them already do. */
+/* Call this before one of the store's common worker threads waits for a remote,
+ * and away_wait_end afterwards. Returns false if a quarter of these workers are
+ * already waiting for remotes. */
 bool away_wait_begin(struct store *store);
 void away_wait_end(struct store *store);
 
@@ -50,7 +53,8 @@ void away_buffer_free(struct store *store, struct object_bytes *b);
 /* Adds @bytes to what this server has read from @place today (UTC), and returns
  * the sum. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
-/* Calls the function that away_on_read has set, if there is one. */
+/* Reports a read of @a to the callback registered with away_on_read (away.h),
+ * if there is one. */
 void away_note_read(struct store *store, const struct meta_away *a);
 
 #endif

@@ -1,13 +1,14 @@
 /* class_plan.h: decides where the bytes of a version belong.
  *
  * A version belongs to the class that it was put with, or to the class of the
- * lifecycle transition that became due last. It never moves from a remote to a
- * class on the drives by a rule. It stays on its bucket's own drives if it is
- * small, if the bucket is kept to some zones, or if its class is not defined or
- * is being emptied; and it is not stored at a remote while it is retained or
- * held, because a remote could lose it.
+ * lifecycle transition that became due last. A rule never moves it from a
+ * remote to a class on the drives. A version stays on its bucket's own drives
+ * if it is small, if the bucket is restricted to some zones, or if its class is
+ * not defined or is being emptied. A version is not stored at a remote while it
+ * is retained or held, because a remote could lose it.
  *
- * Three attributes of the version (s3_attrs.h) record its state:
+ * Three attributes of the version (s3_attrs.h), called its *marks*, record its
+ * state:
  *
  *     x-amz-storage-class   the class that clients see
  *     godwit-placed         the class that has its bytes, or "*" while its
@@ -39,7 +40,8 @@ struct class_marks {
 };
 
 void class_marks_read(const void *attrs, size_t len, struct class_marks *out);
-/* Appends the attribute list @attrs to the empty @out, with these marks. */
+/* Copies the attribute list @attrs to the empty @out, and sets the three
+ * attributes above from @marks. */
 void class_marks_write(const void *attrs, size_t len,
                        const struct class_marks *marks, struct buf *out);
 
@@ -48,24 +50,25 @@ struct class_facts {
     struct class_marks marks;
     bool is_latest;
     uint64_t since_ms; /* if noncurrent: when it was replaced */
-    size_t newer;      /* if noncurrent: the newer noncurrent versions */
-    bool resident;     /* its bucket is restricted to some zones */
-    /* Until when it is retained: 0 if it is not, S3_LIFECYCLE_NEVER if held. */
+    size_t newer;  /* if noncurrent: the number of newer noncurrent versions */
+    bool resident; /* its bucket is restricted to some zones */
+    /* When the version's retention ends. It is 0 if there is no retention, and
+     * S3_LIFECYCLE_NEVER under a legal hold. */
     uint64_t kept_ms;
 };
 
 enum class_action {
     CLASS_STAY,
     CLASS_MOVE,    /* store all bytes in the class @to */
-    CLASS_RESTORE, /* add a copy on the drives of what is at a remote */
-    CLASS_EXPIRE,  /* remove that copy */
+    CLASS_RESTORE, /* copy the bytes from the remote to the drives */
+    CLASS_EXPIRE,  /* remove the restored copy */
 };
 
 struct class_plan {
     enum class_action action;
     /* Where the bytes belong; NULL means the bucket's own drives. */
     const struct storage_class *to;
-    struct class_marks marks; /* afterwards */
+    struct class_marks marks; /* the version's marks after the action */
     /* For CLASS_STAY: when to decide again, or S3_LIFECYCLE_NEVER. */
     uint64_t again_ms;
 };

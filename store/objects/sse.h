@@ -65,10 +65,10 @@ struct sse;
  * it. */
 struct sse_how {
     enum sse_kind kind;
-    uint8_t client[AEAD_KEY];            /* C */
-    char md5[SSE_MD5_TEXT];              /* C */
+    uint8_t client[AEAD_KEY];            /* SSE-C: the client's key */
+    char md5[SSE_MD5_TEXT];              /* SSE-C: the MD5 of that key */
     char name[META_MASTER_NAME_MAX + 1]; /* SSE-S3, SSE-KMS: the master key */
-    bool bucket_key;                     /* KMS */
+    bool bucket_key; /* SSE-KMS: a bucket key was requested */
 };
 /* Reads the settings from the attributes of an object or upload. They do not
  * include the client's key. */

@@ -1,8 +1,9 @@
 /* storage_class.h: the storage classes that an operator has defined.
  *
- * A class is an erasure code, which may be kept to some zones, or a bucket of a
- * remote. Where its objects are stored never changes. The catalogue holds each
- * class as a JSON document (docs/DISK.md).
+ * A class stores its objects either on the drives, with its own erasure code
+ * and optionally only in some zones, or in a bucket of a remote. The location
+ * of a class never changes. The catalogue holds each class as a JSON document
+ * (docs/DISK.md).
  *
  * Threads: any; reading may block unless it is local.
  */
@@ -33,21 +34,22 @@ struct storage_class {
     char name[META_CLASS_NAME_MAX + 1];
     enum class_state state;
     char trouble[ERR_TEXT_SIZE]; /* why the last move failed, or "" */
-    const char *document;        /* as it was read; NULL for a new class */
+    const char *document; /* the JSON as it was read; NULL for a new class */
 
-    /* On the drives: */
+    /* These fields are for a class on the drives. */
     struct ec_policy policy;
     char zones[CLASS_ZONES_MAX + 1]; /* sorted, with commas; "": any */
-    uint32_t realm;                  /* of these zones (erasure/map.h) */
+    uint32_t realm; /* identifies this set of zones (erasure/map.h) */
 
-    /* At a remote, unless @remote is "": */
+    /* These fields are for a class at a remote. Otherwise @remote is "". */
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
-    char prefix[CLASS_PREFIX_MAX + 1]; /* random; all its keys begin with it */
-    uint64_t piece_bytes;              /* a power of two */
-    uint64_t keep_ms;  /* how long released bytes stay at the remote */
-    uint64_t read_max; /* bytes a day that each server may read; 0: any */
-    uint64_t check_ms; /* time between comparisons with the remote */
+    /* A random prefix, with which all keys of the class begin. */
+    char prefix[CLASS_PREFIX_MAX + 1];
+    uint64_t piece_bytes; /* a power of two */
+    uint64_t keep_ms;     /* how long released bytes stay at the remote */
+    uint64_t read_max;    /* bytes a day that each server may read; 0: any */
+    uint64_t check_ms;    /* time between comparisons with the remote */
     /* When the last comparison ended; 0 requests one now. */
     uint64_t checked_ms;
 };
@@ -73,16 +75,19 @@ struct storage_class *classes_find(const struct classes *all, const char *name);
 /* Returns a digest of which classes there are and which are open, or 0 if there
  * is none. @all may be NULL. */
 uint64_t classes_digest(const struct classes *all);
-/* Returns true if the class exists and takes objects; @local as above. */
+/* Returns true if the class exists and accepts objects. @local is as in
+ * classes_read. */
 bool class_is_open(struct store *store, const char *name, bool local);
 
-/* Appends the members of the class's document, each followed by a comma. */
+/* Appends the JSON members of the class's document, each followed by a
+ * comma. */
 void class_put_members(const struct storage_class *c, struct buf *out);
-/* Appends the command that stores @c, or removes it. The command fails with
- * ERR_PRECONDITION if the class has changed since it was read. */
+/* Appends the command that stores @c or, with @remove, removes it. The command
+ * fails with ERR_PRECONDITION if the class has changed since it was read. */
 void class_command(const struct storage_class *c, bool remove, struct buf *out);
 /* Reads the class @name and stores it again if @change returns true. Returns
- * ERR_NOT_FOUND, or ERR_PRECONDITION if it was changed in between. */
+ * ERR_NOT_FOUND if there is no such class, and ERR_PRECONDITION if another
+ * writer changed it in between. */
 int class_update(struct store *store, const char *name,
                  bool (*change)(struct storage_class *c, const void *arg),
                  const void *arg, struct err *err);

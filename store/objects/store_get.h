@@ -35,7 +35,7 @@ struct store_get {
     bool begun;             /* some bytes were returned */
     struct meta_part part;  /* the current part */
     struct object_get *get; /* reads the current run */
-    struct away_get *away;  /* ... if that is at a remote */
+    struct away_get *away;  /* reads the run instead if it is at a remote */
     /* The object's bytes, if they are stored in the catalogue. */
     const uint8_t *bytes;
     uint64_t run_left;
@@ -49,8 +49,8 @@ struct store_get {
 
 /* Returns up to @max bytes; none means the end. Release them with
  * object_bytes_free. Returns ERR_NOT_FOUND if the object was replaced and
- * collected after its row was read, ERR_CORRUPT, or an error of
- * object_get_take or away_get_take. */
+ * collected after its row was read. It can also fail with ERR_CORRUPT, or an
+ * error of object_get_take or away_get_take. */
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err);
 /* Copies up to @max bytes that are cached and unencrypted to @out, and returns
@@ -58,7 +58,8 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
  * store_get_take then. Any thread may call it. */
 size_t store_get_now(struct store_get *s, void *out, size_t max);
 /* Returns the threads on which a request should make its next store_get_take:
- * those of a remote, or else the store's. It may wait for the catalogue. */
+ * the remote's threads if the next bytes are at a remote, and otherwise the
+ * store's workers. It may wait for the catalogue. */
 struct workers *store_get_workers(struct store_get *s);
 void store_get_close(struct store_get *s);
 

@@ -34,7 +34,7 @@ int layout_use(struct object_store *objects, const struct map_list *maps,
  * which may be NULL. This server can use it on return, and others once they
  * have the change. With @look_only, it only checks. Returns ERR_NOT_FOUND for
  * an unknown zone, and ERR_PRECONDITION if the drives cannot hold the code; the
- * message says what it would survive. */
+ * message says which failures the code would survive. */
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err);

@@ -22,16 +22,17 @@ int store_verify(const struct server_options *options, bool repair,
                  uint64_t *defects, struct err *err);
 
 /* ---- the catalogue of a stopped server: `godwit catalogue` ----
- * Of the options data and those of the root key are used. ERR_LOCKED: the
- * server runs. Others as meta/meta_rebuild.h has them. */
+ * These functions use only the option --data and the options for the root key.
+ * They return ERR_LOCKED if the server is running; meta/meta_rebuild.h
+ * describes the other errors. */
 
 /* Writes a backup, encrypted with the root key unless that is "none". Returns
  * ERR_PRECONDITION if it is unclear which root key is current. */
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
 /* Rebuilds the catalogue from the backup in @r or, if there is none, from this
- * server's copy. The caller sets from and replace; this sets log_unread,
- * applied, made_ms and aside. */
+ * server's copy. The caller sets the fields from and replace of @r; this
+ * function sets log_unread, applied, made_ms and aside. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
 /* Moves the catalogue aside, so that the server fetches a copy from the others.
