@@ -26,8 +26,8 @@ struct accepted {
 
 struct acceptor {
     /* Takes ownership of @c->fd. If @full is true, descriptors have run out:
-     * the callback may only write a short response, and the acceptor closes it.
-     */
+     * the callback may only write a short response, and the acceptor closes the
+     * connection. */
     void (*fn)(struct acceptor *a, const struct accepted *c, bool full);
     /* private */
     struct loop *loop;

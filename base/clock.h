@@ -49,8 +49,8 @@ void clock_sleep_ms(uint64_t ms);
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 
-/* The absolute CLOCK_MONOTONIC time @ms from now, for
- * pthread_cond_timedwait on a condition made by clock_cond_init. */
+/* Returns the absolute CLOCK_MONOTONIC time @ms from now, for
+ * pthread_cond_timedwait on a condition made by latch_cond_init. */
 struct timespec clock_deadline(uint64_t ms);
 
 #endif

@@ -7,8 +7,8 @@
  * quotes. A later value replaces an earlier one, but is appended to a
  * CONFIG_LIST.
  *
- * Strings are given to the struct and freed by config_free.
- * Threads: at start only.
+ * The struct owns its strings, and config_free frees them.
+ * Threads: call these functions only at startup.
  */
 #ifndef GODWIT_BASE_CONFIG_H
 #define GODWIT_BASE_CONFIG_H
@@ -23,8 +23,8 @@ struct err;
 enum config_type {
     CONFIG_BOOL,     /* bool; a bare flag is true */
     CONFIG_UINT,     /* uint64_t */
-    CONFIG_SIZE,     /* uint64_t, bytes; text_size */
-    CONFIG_DURATION, /* uint64_t, ms; text_duration_ms */
+    CONFIG_SIZE,     /* uint64_t, in bytes; parsed by text_size */
+    CONFIG_DURATION, /* uint64_t, in ms; parsed by text_duration_ms */
     CONFIG_STRING,   /* char * */
     CONFIG_LIST,     /* struct config_list; the flag may be repeated */
 };
@@ -51,8 +51,9 @@ struct config_row {
 void config_init(const struct config_row *table, void *config);
 void config_free(const struct config_row *table, void *config);
 
-/* Set one key. ERR_BAD_INPUT names the key, the value and the reason; for an
- * unknown key, also the one that was probably meant. */
+/* Sets one key. On ERR_BAD_INPUT, the message names the key, the value and the
+ * reason. For an unknown key, it also suggests the key that was probably
+ * meant. */
 int config_set(const struct config_row *table, void *config, const char *key,
                const char *value, struct err *err);
 

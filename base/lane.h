@@ -2,11 +2,11 @@
  *
  * A lock or counter that every request touches is slow on many cores even
  * without waiting, because its cache line moves between them. Such state
- * therefore has LANES copies. Each HTTP I/O loop has its own lane; all other
- * threads share lane 0. Users, bucket policies, signing keys and catalogue
- * connections are kept this way, so each loop reads them again after a change.
- * A lane's state still has a lock, which is cheap while only one thread takes
- * it.
+ * therefore has LANES copies, and a thread's lane is the index of the copy that
+ * it uses. Each HTTP I/O loop has its own lane; all other threads share lane 0.
+ * Users, bucket policies, signing keys and catalogue connections are kept this
+ * way, so each loop reads them again after a change. A lane's state still has a
+ * lock, which is cheap while only one thread takes it.
  *
  * Threads: any.
  */

@@ -30,7 +30,8 @@ bool latch_wait(struct latch *l, uint64_t count, uint64_t timeout_ms);
 /* Make a condition that waits on CLOCK_MONOTONIC. */
 void latch_cond_init(pthread_cond_t *cond);
 
-/* As pthread_cond_timedwait, @timeout_ms from now; false on time-out. */
+/* Like pthread_cond_timedwait, but waits for at most @timeout_ms. Returns false
+ * if that time passes. */
 bool latch_cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex,
                      uint64_t timeout_ms);
 

@@ -28,8 +28,8 @@ struct lingers {
     struct loop *loop;
     struct list_node all; /* oldest first */
     unsigned count;
-    /* At this many connections the oldest is closed. It is LINGER_MAX, or less
-     * if the owner has fewer descriptors to spare. */
+    /* At this many connections the oldest is closed. The value is LINGER_MAX,
+     * or less if the owner has fewer descriptors to spare. */
     unsigned max;
     struct loop_timer tick;
 };

@@ -23,7 +23,7 @@ struct list_node {
     for (struct list_node *node = (head)->next; node != (head); \
          node = node->next)
 
-/* As LIST_EACH, when the body may remove @node. */
+/* Like LIST_EACH, but the loop's body may remove @node. */
 #define LIST_EACH_SAFE(node, head)                                         \
     for (struct list_node *node = (head)->next, *node##_next = node->next; \
          node != (head); node = node##_next, node##_next = node->next)

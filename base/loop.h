@@ -35,7 +35,7 @@ struct loop_fd {
 
 struct loop_timer {
     void (*fn)(struct loop_timer *t);
-    uint64_t due_ms; /* clock_mono_ms; set by loop_timer_set */
+    uint64_t due_ms; /* by clock_mono_ms; set by loop_timer_set */
     struct list_node node;
 };
 

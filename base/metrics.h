@@ -40,7 +40,7 @@ void metric_set(struct metric *m, int64_t v);
 void metric_observe_us(struct metric_histogram *h, uint64_t us);
 uint64_t metric_value(const struct metric *m);
 #define METRIC_BUCKETS 18
-/* Add what @h has counted to @counts, bucket by bucket. */
+/* Adds the count of each bucket of @h to the same element of @counts. */
 void metric_histogram_add(const struct metric_histogram *h,
                           uint64_t counts[METRIC_BUCKETS]);
 /* Returns the upper bound of bucket @i, or UINT64_MAX for the last bucket. */

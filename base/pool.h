@@ -24,7 +24,7 @@ struct pool;
 /* An entry of the wait queue. The caller owns it and must keep it valid until
  * @fn has been called or pool_cancel has returned true. */
 struct pool_waiter {
-    /* Receives the buffer @ptr, which the waiter owns until pool_put. It runs
+    /* Receives the buffer @ptr, which the waiter owns until pool_put. @fn runs
      * on the thread that returned memory to the pool, so it must only hand the
      * work to another thread. */
     void (*fn)(struct pool_waiter *w, void *ptr);

@@ -9,17 +9,17 @@
 #include <stdint.h>
 
 struct process_cost {
-    double cpu_s;       /* of all threads, including ended ones */
-    uint64_t rss_bytes; /* now */
+    double cpu_s;       /* CPU time of all threads, including ended ones */
+    uint64_t rss_bytes; /* current resident memory */
     /* Whether the bytes written to disks are known. Only the process itself,
      * its user and root may read them. Writes to tmpfs do not count. */
     bool written_known;
     uint64_t written_bytes;
 };
 
-/* Reads the figures of @pid, or of this process if @pid is 0. Only for this
- * process is CPU time more precise than 10 ms. Returns false if there is no
- * such process. */
+/* Reads the figures of @pid, or of this process if @pid is 0. The CPU time of
+ * another process is precise only to 10 ms. Returns false if there is no such
+ * process. */
 bool process_cost_read(uint64_t pid, struct process_cost *out);
 
 #endif

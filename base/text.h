@@ -38,12 +38,13 @@ static inline bool text_ieq(const char *a, const char *b)
 }
 void text_lower(char *s); /* converts to lower case in place */
 
-/* Lower-case hex; @out needs 2 * len + 1 bytes. */
+/* Writes lower-case hex. @out needs 2 * len + 1 bytes. */
 char *text_hex(const void *p, size_t len, char *out);
 /* Decodes 2 * @len hex digits, of either case, into exactly @len bytes. */
 bool text_unhex(const char *s, size_t s_len, void *out, size_t len);
 
-/* Standard base64 with padding; @out needs TEXT_BASE64_MAX(len) bytes. */
+/* Writes standard base64 with padding. @out needs TEXT_BASE64_MAX(len)
+ * bytes. */
 #define TEXT_BASE64_MAX(len) (((len) + 2) / 3 * 4 + 1)
 char *text_base64(const void *p, size_t len, char *out);
 /* Decodes base64 strictly: padding is required, and spaces are refused. @out
@@ -54,12 +55,14 @@ bool text_unbase64(const char *s, size_t s_len, void *out, size_t *out_len);
  * 0-9 - _ . ~ and, with @keep_slash, '/'. Source: AWS "Create a signed AWS API
  * request", UriEncode. */
 void text_uri_encode(struct buf *b, const void *s, size_t len, bool keep_slash);
-/* Append @s with %XX decoded ('+' stays '+'); false on a bad escape. */
+/* Appends @s with each %XX decoded; '+' stays '+'. Returns false for an invalid
+ * escape. */
 bool text_uri_decode(struct buf *b, const char *s, size_t len);
 /* Like text_uri_decode, for a query or form, where '+' means a space. */
 bool text_query_decode(struct buf *b, const char *s, size_t len);
 
-/* Valid UTF-8 by Unicode table 3-7 (no surrogates, no overlong forms). */
+/* Returns true if the bytes are valid UTF-8 according to Unicode table 3-7 (no
+ * surrogates, no overlong forms). */
 bool text_utf8(const void *p, size_t len);
 /* Returns true if @s contains DEL or a control character other than tab. */
 bool text_has_control(const char *s, size_t len);

@@ -43,7 +43,8 @@ int text_file_value(const char *path, size_t size_max, struct buf *out,
                     struct err *err);
 
 /* Trims whitespace and invisible characters, such as a no-break space, from
- * both ends of the *@len bytes at @s. */
+ * both ends of the *@len bytes at @s. Returns the new start, and updates
+ * *@len. */
 const char *text_file_trim(const char *s, size_t *len);
 /* Like text_file_trim, but modifies a NUL-terminated string in place. */
 char *text_file_trim_line(char *s);

@@ -49,7 +49,7 @@ const uint8_t *get_blob(struct wire_reader *r, size_t max, size_t *len);
 char *get_text(struct wire_reader *r, size_t max);
 void wire_fail(struct wire_reader *r);
 bool wire_ok(const struct wire_reader *r);
-/* True when nothing failed and nothing is left over. */
+/* Returns true if no read has failed and no bytes are left. */
 bool wire_done(const struct wire_reader *r);
 
 /* Store and load integers at addresses that may be unaligned. */

@@ -28,7 +28,7 @@ struct workers *workers_new(const char *name, unsigned threads,
 /* Finish what is queued, then end the threads. */
 void workers_free(struct workers *w);
 
-/* Queue @work; false when the queue is full. */
+/* Queues @work. Returns false if the queue is full. */
 bool workers_run(struct workers *w, struct work *work);
 
 /* Returns the number of queued jobs. */

@@ -32,14 +32,15 @@ struct credentials {
     char *session_token; /* NULL unless the keys are temporary */
     char *region;        /* from the profile, or NULL */
     char *endpoint;      /* the profile's endpoint_url, or NULL */
-    char *source;        /* where they were found, for messages */
+    char *source;        /* where the keys were found, for messages */
     char *ca_file;       /* the profile's ca_bundle, or NULL */
 };
 
 void credentials_free(struct credentials *c); /* wipes */
 
-/* Finds credentials. @profile is NULL if no flag named one. ERR_NOT_FOUND lists
- * the places searched; ERR_BAD_INPUT names the file, line or section. */
+/* Finds credentials. @profile is NULL if no flag named one. @loopback says that
+ * the server is on this machine. On ERR_NOT_FOUND, the message lists the places
+ * searched; on ERR_BAD_INPUT, it names the file, line or section. */
 int credentials_find(const char *profile, bool loopback,
                      struct credentials *out, struct err *err);
 
@@ -56,9 +57,9 @@ int credentials_of_file(const char *path, struct credentials *out,
  * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
  *
  * As in AWS's SDKs, '#' or ';' starts a comment at the beginning of a line or
- * after a space. Quotes around a value are removed. But a hand-chosen secret
- * keeps its quotes if its access key has none, because they may be part of the
- * secret. */
+ * after a space. Quotes around a value are removed. The exception is a secret
+ * key that does not look generated (40 base64 characters), when the access key
+ * is unquoted: the quotes are kept, because they may be part of the secret. */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

@@ -32,8 +32,10 @@ struct http_endpoint;
  * keys has at most 5 MiB. */
 #define HTTP_GATHER_MAX ((size_t)16 << 20)
 #define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies send Expect */
-#define HTTP_EXPECT_WAIT_MS 1000            /* then send anyway */
-#define HTTP_IDLE_MAX 32                    /* connections kept */
+/* After waiting this long for "100 Continue", the client sends the body
+ * anyway. */
+#define HTTP_EXPECT_WAIT_MS 1000
+#define HTTP_IDLE_MAX 32 /* connections kept */
 
 struct http_client_options {
     const char *endpoint; /* "http://127.0.0.1:9000" */
@@ -65,8 +67,8 @@ struct http_request {
     const struct http_header *headers;
     size_t header_count;
 
-    /* Body: @body_len bytes at @body, or @body_size bytes that @body_read
-     * gives. */
+    /* The body is either @body_len bytes at @body, or @body_size bytes that the
+     * callback @body_read supplies. */
     const void *body;
     size_t body_len;
     int (*body_read)(void *arg, void *p, size_t max, size_t *len,
@@ -82,8 +84,8 @@ struct http_request {
     void *sink_arg;
 
     /* Either flag prevents the request from being sent twice. @once opens a new
-     * connection. @unrepeated may reuse one, and fails with ERR_CLOSED if it is
-     * dead. A POST is always unrepeated. */
+     * connection. @unrepeated may reuse one, and fails with ERR_CLOSED if that
+     * connection is dead. A POST is always unrepeated. */
     bool once, unrepeated;
 };
 
@@ -91,8 +93,9 @@ struct http_request {
  * @response must be empty, and must be freed after success. Returns
  * ERR_UNAVAILABLE if nothing was sent, ERR_DENIED for a bad certificate,
  * ERR_LIMIT if the collected body is too large, or the error of a callback.
- * After ERR_CLOSED, ERR_TIMEOUT or ERR_CORRUPT the response was incomplete, and
- * the server may have executed the request. */
+ * After ERR_CLOSED (the connection ended), ERR_TIMEOUT or ERR_CORRUPT (a
+ * malformed response), no complete response has arrived, and the server may
+ * have executed the request. */
 int http_client_request(struct http_client *c, const struct http_request *q,
                         struct http_response *response, struct err *err);
 

@@ -18,7 +18,7 @@ struct http_endpoint {
     bool tls;
 };
 
-/* ERR_BAD_INPUT says what is wrong with @url. */
+/* Parses @url. Returns ERR_BAD_INPUT, with the reason, if it is invalid. */
 int http_endpoint_parse(const char *url, struct http_endpoint *out,
                         struct err *err);
 void http_endpoint_free(struct http_endpoint *e);

@@ -20,16 +20,19 @@ struct http_header {
 
 struct http_response {
     int status;
-    struct http_header headers[HTTP_HEADERS_MAX]; /* its own texts */
+    /* The response owns the strings of these headers. */
+    struct http_header headers[HTTP_HEADERS_MAX];
     size_t header_count;
     bool has_length; /* Content-Length was given */
-    uint64_t length; /* its value */
-    struct buf body; /* what was gathered: see http_client.h */
+    uint64_t length; /* the value of Content-Length */
+    /* The body, unless it was streamed to a sink (http_client.h). */
+    struct buf body;
 };
 
-void http_response_free(struct http_response *r); /* and make empty */
+void http_response_free(struct http_response *r); /* also leaves @r empty */
 
-/* The value of a header by name in any case; NULL when missing. */
+/* Returns the value of the header @name, ignoring case, or NULL if it is
+ * missing. */
 const char *http_response_header(const struct http_response *r,
                                  const char *name);
 

@@ -6,7 +6,7 @@
  * storage class and encryption.
  *
  * Source: AWS S3 API Reference, PutObject and GetObjectTagging.
- * Threads: as s3_client.h.
+ * Threads: the rules of s3_client.h apply.
  */
 #ifndef GODWIT_CLIENT_S3_ABOUT_H
 #define GODWIT_CLIENT_S3_ABOUT_H
@@ -18,8 +18,8 @@ struct s3_about {
     size_t count;
 };
 
-/* Collects the metadata from the headers of a GET or HEAD response. These do
- * not include tags. */
+/* Collects the metadata from the headers of a GET or HEAD response. Such a
+ * response does not include the tags. */
 void s3_about_take(const struct http_response *r, struct s3_about *out);
 /* Returns true if s3_about_take collects the header @name. */
 bool s3_about_is_header(const char *name);

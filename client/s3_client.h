@@ -5,10 +5,11 @@
  * against the checksum it was stored with. Small bodies over plain HTTP are
  * signed with their SHA-256, others go as UNSIGNED-PAYLOAD.
  *
- * The client retries, with jitter and up to attempts_max times, requests that
- * never reached the server, those answered with 500, 502, 503 or 504, and
- * idempotent ones that got no answer. A conditional write is retried only if it
- * certainly was not executed. An interrupted read resumes with If-Match.
+ * The client retries a request if it never reached the server, if the answer
+ * was 500, 502, 503 or 504, or if it is idempotent and got no answer. It makes
+ * up to attempts_max attempts, and the pauses between them have jitter. A
+ * conditional write is retried only if it certainly was not executed. An
+ * interrupted read resumes with If-Match.
  *
  * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
  * "NoSuchKey: The specified key does not exist."
@@ -117,7 +118,7 @@ void s3_page_free(struct s3_page *p);
  * newest version of each key first. */
 struct s3_version {
     char *key;
-    char *version; /* its id */
+    char *version; /* the version id */
     char *etag;    /* with its quotes; NULL for a delete marker */
     uint64_t size;
     uint64_t time_ms;
@@ -164,8 +165,8 @@ struct s3_body {
     int (*read)(void *arg, uint64_t at, void *p, size_t max, size_t *len,
                 struct err *err);
     void *read_arg;
-    /* Reports @bytes more as sent; negative after a failed attempt. May be
-     * NULL. */
+    /* Called when @bytes more bytes have been sent. After a failed attempt,
+     * @bytes is negative. May be NULL. */
     void (*progress)(void *arg, int64_t bytes);
     void *progress_arg;
 };
@@ -177,8 +178,9 @@ struct s3_put {
     const struct http_header *headers; /* further headers, in lower case */
     size_t header_count;
     const char *if_match;      /* or NULL */
-    const char *if_none_match; /* or NULL; "*" */
-    const char *version; /* or NULL; the id that MinIO gives to a replica */
+    const char *if_none_match; /* "*" or NULL */
+    /* The version id that MinIO gives to the replica, or NULL. */
+    const char *version;
     struct s3_body body;
 };
 
@@ -269,7 +271,7 @@ struct s3_part {
     unsigned number; /* 1..S3_CLIENT_PARTS_MAX */
     uint64_t size;
     char *etag;         /* with its quotes */
-    char crc64nvme[16]; /* in base64, if a listing has it; or "" */
+    char crc64nvme[16]; /* in base64; "" if the listing does not give it */
 };
 struct s3_parts {
     struct s3_part *items;
@@ -307,20 +309,22 @@ int s3_client_abort_upload(struct s3_client *c,
 
 /* ---- beside S3 ---- */
 
-/* Send a signed request for a path such as "/-/status", and append the response
- * body to @out. @pairs is NULL or a NULL-terminated list of query names and
- * values; a pair with a NULL value is left out. */
+/* s3_client_tell and s3_client_ask send a signed request for a path such as
+ * "/-/status", and append the response body to @out. @pairs is NULL or a
+ * NULL-terminated list of query names and values; a pair with a NULL value is
+ * left out. */
 int s3_client_tell(struct s3_client *c, const char *path,
                    const char *const *pairs, const void *body, size_t len,
                    struct buf *out, struct err *err); /* POST with @body */
 int s3_client_ask(struct s3_client *c, const char *method, const char *path,
                   const char *const *pairs, struct buf *out, struct err *err);
 
-/* The same for a POST to an object, with the headers and body of @p. */
+/* Like s3_client_ask, but sends a POST to an object, with the headers and body
+ * of @p. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
-/* The same with any method and without a body. The key of @p may be NULL. After
- * a success the caller frees @out. */
+/* Like s3_client_post, but uses @method and sends no body. The key of @p may be
+ * NULL. After a success the caller frees @out. */
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);

@@ -35,7 +35,7 @@ int aead_open(const uint8_t key[AEAD_KEY], const uint8_t nonce[AEAD_NONCE],
               const void *ad, size_t ad_len, const void *in, size_t len,
               void *out, struct err *err);
 
-struct aead_stream; /* a key with its cached schedule */
+struct aead_stream; /* a key with its cached AES key schedule */
 struct aead_stream *aead_stream_new(const uint8_t key[AEAD_KEY],
                                     const uint8_t prefix[AEAD_PREFIX]);
 void aead_stream_free(struct aead_stream *s); /* wipes */

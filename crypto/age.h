@@ -34,7 +34,8 @@ struct err;
  * post-quantum ones. */
 #define AGE_HEADER_MAX 16384
 
-/* Returns true if the bytes begin like an age file. It needs 21 bytes. */
+/* Returns true if the bytes begin like an age file. The check needs the first
+ * 21 bytes. */
 bool age_is_file(const void *p, size_t len);
 /* Returns the file size for @size bytes of plaintext and this many recipients.
  */
@@ -54,11 +55,11 @@ void age_writer_final(struct age_writer *w, uint8_t *out, size_t *out_len);
 
 struct age_reader;
 struct age_reader *age_reader_new(const struct seal_identity *identities,
-                                  size_t count); /* copies */
+                                  size_t count); /* copies the identities */
 void age_reader_free(struct age_reader *r);      /* wipes; accepts NULL */
 /* These work like chunk_reader_update and chunk_reader_final. The header can
- * also cause ERR_CORRUPT (malformed or too long), ERR_VERSION, ERR_DENIED (no
- * identity matches) or ERR_MISMATCH (wrong HMAC). */
+ * also cause ERR_CORRUPT (malformed or too long), ERR_VERSION (unknown
+ * version), ERR_DENIED (no identity matches) or ERR_MISMATCH (wrong HMAC). */
 int age_reader_update(struct age_reader *r, const void *in, size_t len,
                       uint8_t *out, size_t *out_len, struct err *err);
 int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,

@@ -32,7 +32,8 @@ struct canonical_param {
     size_t value_len;
 };
 
-/* Take the next parameter from *@p; false at the end. */
+/* Reads the next query parameter at *@p, and advances *@p. Returns false at the
+ * end of the query. */
 bool canonical_next_param(const char **p, struct canonical_param *out);
 
 /* Returns true if @name equals @other, ignoring case. A mismatch is found

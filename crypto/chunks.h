@@ -34,8 +34,10 @@ struct chunk_key {
     uint8_t prefix[CHUNK_PREFIX];
 };
 
-/* Convert a plaintext size to a number of chunks or an encrypted size, and
- * back. ERR_CORRUPT means that no plaintext has this encrypted size. */
+/* For @size bytes of plaintext, chunks_count returns the number of chunks, and
+ * chunks_sealed_size the encrypted size. chunks_text_size converts an encrypted
+ * size back, and returns ERR_CORRUPT if no plaintext has this encrypted
+ * size. */
 uint64_t chunks_count(uint64_t size);
 uint64_t chunks_sealed_size(uint64_t size);
 int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err);
@@ -63,8 +65,8 @@ void chunk_reader_free(struct chunk_reader *r); /* wipes; accepts NULL */
 void chunk_reader_init(struct chunk_reader *r, const struct chunk_key *key);
 /* Restricts the reader to @len > 0 bytes of plaintext at @offset. The caller
  * must then feed it the encrypted bytes [*@from, *@to). Call it right after
- * init. Returns ERR_RANGE if the range is outside the plaintext, or
- * ERR_CORRUPT. */
+ * init. Returns ERR_RANGE if the range is outside the plaintext, and
+ * ERR_CORRUPT if @sealed_size is impossible. */
 int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
                        uint64_t offset, uint64_t len, uint64_t *from,
                        uint64_t *to, struct err *err);

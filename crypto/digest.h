@@ -33,7 +33,9 @@ enum digest_kind {
 
 struct digest {
     enum digest_kind kind;
-    void *context; /* hashes only; libcrypto's are reused, except for MD5 */
+    /* The state of a hash; CRCs do not use it. libcrypto's contexts are reused,
+     * except for MD5. */
+    void *context;
     uint64_t crc;
 };
 

@@ -1,5 +1,6 @@
-/* md5_queue.h: lets one thread compute the MD5 of several threads' buffers in
- * parallel SIMD lanes (md5_lanes.h).
+/* md5_queue.h: lets one thread compute the MD5 of several threads' buffers at
+ * once. Each buffer uses one lane, that is, one element of the SIMD registers
+ * (md5_lanes.h).
  *
  *     md5_begin    queues the bytes
  *     md5_end      returns when they are hashed
@@ -10,7 +11,8 @@
  * entry takes over. So a single stream is as fast as without the queue.
  *
  * INVARIANT: queued bytes are never left waiting. If another thread could hash
- * them, one of their owners is about to call md5_end or has been woken in it.
+ * them, a thread that owns queued bytes is about to call md5_end, or has been
+ * woken inside md5_end.
  *
  * Threads: any; only md5_end blocks.
  */
@@ -32,7 +34,7 @@ struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    /* Only the owner uses this and the fields above. The fields below are
+    /* Only the owner uses @queued and the fields above it. The fields below are
      * guarded by the queue's lock. */
     bool queued;
     bool done, unwanted, asleep;

@@ -8,8 +8,8 @@
  * Clocks may be wrong when a certificate is issued or checked. So the CA is
  * valid from 2000, other certificates from 90 days before their issue, and
  * lifetimes never count from before PKI_FLOOR_S. Servers and devices of this
- * version ignore all start dates, which add no security with only one trusted
- * CA, and the CA's end date (x509_dates.h).
+ * version ignore the CA's end date (x509_dates.h). They also ignore all start
+ * dates, which add no security when only one CA is trusted.
  *
  *     of        subject                               good for
  *     a server  O = <cluster id, 32 hex>, CN = server-<id>   both ends of TLS
@@ -116,7 +116,7 @@ struct pki_cert {
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
     uint64_t device;                      /* device number; 0 for other kinds */
     bool ca, https; /* whether it is a CA certificate, or one for HTTPS */
-    uint8_t key[PKI_FINGERPRINT]; /* as pki_key_fingerprint */
+    uint8_t key[PKI_FINGERPRINT]; /* the result of pki_key_fingerprint */
 };
 /* Parses a certificate. Returns ERR_BAD_INPUT unless it is of a kind listed
  * above. */
@@ -133,7 +133,8 @@ bool pki_renewal_due(uint64_t not_before_s, uint64_t not_after_s,
 int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
                       uint64_t now_s, struct pki_cert *out, struct err *err);
 /* Computes the SHA-256 of the public key (SubjectPublicKeyInfo in DER) of a
- * certificate or a correctly signed request. Can return ERR_BAD_INPUT. */
+ * certificate or a correctly signed request. Returns ERR_BAD_INPUT if @pem is
+ * neither. */
 int pki_key_fingerprint(const void *pem, size_t len,
                         uint8_t out[PKI_FINGERPRINT], struct err *err);
 
@@ -154,8 +155,8 @@ int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
 void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
                        char out[PKI_SECRET_TEXT]);
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
-/* Formats a key for sealing names (crypto/seal_name.h). It follows an enrolment
- * code after a '.', and is never sent to a server. */
+/* Formats a key for encrypting object names (crypto/seal_name.h). The text is
+ * appended to an enrolment code after a '.', and is never sent to a server. */
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);
 

@@ -25,7 +25,7 @@ struct err;
 #define PRIM_MD5 16
 #define PRIM_HASH_MAX 32
 #define PRIM_X25519 32 /* size of any key or shared secret */
-#define PRIM_KEY 32    /* of both AEADs */
+#define PRIM_KEY 32    /* key size of both AEAD algorithms */
 #define PRIM_NONCE 12
 #define PRIM_TAG 16
 #define PRIM_EXPAND_MAX (255 * (size_t)PRIM_SHA256)
@@ -36,7 +36,7 @@ enum prim_hash_kind { PRIM_HASH_SHA256, PRIM_HASH_MD5 };
 
 struct prim_hash {
     enum prim_hash_kind kind;
-    void *context; /* of the library */
+    void *context; /* the crypto library's own state */
 };
 
 void prim_hash_init(struct prim_hash *h, enum prim_hash_kind kind);

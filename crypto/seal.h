@@ -96,11 +96,13 @@ struct seal_head {
     size_t header_len;
     size_t size; /* offset of the body */
 };
-/* Returns true if the bytes begin like an envelope. It needs 4 bytes. */
+/* Returns true if the bytes begin like an envelope. The check needs the first 4
+ * bytes. */
 bool seal_is_envelope(const void *p, size_t len);
 /* Parses the start of an envelope; SEAL_HEAD + SEAL_HEADER_MAX bytes are always
- * enough. @out points into @p. Can return ERR_CORRUPT, ERR_VERSION or
- * ERR_UNSUPPORTED. */
+ * enough. @out points into @p. Returns ERR_CORRUPT if the bytes are malformed
+ * or truncated, ERR_VERSION for an unknown version, and ERR_UNSUPPORTED for
+ * unknown flags. */
 int seal_head_parse(const void *p, size_t len, struct seal_head *out,
                     struct err *err);
 
@@ -133,7 +135,7 @@ int seal_reader_final(struct seal_reader *r, uint8_t *out, size_t *out_len,
  * @count identities that is a recipient. */
 struct seal_opener;
 struct seal_opener *seal_opener_new(const struct seal_identity *identities,
-                                    size_t count); /* copies */
+                                    size_t count); /* copies the identities */
 void seal_opener_free(struct seal_opener *o);      /* wipes */
 /* These work like seal_reader_update and seal_reader_final, and can also return
  * the errors of seal_head_parse and seal_open_root. */

@@ -68,8 +68,8 @@ void seal_identity_recipient(const struct seal_identity *identity,
                              struct seal_recipient *out);
 void seal_recipient_id(const struct seal_recipient *r,
                        uint8_t out[SEAL_RECIPIENT_ID]);
-/* Parse a whole string, which must be all upper case or all lower case.
- * ERR_BAD_INPUT gives the reason. */
+/* These parse a whole string, which must be all upper case or all lower case.
+ * They return ERR_BAD_INPUT, with the reason, if it is invalid. */
 int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err);
 int seal_identity_parse(const char *text, struct seal_identity *out,
@@ -97,7 +97,7 @@ void seal_segment_free(struct seal_segment *s); /* wipes; accepts NULL */
 /* Returns the segment's header, at most SEAL_HEADER_MAX bytes. It is valid
  * until seal_segment_free. */
 const uint8_t *seal_segment_header(const struct seal_segment *s, size_t *len);
-/* Number of links used. */
+/* Returns how many links of the ratchet have been used. */
 uint32_t seal_segment_links(const struct seal_segment *s);
 /* Returns the next link's key and wipes the link. After SEAL_LINKS_MAX keys it
  * returns ERR_LIMIT, and the caller must create a new segment. */
@@ -112,8 +112,8 @@ struct seal_header {
     size_t count;
     uint8_t recipients[SEAL_RECIPIENTS_MAX][SEAL_RECIPIENT_ID];
 };
-/* Parses a header. Returns ERR_CORRUPT, ERR_VERSION, or ERR_UNSUPPORTED for an
- * unknown algorithm. */
+/* Parses a header. Returns ERR_CORRUPT if it is malformed, ERR_VERSION for an
+ * unknown version, and ERR_UNSUPPORTED for an unknown algorithm. */
 int seal_header_parse(const void *header, size_t len, struct seal_header *out,
                       struct err *err);
 /* Returns true if the header lists @r as a recipient. Only decryption can prove

@@ -45,8 +45,8 @@ struct seal_names {
     uint8_t stream[PRIM_SHA256];
 };
 
-/* Derives the names key from an identity's private key by HKDF, so it needs no
- * separate storage. */
+/* Derives the key for sealing names from an identity's private key by HKDF, so
+ * the derived key need not be stored. */
 void seal_names_key(const struct seal_identity *identity,
                     uint8_t key[SEAL_NAMES_KEY]);
 void seal_names_init(const uint8_t key[SEAL_NAMES_KEY], struct seal_names *out);
@@ -58,7 +58,8 @@ size_t seal_name_size(const char *name, size_t len);
 int seal_name(const struct seal_names *n, const char *name, size_t len,
               struct buf *out, struct err *err);
 /* Decrypts a sealed name. Returns ERR_BAD_INPUT if it is malformed, and
- * ERR_MISMATCH if it has another key or was changed or moved. */
+ * ERR_MISMATCH if it was sealed with another key, was changed, or was moved to
+ * another prefix. */
 int seal_name_open(const struct seal_names *n, const char *sealed, size_t len,
                    struct buf *out, struct err *err);
 /* Returns true if every component looks sealed. Nothing more can be checked

@@ -33,16 +33,18 @@ struct err;
 
 /* Appends the plaintext of a body to @out. Returns ERR_BAD_INPUT if the body is
  * malformed, was changed, or was encrypted with another secret. Returns
- * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM. */
+ * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM if there is
+ * no memory to derive the key. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
 /* Generates a random @head for a new body and derives its @key, which the
- * caller wipes. Can return ERR_BUSY and ERR_NOMEM. */
+ * caller wipes. Returns ERR_BUSY or ERR_NOMEM in the same cases as
+ * sealed_body_open. */
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 
-/* These append the plaintext, or the body, with a key that is already derived.
- */
+/* These use a key that is already derived. sealed_body_open_by appends the
+ * plaintext to @out, and sealed_body_seal_by appends the encrypted body. */
 int sealed_body_open_by(const uint8_t key[PRIM_KEY], const void *p, size_t len,
                         struct buf *out, struct err *err);
 void sealed_body_seal_by(const uint8_t key[PRIM_KEY],

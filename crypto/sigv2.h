@@ -25,14 +25,16 @@ struct sigv2_auth {
     char access_key[SIGV4_ACCESS_KEY_MAX + 1];
     char signature[SIGV2_SIGNATURE + 1]; /* "" if malformed */
     char date[TEXT_TIME_MAX];            /* as it is signed */
-    uint64_t time_ms; /* time of signing; if presigned, of expiry */
+    /* When the request was signed or, if it is presigned, when it expires. */
+    uint64_t time_ms;
 };
 
 /* Returns true if @r has a version 2 signature, valid or not. */
 bool sigv2_is(const struct sigv4_request *r);
 
-/* Parses the signature. Returns SIGV4_OK, SIGV4_MALFORMED, SIGV4_BAD_SCHEME or
- * SIGV4_BAD_DATE. */
+/* Parses the signature. Returns SIGV4_OK on success, and otherwise
+ * SIGV4_MALFORMED, SIGV4_BAD_SCHEME or SIGV4_BAD_DATE, which sigv4.h
+ * explains. */
 enum sigv4_status sigv2_parse(const struct sigv4_request *r,
                               struct sigv2_auth *out, struct err *err);
 

@@ -40,7 +40,8 @@ struct sigv4_request {
     const char *query; /* raw, without '?'; "" for none */
     const struct sigv4_header *headers;
     size_t header_count;
-    const char *service; /* expected in the scope; NULL: s3 */
+    /* The service that the credential scope must name; NULL means "s3". */
+    const char *service;
     /* The body's SHA-256 in hex, for services without the header
      * x-amz-content-sha256. NULL makes that header required. */
     const char *body_sha256;
@@ -64,9 +65,9 @@ enum sigv4_status {
                               AuthorizationQueryParametersError */
     SIGV4_BAD_SCHEME,      /* InvalidArgument: another signature scheme */
     SIGV4_BAD_DATE,        /* AccessDenied: no or invalid date */
-    SIGV4_BAD_REGION,      /* AuthorizationHeaderMalformed: names the region */
+    SIGV4_BAD_REGION,      /* AuthorizationHeaderMalformed: wrong region */
     SIGV4_UNSIGNED_HEADER, /* AccessDenied: host or an x-amz-* not signed */
-    SIGV4_BAD_PAYLOAD,     /* InvalidArgument: x-amz-content-sha256 */
+    SIGV4_BAD_PAYLOAD,     /* InvalidArgument: bad x-amz-content-sha256 */
     SIGV4_SKEWED,          /* RequestTimeTooSkewed */
     SIGV4_NOT_YET,         /* AccessDenied: not yet valid (presigned) */
     SIGV4_EXPIRED,         /* AccessDenied: Request has expired */
@@ -76,18 +77,20 @@ enum sigv4_status {
 struct sigv4_auth {
     bool presigned;
     char access_key[SIGV4_ACCESS_KEY_MAX + 1];
-    char date[9]; /* scope: 20261123 */
+    char date[9]; /* the date in the credential scope, such as 20261123 */
     char region[64];
     char service[16];
     uint64_t time_ms;
-    uint64_t expires_ms; /* if presigned: how long it is valid after time_ms */
+    /* How long a presigned URL stays valid after time_ms. */
+    uint64_t expires_ms;
     char signature[SIGV4_SIGNATURE_HEX + 1];
     enum sigv4_payload payload;
     char payload_text[72]; /* x-amz-content-sha256 as sent */
     uint8_t payload_sha256[32];
     /* The signature covers UNSIGNED-PAYLOAD instead of payload_text. */
     bool payload_not_signed;
-    char signed_headers[SIGV4_SIGNED_HEADERS_MAX + 1]; /* last: it is long */
+    /* This field comes last because it is large. */
+    char signed_headers[SIGV4_SIGNED_HEADERS_MAX + 1];
 };
 
 /* Returns true if the body is aws-chunked (crypto/aws_chunked.h). */

@@ -31,9 +31,9 @@ struct err;
 struct tls_context;
 struct tls_stream;
 
-/* @ca, @cert and @key are PEM. Returns ERR_BAD_INPUT if one is not, if the key
- * does not match the certificate, or if the CA did not issue the
- * certificate. */
+/* Creates a context from @ca, @cert and @key. Returns ERR_BAD_INPUT if one of
+ * them is not valid PEM, if the key does not match the certificate, or if the
+ * CA did not issue the certificate. */
 int tls_context_new(const struct buf *ca, const struct buf *cert,
                     const struct buf *key, struct tls_context **out,
                     struct err *err);

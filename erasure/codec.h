@@ -41,8 +41,8 @@ int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
                uint32_t *read, struct err *err);
 
 /* Computes @m parity shards of @len bytes each from @pieces data shards. With
- * one piece, they are copies of it. Buffers need no alignment, but 64 bytes is
- * fastest. */
+ * one data shard, the parity shards are copies of it. Buffers need no
+ * alignment, but 64 bytes is fastest. */
 void codec_encode(const struct codec *c, size_t len, const uint8_t *const *data,
                   uint8_t *const *parity);
 

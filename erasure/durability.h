@@ -31,7 +31,7 @@ struct durability_input {
     struct ec_policy policy;
     uint32_t groups;
     unsigned zones, nodes, drives; /* nodes per zone, drives per node */
-    uint64_t drive_bytes;          /* stored on each */
+    uint64_t drive_bytes;          /* bytes stored on each drive */
     double drive_rate, node_rate;  /* annual failure rates, such as 0.015 */
     double rebuild_bytes_s;        /* write speed of one drive */
     double repair_after_s; /* a drive absent for this long counts as lost */
@@ -52,18 +52,20 @@ struct durability {
     /* Expected losses per group and year; 0 if there were too few failures to
      * estimate it. */
     double loss_rate;
-    /* Simultaneous failures extrapolated beyond those simulated. */
+    /* How many simultaneous failures had to be extrapolated, on top of those
+     * that occurred in the simulation. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
-    /* Time until a lost slot was rebuilt. */
+    /* The mean and the longest time until a lost slot was rebuilt. */
     double missing_mean_s, missing_max_s;
-    /* The fraction of all slots that moves when a node is added, and its ratio
-     * to the necessary minimum. */
+    /* @growth is the fraction of all slots that moves when a node is added.
+     * @growth_excess is the number of those moves divided by the necessary
+     * minimum. */
     double growth, growth_excess;
 };
 
-/* Returns ERR_BAD_INPUT for invalid input, and ERR_LIMIT for more than
- * PLACEMENT_DRIVES_MAX drives. */
+/* Runs the simulation. Returns ERR_BAD_INPUT for invalid input, and ERR_LIMIT
+ * for more than PLACEMENT_DRIVES_MAX drives. */
 int durability_simulate(const struct durability_input *in,
                         struct durability *out, struct err *err);
 

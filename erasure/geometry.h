@@ -47,7 +47,8 @@ struct err;
 struct ec_policy {
     uint8_t k; /* 1..GEOMETRY_K_MAX */
     uint8_t m; /* 0..GEOMETRY_M_MAX, all parity shards */
-    uint8_t l; /* local parity shards among m; 0: Reed-Solomon */
+    /* How many of the m parity shards are local; 0 means Reed-Solomon. */
+    uint8_t l;
 };
 
 struct chunk_shape {
@@ -58,7 +59,8 @@ struct chunk_shape {
     uint8_t l; /* local parity shards; 0 if the chunk has fewer than k pieces */
 };
 
-/* Parses a code such as "4+2" or "6+2+2". ERR_BAD_INPUT gives the reason. */
+/* Parses a code such as "4+2" or "6+2+2". Returns ERR_BAD_INPUT, with the
+ * reason, if it is invalid. */
 int ec_policy_parse(const char *text, struct ec_policy *out, struct err *err);
 /* Formats a code as text. @out needs EC_POLICY_TEXT_MAX bytes. */
 #define EC_POLICY_TEXT_MAX 12

@@ -39,7 +39,7 @@ struct err;
 struct lrc_plan {
     uint32_t read; /* a smallest sufficient set of shards, excluding @want */
     unsigned reads;
-    /* Each wanted shard is the XOR of the other shards of its group. */
+    /* True if each wanted shard is the XOR of the other shards of its group. */
     bool local;
 };
 

@@ -47,8 +47,8 @@ struct err;
 
 enum map_drive_state {
     MAP_DRIVE_UP,
-    MAP_DRIVE_DRAINING, /* still read from, but it must become empty */
-    MAP_DRIVE_GONE,     /* what it held is lost */
+    MAP_DRIVE_DRAINING, /* still readable, but must be emptied */
+    MAP_DRIVE_GONE,     /* the drive's shards are lost */
 };
 
 /* A drive's current state. The pair of zone and node identifies a node. */
@@ -56,9 +56,10 @@ struct map_drive {
     uint16_t id; /* unique and never reused; not PLACEMENT_NO_DRIVE */
     uint16_t node;
     uint16_t zone;
-    uint8_t state;       /* enum map_drive_state */
-    uint32_t weight;     /* proportional to capacity; 0 drains it */
-    uint64_t free_bytes; /* if 0, it keeps its slots but gets no new ones */
+    uint8_t state;   /* enum map_drive_state */
+    uint32_t weight; /* proportional to capacity; 0 drains the drive */
+    /* A drive with no free bytes keeps its slots, but gets no new ones. */
+    uint64_t free_bytes;
 };
 
 #define MAP_ZONES_MAX 16
@@ -68,7 +69,7 @@ struct map_drive {
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
-    uint16_t ids[MAP_ZONES_MAX]; /* rising */
+    uint16_t ids[MAP_ZONES_MAX]; /* in ascending order */
 };
 
 struct placement_map {
@@ -84,7 +85,7 @@ struct map_move {
     uint32_t group;
     uint8_t slot;
     uint16_t from, to;
-    uint32_t wave; /* map_plan.h */
+    uint32_t wave; /* orders the moves of a plan (map_plan.h) */
 };
 
 /* How many arbitrary zones, nodes or drives may fail at once without data loss,
@@ -110,8 +111,8 @@ int map_decode(const void *p, size_t len, struct placement_map *out,
 struct map_drive *map_drives(const struct map_zones *zones,
                              const struct map_drive *drives, size_t count);
 
-/* Records a completed move, whatever its wave. Returns ERR_BAD_INPUT for an
- * invalid slot or drive, and ERR_PRECONDITION if the slot is not on
+/* Records a completed move; @move->wave is ignored. Returns ERR_BAD_INPUT for
+ * an invalid slot or drive, and ERR_PRECONDITION if the slot is not on
  * @move->from. */
 int map_apply(struct placement_map *map, const struct map_move *move,
               struct err *err);

@@ -6,9 +6,10 @@
  * groups. Maps are never removed or extended, because manifests refer to their
  * groups. Within a map, groups count from 0; everywhere else they are numbered
  * through the whole list, so group i of a map is map_list_first() + i. Each map
- * is balanced separately (map_plan.h), which also balances their sum. Codes
- * with few shards do not use the first slots of larger groups instead, because
- * those slots need not be in different zones, and drives would fill unevenly.
+ * is balanced separately (map_plan.h), which also balances their sum. A code
+ * with few shards gets its own map, and does not borrow the first slots of
+ * larger groups, because those slots need not be in different zones, and drives
+ * would fill unevenly.
  *
  * A list of one map is encoded as that map (map.h). A longer list has version
  * 3:
@@ -47,18 +48,18 @@ int map_list_find(const struct map_list *l, struct ec_policy policy,
 /* Finds the realm of a group, given by its list-wide number, by reading only
  * the headers of an encoded list. Returns false if there is no such group. */
 bool map_list_realm(const void *p, size_t len, uint32_t group, uint32_t *realm);
-uint32_t map_list_groups(const struct map_list *l); /* of all maps */
+uint32_t map_list_groups(const struct map_list *l); /* total over all maps */
 /* Returns the list-wide number of the first group of map @i. */
 uint32_t map_list_first(const struct map_list *l, unsigned i);
 /* Returns an array of all groups with their list-wide numbers. The caller frees
  * it. */
 struct placement_group *map_list_flat(const struct map_list *l);
 
-/* Adds a map for @policy within @zones, with as many groups as the first.
- * Returns ERR_EXISTS if there is one, ERR_LIMIT, or an error of map_make.
- * Returns ERR_PRECONDITION if other zones have the same realm, or if on these
- * drives the map would survive fewer losses than the code promises; the message
- * says how many. */
+/* Adds a map for @policy within @zones, with as many groups as the first map.
+ * Returns ERR_EXISTS if such a map exists, ERR_LIMIT if the list would have too
+ * many maps or groups, or an error of map_make. Returns ERR_PRECONDITION if
+ * other zones have the same realm, or if on these drives the map would survive
+ * fewer losses than the code promises; the message says how many. */
 int map_list_add(struct map_list *l, struct ec_policy policy,
                  const struct map_zones *zones, const struct map_drive *drives,
                  size_t count, struct err *err);
@@ -69,7 +70,7 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
 uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives);
 
 /* Adds a map for a code that has too few groups for the current drives. Returns
- * false if none needs it or the list is full. */
+ * false if no code needs one or the list is full. */
 bool map_list_grow(struct map_list *l, const struct map_drive *drives,
                    size_t count);
 

@@ -13,10 +13,10 @@
  * fewest moves for 1 and 2. For 3, a slot moves directly from a drive above its
  * share to one below it, or through a third drive if the caps forbid that.
  *
- * Each group makes at most one move per wave, and the mover must finish a
- * group's moves in wave order. Then at most one slot of a group is in transit.
- * Slots on lost drives move first, then those on draining drives, then the
- * rest.
+ * A plan is divided into numbered rounds, called waves. Each group makes at
+ * most one move per wave, and the mover must finish a group's moves in wave
+ * order. Then at most one slot of a group is in transit. Slots on lost drives
+ * move first, then those on draining drives, then the rest.
  *
  * The same map and drives, in any order, give the same plan.
  *
@@ -47,7 +47,7 @@ struct map_plan {
 };
 
 /* Creates a map of @groups groups (1..PLACEMENT_GROUPS_MAX), at epoch 1, on the
- * drives that are up. Returns ERR_UNAVAILABLE if none is, or an error of
+ * drives that are up. Returns ERR_UNAVAILABLE if no drive is up, or an error of
  * map_shares_new. */
 int map_make(struct ec_policy policy, uint32_t groups,
              const struct map_drive *drives, size_t count,

@@ -3,9 +3,10 @@
  * A placement group is k+m slots on drives in distinct failure domains. They
  * are chosen by rendezvous hashing. Each pair of group and drive gets a score,
  * from a 64-bit hash of both and the drive's weight. The highest scores win,
- * preferring distinct zones, then distinct nodes, then distinct drives. Adding
- * a drive moves to it only what it wins; removing one moves only what it had.
- * Slot order follows the scores, so data and parity are spread over all drives.
+ * preferring distinct zones, then distinct nodes, then distinct drives. When a
+ * drive is added, only the slots that it wins move to it. When a drive is
+ * removed, only its own slots move. Slot order follows the scores, so data and
+ * parity are spread over all drives.
  *
  * Source: D. Thaler, C. Ravishankar, "Using Name-Based Mappings to Increase
  * Hit Rates", IEEE/ACM ToN 6(1), 1998; weights: score = -w / ln(u).
@@ -36,7 +37,7 @@ struct placement_group {
     uint32_t id;
     uint32_t epoch; /* raised at each change */
     struct ec_policy policy;
-    uint32_t realm;                     /* map.h; 0: any zones */
+    uint32_t realm; /* identifies the allowed zones (map.h); 0: any zone */
     uint16_t slots[GEOMETRY_SLOTS_MAX]; /* drive ids; k+m of them */
 };
 

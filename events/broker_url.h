@@ -18,7 +18,8 @@
 
 struct err;
 
-#define BROKER_HOSTS_MAX 8       /* tried in turn, within one timeout */
+/* The most hosts in a URL. They are tried in turn, all within one timeout. */
+#define BROKER_HOSTS_MAX 8
 #define BROKER_PASSWORD_MAX 1024 /* bytes; enough for a token */
 
 enum broker_kind {
@@ -54,25 +55,27 @@ struct broker_host {
 struct broker_url {
     enum broker_kind kind;
     bool tls;
-    char *login; /* the URL before its path, as it was written */
+    char *login; /* the part of the URL before the path, as written */
     char *user;  /* NULL if there is none */
     struct broker_host hosts[BROKER_HOSTS_MAX];
     size_t host_count;
     char *path;                    /* without the first slash; may be "" */
     char *options[BROKER_OPTIONS]; /* NULL for those that are not given */
-    uint64_t timeout_ms;           /* for one batch, including connecting */
+    uint64_t timeout_ms; /* time limit for one batch, including connecting */
 };
 
 /* Returns false if @url begins with http:// or https://, and true otherwise. */
 bool broker_url_is_broker(const char *url);
 
-/* Parses @text. Returns ERR_BAD_INPUT, which names the part that is wrong. The
- * caller frees @out with broker_url_free, which also accepts a zeroed one. */
+/* Parses @text. Returns ERR_BAD_INPUT if it is invalid; the message names the
+ * part that is wrong. The caller frees @out with broker_url_free, which also
+ * accepts a zeroed one. */
 int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
 void broker_url_free(struct broker_url *u);
 
-/* Returns ERR_BAD_INPUT if the broker needs a password for the URL's user and
- * there is none, or if it cannot use a password without a user. */
+/* Returns ERR_BAD_INPUT if the broker needs a password for the URL's user but
+ * none is given, or if a password is given without a user and the broker cannot
+ * use it. */
 int broker_url_check_login(const struct broker_url *u, bool has_password,
                            struct err *err);
 

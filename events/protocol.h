@@ -39,7 +39,7 @@ struct buf;
 struct err;
 
 #define PROTOCOL_VERSION 1
-/* Messages per batch, as for HTTP targets. */
+/* The most messages in a batch. HTTP targets have the same limit. */
 #define PROTOCOL_BATCH_MAX 100
 /* A message has less than 20 KiB, even if every byte of its key is escaped. */
 #define PROTOCOL_FRAME_MAX (4 << 20)
@@ -58,21 +58,25 @@ void protocol_batch_clear(struct protocol_batch *b);
 
 /* ---- the contents of frames ---- */
 
-/* @password is NULL if there is none. The caller wipes @out. */
+/* Encodes a hello. @password is NULL if there is none. The caller wipes
+ * @out. */
 void protocol_put_hello(struct buf *out, const char *url, const char *password);
-/* The caller frees both texts. Returns ERR_VERSION or ERR_CORRUPT. */
+/* Decodes a hello. The caller frees *@url and *@password. Returns ERR_VERSION
+ * for another protocol version, and ERR_CORRUPT for a malformed frame. */
 int protocol_get_hello(const struct buf *frame, char **url, char **password,
                        struct err *err);
 
 void protocol_put_batch(struct buf *out, const struct protocol_batch *b);
-/* Fills the empty batch @out. Returns ERR_CORRUPT. */
+/* Decodes @frame into the empty batch @out. Returns ERR_CORRUPT if the frame is
+ * malformed. */
 int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
                        struct err *err);
 
 void protocol_put_reply(struct buf *out, size_t confirmed, const char *error);
-/* Reads the reply to a batch of @count messages. Returns ERR_CORRUPT if it
- * breaks the rules. Returns ERR_UNAVAILABLE, with the sender's error as one
- * line of ASCII, if it reports one; *@confirmed is set in that case too. */
+/* Reads the reply to a batch of @count messages. Returns ERR_CORRUPT if the
+ * reply breaks the rules above. If the sender reports an error, returns
+ * ERR_UNAVAILABLE with that error as one line of ASCII, and still sets
+ * *@confirmed. */
 int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
                        struct err *err);
 
@@ -87,8 +91,8 @@ struct protocol_wait {
 
 /* These send or receive one frame. They return ERR_CLOSED if the other process
  * has closed the socket, and ERR_TIMEOUT if @wait has ended. protocol_read
- * replaces the contents of @frame, and returns ERR_CORRUPT if it is too long.
- */
+ * replaces the contents of @frame, and returns ERR_CORRUPT if the incoming
+ * frame is too long. */
 int protocol_write(int fd, const struct buf *frame,
                    const struct protocol_wait *wait, struct err *err);
 int protocol_read(int fd, struct buf *frame, const struct protocol_wait *wait,

@@ -51,11 +51,12 @@ struct err;
 #define BATCH_VERSION 1
 #define BATCH_HEAD 28
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
-/* So that a batch fits in one Raft log entry. */
+/* This limit ensures that a batch fits in one Raft log entry. */
 #define BATCH_OBJECTS_MAX 1000
 #define BATCH_SEGMENTS_MAX 64
-#define BATCH_SEGMENT_MAX 1024         /* crypto/seal_key.h needs 712 */
-#define BATCH_OBJECT_MAX (256U * 1024) /* larger objects are uploaded */
+#define BATCH_SEGMENT_MAX 1024 /* crypto/seal_key.h needs 712 */
+/* Larger objects are uploaded separately, not in a batch. */
+#define BATCH_OBJECT_MAX (256U * 1024)
 #define BATCH_OBJECT_HEAD_MAX (16U * 1024)
 #define BATCH_META_MAX 64
 #define BATCH_ANSWER_MAX (12 + 9 * BATCH_OBJECTS_MAX)
@@ -120,9 +121,10 @@ struct batch_reader {
     size_t segment_count;
 };
 
-/* Starts reading a complete body, which the caller continues to own. This and
- * batch_next return ERR_BAD_INPUT with the reason and the approximate offset,
- * ERR_MISMATCH for a wrong checksum, or ERR_VERSION. */
+/* Starts reading a complete body, which the caller continues to own. For a
+ * malformed body, this and batch_next return ERR_BAD_INPUT with the reason and
+ * the approximate offset. They return ERR_MISMATCH for a wrong checksum, and
+ * ERR_VERSION for an unknown version. */
 int batch_open(struct batch_reader *r, const void *p, size_t len,
                struct err *err);
 /* Reads the next object, whose fields point into the body. At the end of the
@@ -136,13 +138,13 @@ void batch_content(const struct batch_object *o, struct buf *out);
 /* Returns a number from 1 to 2^63 - 1 that identifies an object, whether it is
  * delivered in a batch or in parts. The cluster uses it to tell a retry from a
  * different object with the same sequence number, which a cloned device may
- * send. @size is that of the bytes to store. */
+ * send. @size is the number of bytes to store. */
 uint64_t batch_mark(const char *key, uint64_t time_ms, uint64_t size);
 
 /* ---- the answer ---- */
 
 enum batch_status {                      /* sent on the wire */
-                    BATCH_STORED = 0,    /* by this request */
+                    BATCH_STORED = 0,    /* stored by this request */
                     BATCH_REPEATED = 1,  /* stored by an earlier request */
                     BATCH_DENIED = 2,    /* not permitted; never retry */
                     BATCH_BAD = 3,       /* invalid; never retry */
@@ -159,8 +161,8 @@ struct batch_answer {
     size_t count;
     const uint8_t *p; /* the first row */
 };
-/* Opens an answer; @a then points into @p. Returns ERR_BAD_INPUT or
- * ERR_MISMATCH if the answer is invalid. */
+/* Opens an answer; @a then points into @p. Returns ERR_BAD_INPUT if the answer
+ * is malformed, and ERR_MISMATCH for a wrong checksum. */
 int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
                       struct err *err);
 /* Reads row @i, which must be less than a->count. */

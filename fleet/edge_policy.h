@@ -13,7 +13,7 @@
  *
  * The document is valid only for the named device, and its version is higher
  * than all earlier ones. The optional "redact" lists further data that the
- * device's bucket requires it to remove.
+ * device must remove because its bucket requires that.
  *
  * Threads: any; a policy belongs to its caller.
  */
@@ -36,8 +36,10 @@ struct json_node;
 #define EDGE_POLICY_DOCUMENT_MAX \
     (EDGE_POLICY_MAX + EDGE_POLICY_REDACT_BYTES + 256U)
 #define EDGE_CLASSES 10
-#define EDGE_RESERVED_MAX 90 /* percent of the spool, all classes together */
-#define EDGE_REDACT_MAX 32   /* names of each kind */
+/* The percentage of the spool that all classes together may reserve. */
+#define EDGE_RESERVED_MAX 90
+/* The most names in each of the lists drop_metadata and drop_json. */
+#define EDGE_REDACT_MAX 32
 #define EDGE_REDACT_NAME_MAX 128
 #define EDGE_PATH_MAX 255
 #define EDGE_REPORT_MIN_MS 1000
@@ -66,8 +68,9 @@ struct edge_policy_class {
     uint64_t deadline_ms; /* 0: none */
 };
 
-#define EDGE_DATA_MIN ((uint64_t)64 << 10) /* a few connections */
-#define EDGE_DATA_RESERVED 10              /* percent, by default */
+/* The smallest data budget, which is enough for a few connections. */
+#define EDGE_DATA_MIN ((uint64_t)64 << 10)
+#define EDGE_DATA_RESERVED 10 /* percent, by default */
 
 /* A limit on the traffic of a device. */
 struct edge_data_budget {
@@ -81,16 +84,17 @@ struct edge_data_budget {
 #define EDGE_GATHER_MAX 8 /* rules */
 #define EDGE_GATHER_PREFIX_MAX 128
 
-/* Small objects and messages whose keys begin with the device's prefix and then
- * with @prefix become one object. It is complete at the first of three limits.
- */
+/* A rule that combines small objects and messages into one object. It applies
+ * to keys that begin with the device's prefix followed by @prefix. The combined
+ * object is complete as soon as it reaches @wait_ms, @count or @size. */
 struct edge_gather {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t wait_ms, count, size;
     uint64_t commit_delay_ms; /* how long an acknowledgement may wait */
 };
 
-/* A field that the policy omits is zero or NULL, except for priorities. */
+/* A field that the policy omits is zero or NULL, except for priorities. A flag
+ * named *_said is true if the policy sets the corresponding field. */
 struct edge_policy {
     enum edge_full when_full;
     uint64_t max_bytes, max_objects;
@@ -104,7 +108,7 @@ struct edge_policy {
     bool data_budget_said;
     struct edge_data_budget data_budget;
     uint64_t flash_budget; /* bytes per day */
-    char *metered_file;    /* tells whether the link is metered */
+    char *metered_file;    /* file that tells whether the link is metered */
     uint8_t metered_class; /* lowest priority sent on a metered link */
     struct config_list drop_metadata, drop_json;
     enum edge_unreadable unreadable;

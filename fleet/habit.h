@@ -28,14 +28,16 @@ struct habit {
 
 /* Notes a report at @now_ms. The previous one came at @seen_ms. */
 void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms);
-/* Returns how long after its last report, at @seen_ms, a device is overdue. */
+/* Returns how long a device may be silent before it is overdue. @seen_ms is the
+ * time of its last report. */
 uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms);
 
 /* The catalogue keeps the habit as the first member of the device's report.
  * This appends the JSON object @report with that member added. */
 void habit_put(const struct habit *h, const char *report, size_t len,
                struct buf *out);
-/* Reads the habit from a stored report, which may be NULL or have none. */
+/* Reads the habit from a stored report, which may be NULL or contain no
+ * habit. */
 void habit_read(const char *stored, struct habit *out);
 /* Appends a stored report without its habit. */
 void habit_strip(const char *stored, struct buf *out);

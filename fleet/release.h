@@ -1,4 +1,4 @@
-/* release.h: a signed program of the agent, with which devices update.
+/* release.h: a signed agent program that devices install as an update.
  *
  * A release file is one line of text, a line feed and the program. The line is
  *
@@ -32,7 +32,7 @@ struct err;
 #define RELEASE_SIZE_MAX (16U << 20)
 #define RELEASE_PIECE_MAX (128U << 10) /* a device holds a piece in memory */
 
-/* The names of the processors, followed by NULL. */
+/* The names of the supported processor architectures, followed by NULL. */
 extern const char *const release_archs[];
 
 struct release {
@@ -60,9 +60,10 @@ bool release_is_newer(const char *a, const char *b);
 
 /* Returns the entry of release_archs that equals @name, or NULL. */
 const char *release_arch(const char *name);
-/* Returns the processor of an ELF program, or NULL if it is none of these. */
+/* Returns the architecture of an ELF program, or NULL if that is not in
+ * release_archs. */
 const char *release_arch_of(const void *program, size_t len);
-/* Returns the processor that this program was built for, or NULL. */
+/* Returns the architecture that this program was built for, or NULL. */
 const char *release_own_arch(void);
 
 /* Returns true if @device is among the first @percent of all devices. The order

@@ -38,8 +38,8 @@ struct tar_member {
     enum tar_type type;
     char path[TAR_PATH_MAX + 1]; /* unchecked; the caller must validate it */
     uint64_t size;               /* 0 unless it is a file */
-    uint64_t offset;             /* of its contents in the archive */
-    uint64_t mtime_s;            /* 0 if missing or before 1970 */
+    uint64_t offset;  /* where the member's contents begin in the archive */
+    uint64_t mtime_s; /* 0 if missing or before 1970 */
 };
 
 /* Sets *@p to the @len bytes at @offset, which always lie within the archive.

@@ -27,12 +27,14 @@ void gateway_stop(struct gateway *g);
 /* Returns the URL of the S3 endpoint, such as "http://127.0.0.1:9000". @g owns
  * it. */
 const char *gateway_endpoint(const struct gateway *g);
-/* Returns the URL of the admin API, which differs only with --admin-listen. */
+/* Returns the URL of the admin API, which differs from the S3 endpoint only
+ * with --admin-listen. */
 const char *gateway_admin_endpoint(const struct gateway *g);
 /* Returns the path of the CA certificate that clients must trust, or NULL
  * without --tls auto. @g owns it. */
 const char *gateway_ca_file(const struct gateway *g);
-/* True when the first start made root credentials in DATA/credentials. */
+/* Returns true if this start created root credentials in DATA/credentials, as
+ * the first start does. */
 bool gateway_made_credentials(const struct gateway *g);
 
 #endif

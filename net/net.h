@@ -51,10 +51,10 @@ enum net_service {
 
 struct net_options {
     const char *listen; /* "ADDR:PORT"; NULL: only make calls */
-    /* The net takes ownership of this. It is NULL if net_become will supply
-     * it. */
+    /* The TLS context, which the net takes ownership of. Pass NULL if
+     * net_become will supply it later. */
     struct tls_context *tls;
-    uint32_t server; /* own id; 0 before the join */
+    uint32_t server; /* this server's id; 0 until it has joined */
     /* Resolves a host name to a numeric address, which the caller frees. It may
      * block: it runs on its own thread, or on the caller of net_call_address.
      * NULL means the system's resolver. */
@@ -84,8 +84,8 @@ void net_renew(struct net *n, struct tls_context *tls);
 
 /* Sets the address of @server. A change closes the existing connections. */
 void net_peer(struct net *n, uint32_t server, const char *address);
-/* Disconnects a removed server and answers it with ERR_DENIED from now on,
- * which is how it learns of its removal. */
+/* Disconnects a removed server. From now on its requests get ERR_DENIED, which
+ * tells that server that it was removed. */
 void net_forbid(struct net *n, uint32_t server);
 
 /* ---- calls ---- */
@@ -104,10 +104,12 @@ struct net_call {
     size_t into_max;
     void (*done)(struct net_call *c);
     /* The answer, valid in and after done(). @status is 0, the handler's error,
-     * ERR_TIMEOUT, ERR_BUSY, ERR_DENIED, ERR_CLOSED, ERR_UNAVAILABLE (never
-     * sent) or ERR_UNKNOWN (the connection broke after it was sent). */
+     * ERR_TIMEOUT (no reply in time), ERR_BUSY (too much is queued), ERR_DENIED
+     * (the caller or the server is not a member of the cluster), ERR_CLOSED
+     * (the net was stopped), ERR_UNAVAILABLE (never sent) or ERR_UNKNOWN (the
+     * connection broke after it was sent). */
     int status;
-    struct err err;        /* names the server */
+    struct err err;        /* the error message, which names the server */
     struct buf reply_head; /* the caller frees */
     struct buf reply_body; /* the caller frees it; empty if @into was used */
     size_t body_got;
@@ -132,17 +134,19 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
 struct net_request {
     uint32_t server; /* id of the authenticated sender, or 0 */
     uint8_t service, type;
-    /* False for a one-way message, which net_reply must still free. */
+    /* False for a one-way message. The handler must still call net_reply, to
+     * free the request. */
     bool wants_reply;
-    uint64_t deadline_ms; /* clock_mono_ms; a later reply is discarded */
+    /* A time on clock_mono_ms. A reply after this time is discarded. */
+    uint64_t deadline_ms;
     const uint8_t *head;
     size_t head_len;
     const uint8_t *body; /* page-aligned */
     size_t body_len;
 };
 
-/* Registers @fn for the frames of @service. It must call net_reply exactly once
- * for each, and may advance head and head_len as it reads. */
+/* Registers @fn for the frames of @service. @fn must call net_reply exactly
+ * once for each frame, and may advance head and head_len as it reads. */
 void net_serve(struct net *n, enum net_service service,
                void (*fn)(void *arg, struct net_request *r), void *arg);
 /* Sends the reply and frees @r. @status is 0 or an ERR_* code, and @text an
@@ -155,9 +159,11 @@ void net_reply(struct net *n, struct net_request *r, int status,
                void *arg);
 
 struct net_stats {
-    uint64_t links, strangers; /* open connections; unauthenticated ones */
+    /* @links counts open connections, and @strangers the unauthenticated
+     * ones. */
+    uint64_t links, strangers;
     uint64_t calls, calls_failed, served, refused;
-    uint64_t bytes_in, bytes_out; /* plain */
+    uint64_t bytes_in, bytes_out; /* plaintext bytes, without TLS overhead */
 };
 void net_stats(struct net *n, struct net_stats *out);
 

@@ -5,9 +5,9 @@
  * (shard_client.h), with a deadline. Looking up a drive takes no lock, even
  * while the table changes.
  *
- * Every second, each server with drives is asked for their state (STATS). A
- * server that does not answer counts as lost until it does; meanwhile requests
- * to its drives fail at once.
+ * Every second, a STATS request asks each server for the state of its drives. A
+ * server that does not answer counts as lost until it answers again; meanwhile
+ * requests to its drives fail at once.
  *
  * To shut down, close the object store, then call peers_stop, net_close,
  * peers_free.
@@ -26,8 +26,8 @@ struct shard_page;
 
 #define PEERS_TIMEOUT_MS 20000
 #define PEERS_REFRESH_MS 1000
-/* A server counts as lost after this long without an answer. It must exceed the
- * time that a frame may wait on a busy connection. */
+/* A server counts as lost after this long without an answer. The value must
+ * exceed the time that a frame may wait on a busy connection. */
 #define PEERS_LOST_MS 5000
 
 struct peers *peers_new(void);
@@ -85,11 +85,12 @@ enum peer_state {
     PEER_UP = DRIVE_UP,
     PEER_FULL = DRIVE_FULL,
     PEER_FAILED = DRIVE_FAILED,
-    PEER_UNREACHABLE, /* its server is silent or has never answered */
-    PEER_UNKNOWN,     /* no such drive */
+    /* The drive's server has stopped answering, or has never answered. */
+    PEER_UNREACHABLE,
+    PEER_UNKNOWN, /* no such drive */
 };
-/* Returns a drive's state cheaply; for a remote drive, the last reported one.
- */
+/* Returns a drive's state, which is cheap. For a remote drive, it returns the
+ * state that was last reported. */
 enum peer_state peers_state(struct peers *p, uint16_t drive);
 /* Like shard_store_stats. A remote drive shows its last report, or FAILED with
  * a reason if its server does not answer. Returns false for an unknown drive.
@@ -100,9 +101,9 @@ bool peers_stats(struct peers *p, uint16_t drive,
 /* ---- verbs ---- */
 
 /* These work like their shard_store_* counterparts. For an unknown drive they
- * call done(ERR_NOT_FOUND) at once. A remote drive can also give ERR_TIMEOUT,
- * ERR_BUSY, or ERR_IO for a broken connection; a put may have succeeded even
- * then. */
+ * call done(ERR_NOT_FOUND) at once. A remote drive can also give ERR_TIMEOUT
+ * (no reply in time), ERR_BUSY (too much is queued) or ERR_IO (broken
+ * connection). A put may have succeeded despite such an error. */
 void peers_put(struct peers *p, uint16_t drive, struct shard_put *put);
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get);
 void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
@@ -116,7 +117,7 @@ bool peers_get_now(struct peers *p, uint16_t drive,
 int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
 /* Reads a whole shard and checks every block. After ERR_CORRUPT, *@out is
- * filled if possible; otherwise its length is 0. */
+ * filled if possible; otherwise @out->length is 0. */
 int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
                  struct shard_info *out, struct err *err);
 /* Lists up to @max (1..SHARD_LIST_MAX) shards in key order, after @after or

@@ -9,8 +9,9 @@
  * Only cluster members are served. A drive that is not local gives
  * ERR_UNAVAILABLE. Besides the errors of shard_store.h, a reply can be
  * ERR_BAD_INPUT, ERR_CORRUPT or ERR_VERSION (malformed request), ERR_MISMATCH
- * (wrong body), ERR_DENIED, ERR_TIMEOUT, ERR_BUSY (see the limits below) or
- * ERR_CLOSED.
+ * (wrong body), ERR_DENIED (the caller is not a member), ERR_TIMEOUT (the
+ * request has expired), ERR_BUSY (see the limits below) or ERR_CLOSED (the
+ * server is stopping).
  *
  * To shut down, call shard_server_stop, net_close, shard_server_free.
  *
@@ -29,7 +30,7 @@ struct shard_server;
 /* Limits on the bytes of queued puts and gets. The limit per drive keeps one
  * hung drive from blocking the others. */
 #define SHARD_SERVER_PUTS_MAX ((size_t)256 << 20)
-/* Bytes of puts for one drive. */
+/* The most bytes of puts that may be queued for one drive. */
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_VERIFIERS 2

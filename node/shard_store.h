@@ -61,19 +61,23 @@ struct shard_store_options {
     uint16_t drive;
     /* The cluster's id; a drive of another cluster is refused. */
     uint8_t cluster[16];
-    uint64_t segment_bytes;  /* size of new segments; 0: by the disk's size */
-    uint64_t reserve_bytes;  /* free space below which puts are refused */
-    unsigned reader_threads; /* 0: 2 */
+    /* The size of new segments. With 0, it is chosen from the disk's size. */
+    uint64_t segment_bytes;
+    uint64_t reserve_bytes;       /* free space below which puts are refused */
+    unsigned reader_threads;      /* 0: 2 */
     uint64_t scrub_interval_ms;   /* period of a full scrub; 0: never */
     uint64_t compact_bytes_per_s; /* rate limit; 0: 64 MiB/s */
     /* While write batches are at least this large, new segments are not
      * pre-filled with zeros; 0 means 256 KiB. */
     uint64_t bulk_bytes;
-    const struct drive_ops *ops; /* must stay valid; NULL: the system's */
+    /* The file operations to use, which must stay valid. NULL means the
+     * system's own. */
+    const struct drive_ops *ops;
     /* Called, on any of the drive's threads, before an empty folder is
-     * initialized as this drive. While it returns an error, the drive is FAILED
-     * with that reason. It may change the drive's id in *@drive. NULL always
-     * allows it. */
+     * initialized as this drive. As long as the callback returns an error, the
+     * drive is FAILED with that reason. The callback may change the drive's id
+     * in *@drive. Without a callback, an empty folder is always
+     * initialized. */
     int (*may_make)(void *arg, const char *path, uint16_t *drive,
                     struct err *err);
     void *arg;
@@ -105,7 +109,8 @@ struct shard_get {
     uint32_t offset; /* within the shard */
     uint32_t length;
     void *out; /* filled before done(0) */
-    /* For shard_store_get_now: the caller verifies the bytes itself. */
+    /* If true, shard_store_get_now does not verify the bytes, because the
+     * caller does. */
     bool unchecked;
     void (*done)(struct shard_get *g, int status, const struct err *err);
     struct list_node node;
@@ -119,12 +124,13 @@ struct shard_delete {
 };
 
 /* Queues a put, which replaces any shard with the same key. done() can get
- * ERR_FULL, ERR_IO, ERR_NOMEM, or ERR_LIMIT if the shard exceeds
- * SHARD_BYTES_MAX or a segment. If the queue is full, done(ERR_BUSY) is called
- * at once on the caller's thread. */
+ * ERR_FULL (no space), ERR_IO (the drive failed), ERR_NOMEM (no memory), or
+ * ERR_LIMIT (the shard is larger than SHARD_BYTES_MAX or a segment). If the
+ * queue is full, done(ERR_BUSY) is called at once on the caller's thread. */
 void shard_store_put(struct shard_store *s, struct shard_put *p);
-/* Queues a read. done() can get ERR_NOT_FOUND, ERR_CORRUPT, ERR_RANGE or
- * ERR_IO. */
+/* Queues a read. done() can get ERR_NOT_FOUND (no such shard), ERR_CORRUPT (the
+ * shard is damaged), ERR_RANGE (the range is outside the shard), ERR_IO (the
+ * drive failed) or ERR_BUSY (the queue is full). */
 void shard_store_get(struct shard_store *s, struct shard_get *g);
 /* Reads on the caller's thread without waiting for a disk, and without calling
  * @g->done. Returns true if the bytes were in the page cache and are intact.
@@ -148,14 +154,15 @@ size_t shard_store_list(struct shard_store *s, const struct shard_key *after,
 /* Looks up a shard. Returns false if the drive does not have it. */
 bool shard_store_stat(struct shard_store *s, const struct shard_key *key,
                       struct shard_info *out);
-/* Reads a whole shard and checks every block. Returns 0, ERR_NOT_FOUND,
- * ERR_CORRUPT or ERR_IO. Blocks. */
+/* Reads a whole shard and checks every block. Returns ERR_NOT_FOUND if the
+ * shard is missing, ERR_CORRUPT if it is damaged, and ERR_IO if the drive
+ * fails. The call blocks. */
 int shard_store_verify(struct shard_store *s, const struct shard_key *key,
                        struct err *err);
 
 struct shard_store_stats {
     enum drive_state state;
-    char reason[ERR_TEXT_SIZE]; /* why it is FULL or FAILED */
+    char reason[ERR_TEXT_SIZE]; /* why the drive is FULL or FAILED */
     uint16_t drive;
     uint64_t shards;
     uint64_t live_bytes; /* bytes of shards that can be read */
@@ -167,10 +174,10 @@ struct shard_store_stats {
     uint64_t corrupt; /* blocks found bad since start */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
-    /* Only for local drives: */
-    uint64_t waiting; /* puts, gets and deletes */
-    /* Time since the last complete scrub began, or else since the drive was
-     * opened. */
+    /* The remaining fields are set only for local drives. */
+    uint64_t waiting; /* queued puts, gets and deletes */
+    /* The time since the last complete scrub began or, if there was none, since
+     * the drive was opened. */
     uint64_t scrub_age_ms;
 };
 

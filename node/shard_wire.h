@@ -2,12 +2,13 @@
  *
  * A request is a NET_SHARD frame whose type is the verb. Only PUT requests and
  * GET replies have a body. docs/WIRE.md, "Shard protocol", gives the layout.
- * Each head ends in its CRC32C and contains that of the body, which is computed
- * at the source and checked at the destination. Unlike TLS, this also detects
- * bits that flip in memory.
+ * Each head ends in its own CRC32C. It also contains the body's CRC32C, which
+ * is computed at the source and checked at the destination. Unlike TLS, this
+ * also detects bits that flip in memory.
  *
- * Decoders bound each field and say which one is wrong: ERR_VERSION,
- * ERR_CORRUPT (the head's checksum), ERR_BAD_INPUT (all else).
+ * Decoders check the bounds of each field, and name the field that is wrong.
+ * They return ERR_VERSION for an unknown version, ERR_CORRUPT if the head's
+ * checksum is wrong, and ERR_BAD_INPUT for anything else.
  *
  * Threads: any.
  */
@@ -44,6 +45,7 @@ enum shard_verb {
 
 #define SHARD_ASK_BYTES_MAX 40
 
+/* A request. A verb in a field's comment says which requests use the field. */
 struct shard_ask {
     enum shard_verb verb;
     uint16_t drive;       /* unused by STATS */
@@ -87,7 +89,7 @@ void shard_got_encode(const struct shard_got *g, uint8_t out[SHARD_GOT_BYTES]);
 int shard_got_decode(const void *p, size_t len, struct shard_got *out,
                      struct err *err);
 
-/* The reply to STAT and VERIFY. */
+/* These encode and decode the reply to STAT and VERIFY. */
 void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
                        uint8_t out[SHARD_INFO_BYTES]);
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
@@ -107,7 +109,7 @@ void shard_page_encode(const struct shard_page *l, struct buf *out);
 int shard_page_decode(const void *p, size_t len, struct shard_info *shards,
                       uint16_t max, struct shard_page *out, struct err *err);
 
-/* The reply to STATS. */
+/* Encodes the reply to STATS. */
 void shard_stats_encode(const struct shard_store_stats *drives, size_t count,
                         struct buf *out);
 /* Decodes *@count entries into *@drives, which the caller frees. */

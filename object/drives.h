@@ -54,8 +54,8 @@ const char *drives_path(const struct drives *d, size_t i);
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 
 /* ---- a disk that is replaced ----
- * One drive may be removed from its cluster, and then a new disk be put in its
- * place: that is another drive, with an id that only the cluster can give. */
+ * A drive may be removed from its cluster and replaced by a new disk. The new
+ * disk is a different drive, and only the cluster can assign its id. */
 
 /* Returns true if an empty folder has replaced drive @id and waits for
  * drives_permit. */

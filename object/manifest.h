@@ -32,9 +32,10 @@
  *      44    1  shift as in version 2, or 0: the chunk is not compressed
  *      45   ..  the chunk, as in version 2; with shift 0 as in version 1
  *
- * Version 4 is for bytes that are stored at a remote
- * (meta/command/command_away.h). It decodes to what of them is on the drives: a
- * restored copy, whose manifest is the blob at offset 32, or else no chunks.
+ * Version 4 is for bytes that are kept in a remote store
+ * (meta/command/command_away.h). If a restored copy is on the drives, the blob
+ * at offset 32 is the manifest of that copy, and decoding returns it. Otherwise
+ * decoding returns a manifest without chunks.
  *
  * A chunk's length and checksum describe the stored bytes, so the code that
  * moves and rebuilds shards need not know about compression.
@@ -73,14 +74,17 @@ struct err;
 #define MANIFEST_CHUNK_LO_MASK ((uint64_t)0xffffff)
 
 struct manifest_chunk {
-    uint32_t bytes; /* stored */
+    uint32_t bytes; /* size as stored */
     uint64_t crc64;
     uint32_t plain; /* uncompressed size; 0 if not compressed */
-    uint32_t block; /* index of its first block in the manifest's blocks */
+    /* The index of the chunk's first block in the manifest's array @blocks. */
+    uint32_t block;
 };
 
 struct manifest_slice {
-    uint32_t at, bytes; /* range in the uncompressed chunk; 0 bytes: no slice */
+    /* The slice's offset and length in the uncompressed chunk. @bytes is 0 if
+     * there is no slice. */
+    uint32_t at, bytes;
     uint64_t crc64;
 };
 
@@ -99,8 +103,8 @@ struct manifest {
 
 /* Append the encoding to @out. */
 void manifest_encode(const struct manifest *m, struct buf *out);
-/* Decodes a manifest; free it with manifest_free. ERR_CORRUPT names the
- * condition that failed. */
+/* Decodes a manifest; free it with manifest_free. Returns ERR_CORRUPT if it is
+ * invalid; the message names the condition that failed. */
 int manifest_decode(const void *p, size_t len, struct manifest *out,
                     struct err *err);
 void manifest_free(struct manifest *m);

@@ -16,15 +16,15 @@ struct object_store;
 
 enum object_shard_state {
     OBJECT_SHARD_HERE,
-    OBJECT_SHARD_LOST,   /* the drive answers but lacks it */
+    OBJECT_SHARD_LOST,   /* the drive answers but lacks the shard */
     OBJECT_SHARD_SILENT, /* the drive does not answer */
 };
 
 struct object_shard {
     uint32_t chunk; /* index within the run */
     uint32_t chunks;
-    uint32_t chunk_bytes; /* stored */
-    uint32_t plain_bytes; /* 0: it is not compressed */
+    uint32_t chunk_bytes; /* size of the chunk as stored */
+    uint32_t plain_bytes; /* uncompressed size; 0 if not compressed */
     uint32_t slice_at,
         slice_bytes; /* the object's part of a shared chunk, or 0 */
     uint32_t group;
@@ -44,11 +44,12 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
                    void (*fn)(void *arg, const struct object_shard *shard),
                    void *arg, struct err *err);
 
-/* Checks that a run is readable. Returns ERR_UNAVAILABLE if a chunk is not;
- * *@silent then tells whether an unreachable drive may have the missing shards.
- * It makes one request per shard, and reads a chunk only if too many shards are
- * missing from their places, because they may be elsewhere. Returns ERR_CORRUPT
- * for an invalid manifest. */
+/* Checks that a run is readable. Returns ERR_UNAVAILABLE if a chunk is
+ * unreadable; *@silent then tells whether an unreachable drive may have the
+ * missing shards. The check makes one request per shard. If too many shards of
+ * a chunk are missing from their assigned drives, it tries to read the chunk,
+ * because they may be on other drives. Returns ERR_CORRUPT for an invalid
+ * manifest. */
 int object_check(struct object_store *s, const void *manifest, size_t len,
                  bool *silent, struct err *err);
 

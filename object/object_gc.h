@@ -45,10 +45,10 @@ int object_delete(struct object_store *s, const void *manifest, size_t len,
 /* Returns true if this server is still writing the run. It does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
-/* Deletes orphans from all local drives and returns their number. For each
- * chunk older than orphan_age_ms whose put is not in flight, it asks @known
- * whether the run exists. A run's id is the chunk id with the low 24 bits of lo
- * cleared. */
+/* Deletes orphans from all local drives and returns how many it deleted. For
+ * each chunk older than orphan_age_ms whose put is not in flight, it asks
+ * @known whether the run exists. A run's id is the chunk id with the low 24
+ * bits of lo cleared. */
 uint64_t object_collect_orphans(struct object_store *s,
                                 bool (*known)(void *arg, uint64_t hi,
                                               uint64_t lo),
@@ -63,8 +63,8 @@ enum object_defect {
 };
 
 /* Reads and checks every shard of a run, calls @report for each defect, and
- * returns their number. For defects of a whole chunk, the slot is meaningless.
- * With @repair, it rebuilds what it can. */
+ * returns the number of defects. For defects of a whole chunk, the slot is
+ * meaningless. With @repair, it rebuilds what it can. */
 uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
                        bool repair,
                        void (*report)(void *arg, enum object_defect defect,

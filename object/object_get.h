@@ -26,9 +26,9 @@ int object_get_open(struct object_store *s, const void *manifest,
                     size_t manifest_len, uint64_t offset, uint64_t length,
                     struct object_get **out, struct err *err);
 
-/* Returns up to @max of the next bytes, all from one chunk; none means the end
- * of the range. Returns ERR_UNAVAILABLE if too few shards are readable, or
- * ERR_TIMEOUT. */
+/* Returns up to @max of the next bytes in @out, all from one chunk. An empty
+ * result means the end of the range. Returns ERR_UNAVAILABLE if too few shards
+ * are readable, and ERR_TIMEOUT if the read takes too long. */
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
                     struct err *err);
 
@@ -38,7 +38,7 @@ int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
  * object_get_take then. Any thread may call it, one at a time. */
 size_t object_get_now(struct object_get *g, void *out, size_t max);
 
-/* As object_get_take, into the caller's memory. */
+/* Like object_get_take, but copies the bytes into the caller's memory. */
 int object_get_read(struct object_get *g, void *out, size_t max, size_t *got,
                     struct err *err);
 

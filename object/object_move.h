@@ -50,7 +50,8 @@ int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,
                      struct object_copied *out, struct err *err);
 
-/* A slot that is being copied to a drive. Its shards there are not strays. */
+/* A slot that is being copied to a drive. The slot's shards on that drive are
+ * not strays. */
 struct object_arrival {
     uint32_t group;
     uint16_t drive;
@@ -59,8 +60,8 @@ struct object_arrival {
 #define OBJECT_ARRIVALS_MAX 4096
 
 /* Moves each stray shard on the local drives to its proper drive, and returns
- * their number. Call it only when the local layout is at least as new as that
- * of the other servers.
+ * the number of such shards. Call it only when the local layout is at least as
+ * new as that of the other servers.
  *
  * Before it deletes strays, it calls @ask. That must list the moves in progress
  * (at most OBJECT_ARRIVALS_MAX), and bring the layout up to date with completed

@@ -28,14 +28,15 @@ struct object_store;
 
 struct object_put *object_put_open(struct object_store *s);
 
-/* Options of a put. All zeros give the defaults of object_put_open. */
+/* The options of a put. A zeroed struct gives the defaults that object_put_open
+ * uses. */
 struct object_put_how {
     bool compress; /* compress chunks that shrink (pack.h) */
-    /* The erasure code; the store's default if k is 0 or the code is
-     * unknown. */
+    /* The erasure code. The store's default is used if k is 0, or if the store
+     * does not know the code. */
     struct ec_policy policy;
-    /* The put frees more space than it uses, so it may use the drives' reserve
-     * (shard_store.h). */
+    /* True if the put frees more space than it uses, so it may use the drives'
+     * reserve (shard_store.h). */
     bool frees;
     /* If not 0, shards go only to the zones of this realm (erasure/map.h). The
      * put fails with ERR_UNAVAILABLE until this server knows the realm's
@@ -54,16 +55,17 @@ struct object_put *object_put_open_as(struct object_store *s,
  * (no quorum), ERR_FULL or ERR_TIMEOUT, the caller keeps the buffer. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
-/* The same for a caller that may have the CRC64NVME of the bytes already. If
- * @crc64 is NULL, or the chunk gets compressed, it is computed here. */
+/* Like object_put_write, for a caller that may already have the CRC64NVME of
+ * the bytes. The function computes the CRC itself if @crc64 is NULL or the
+ * chunk gets compressed. */
 int object_put_write_summed(struct object_put *p, void *buffer,
                             uint32_t buffer_for, uint32_t bytes,
                             const uint64_t *crc64, struct err *err);
 
 /* Waits until every chunk has its write quorum on stable media, then appends
  * the manifest to @manifest. At least one chunk must have been written. @bytes
- * is the caller's own count of received bytes; if it differs from those
- * written, the process stops before it acknowledges anything. */
+ * is the caller's own count of received bytes; if that differs from the number
+ * of bytes written, the process stops before it acknowledges anything. */
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);
 

@@ -21,11 +21,12 @@ struct peers;
 struct pool;
 
 struct object_store_options {
-    struct peers *peers;     /* kept */
+    struct peers *peers;     /* must stay valid */
     struct pool *pool;       /* source of chunk buffers; must stay valid */
     struct ec_policy policy; /* the default erasure code */
-    /* The array is copied. Ids are 0..group_count-1. Groups with the same code
-     * must be adjacent, and those of @policy come first. */
+    /* The placement groups. The array is copied. Their ids are
+     * 0..group_count-1. Groups with the same code must be adjacent, and those
+     * of @policy come first. */
     const struct placement_group *groups;
     uint32_t group_count;
     /* How long a drive may take to make a shard durable. */
@@ -47,7 +48,7 @@ struct object_store_options {
      * reported as lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
-    /* For object_verify: skip unknown drives, because they belong to other
+    /* If true, object_verify skips unknown drives, because they belong to other
      * servers. */
     bool only_own;
 };
@@ -96,7 +97,7 @@ struct object_store_stats {
     uint64_t repairs_waiting;
     uint64_t repairs_dropped; /* repairs dropped because the queue was full */
     /* Unreadable chunks that are still needed and lack a shard on a local
-     * drive. At most LOST_MAX are counted. */
+     * drive. At most LOST_MAX (20,000) are counted. */
     uint64_t chunks_lost;
 };
 

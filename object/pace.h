@@ -1,10 +1,11 @@
-/* pace.h: how fast something may go on, in bytes.
+/* pace.h: limits a transfer to a number of bytes per second.
  *
- * A bucket of tokens told as a time: each byte takes its share of a second, and
- * who is ahead of the clock waits. Up to PACE_BURST_US may be caught up after a
- * pause, no more.
+ * This is a token bucket whose state is a time. Each byte advances that time by
+ * 1 / rate seconds, and the caller waits while it is ahead of the clock. After
+ * a pause, the caller may catch up by at most PACE_BURST_US.
  *
- * Pure. Threads: the owner's lock.
+ * It does no I/O and reads no clock.
+ * Threads: the owner must provide any locking.
  */
 #ifndef GODWIT_OBJECT_PACE_H
 #define GODWIT_OBJECT_PACE_H
@@ -14,11 +15,12 @@
 #define PACE_BURST_US 250000ull
 
 struct pace {
-    uint64_t rate;   /* bytes a second; 0: unbounded */
-    uint64_t due_us; /* when the next byte may go */
+    uint64_t rate;   /* bytes per second; 0: unlimited */
+    uint64_t due_us; /* when the next byte may be sent */
 };
 
-/* @bytes have gone: how long to wait from @now_us, in us, before any more. */
+/* Records that @bytes were sent. Returns how many microseconds to wait from
+ * @now_us before sending more. */
 uint64_t pace_take(struct pace *p, uint64_t bytes, uint64_t now_us);
 
 #endif

@@ -85,12 +85,12 @@ bool acl_is_private(const struct acl *a);
 /* Returns true if anything is granted to somebody other than @user. */
 bool acl_grants_others(const struct acl *a, const char *user);
 
-/* Convert one permission to its name, such as "READ", and back. An unknown name
- * gives 0. */
+/* These convert one permission to its name, such as "READ", and back. An
+ * unknown name gives 0. */
 const char *acl_permission_name(unsigned permission);
 unsigned acl_permission_of(const char *name);
-/* Convert a group to its URI and back. ACL_USER and NULL stand for "no group".
- */
+/* These convert a group to its URI and back. ACL_USER is not a group, so its
+ * URI is NULL, and an unknown URI gives ACL_USER. */
 const char *acl_group_uri(enum acl_grantee group);
 enum acl_grantee acl_group_of(const char *uri);
 

@@ -35,7 +35,7 @@ struct condition_cache {
     const char *ip_text; /* the last address parsed, or NULL */
     bool ip_good;
     struct condition_ip ip;
-    const char *key; /* the last key looked up, and its result */
+    const char *key; /* the last key looked up, and the result of that lookup */
     const struct iam_key *found;
 };
 
@@ -63,7 +63,8 @@ bool condition_holds(const struct condition *c, const struct iam_request *q,
                      void *arg, bool *unknown);
 
 /* Returns true if the condition holds only when one key has one exact value. It
- * then sets the lower-case key and the value's hash (pattern_hash_step). */
+ * then sets *@key to that key in lower case, and *@hash to the value's hash
+ * (pattern_hash_step). */
 bool condition_is_exact(const struct condition *c, const char **key,
                         uint32_t *hash);
 

@@ -63,8 +63,9 @@ struct iam_request {
     const char *resource; /* arn:aws:s3:::bucket/key */
     const struct iam_key *keys;
     size_t key_count;
-    /* Another ARN that also matches the principal, or NULL: the form without an
-     * account (arn:aws:iam:::user/<name>), or that of its session. */
+    /* Another ARN that also matches the principal, or NULL. It is either the
+     * form without an account (arn:aws:iam:::user/<name>), or the ARN of the
+     * principal's session. */
     const char *other_principal;
     /* If the caller is root, its ARN as a user,
      * arn:aws:iam::<account>:user/<name>. This also matches in Principal and
@@ -73,16 +74,16 @@ struct iam_request {
     /* For an unsigned request with an identity token, the ARN of the provider;
      * an Allow must name it. NULL for other requests. */
     const char *federated;
-    /* The caller belongs to an account, but its own policies do not allow the
-     * request. Then an Allow for the whole account does not apply to it, but a
-     * Deny does. */
+    /* True if the caller belongs to an account, but the caller's own policies
+     * do not allow the request. Then an Allow for the whole account does not
+     * apply to the caller, but a Deny does. */
     bool unbacked;
 };
 
 /* Compiles a policy. For an IAM_RESOURCE policy, @bucket is its bucket, and
- * other resources are refused; otherwise it is NULL. ERR_BAD_INPUT names the
- * element and the reason, as in "Statement[2]: Effect: ...". Returns ERR_LIMIT
- * if a limit is exceeded. */
+ * other resources are refused; otherwise it is NULL. On ERR_BAD_INPUT, the
+ * message names the element and the reason, as in "Statement[2]: Effect: ...".
+ * Returns ERR_LIMIT if a limit is exceeded. */
 int iam_read(enum iam_kind kind, const char *bucket, const void *p, size_t len,
              struct iam_policy **out, struct err *err);
 /* iam_read_all compiles several documents into one policy. With no document,

@@ -15,7 +15,7 @@
 
 #include "policy/iam.h"
 
-/* As iam_read, with the rules above. */
+/* Validates a policy as iam_read does, and also checks the rules above. */
 int iam_check(enum iam_kind kind, const void *p, size_t len, struct err *err);
 
 #endif

@@ -16,7 +16,7 @@ struct err;
 
 #define PATTERN_WILD 1 /* '*' and '?' are wildcards */
 #define PATTERN_VARS 2 /* ${...} is a variable */
-#define PATTERN_FOLD 4 /* ignore ASCII case; pass lower case */
+#define PATTERN_FOLD 4 /* ignore ASCII case in the pattern and the text */
 
 struct pattern {
     char *literal; /* the pattern up to its first wildcard or variable */
@@ -25,8 +25,8 @@ struct pattern {
      * and variables. */
     uint16_t *rest;
     size_t rest_len;
-    char **vars;     /* keys, in lower case */
-    char **defaults; /* NULL: none */
+    char **vars;     /* the variables' keys, in lower case */
+    char **defaults; /* each variable's default value, or NULL */
     size_t var_count;
     int flags;
     size_t tail_len; /* length of the literal suffix */
@@ -36,7 +36,7 @@ struct pattern {
 typedef const char *pattern_value_fn(void *arg, const char *key);
 
 /* Compiles a pattern. Returns ERR_BAD_INPUT for a malformed variable, and
- * ERR_LIMIT if it is too long. */
+ * ERR_LIMIT if @s is too long. */
 int pattern_make(struct pattern *p, const char *s, int flags, struct err *err);
 void pattern_free(struct pattern *p);
 
@@ -51,16 +51,17 @@ struct pattern_part {
     uint16_t len;
 };
 /* pattern_head returns the literal prefix. pattern_tail returns the literal
- * suffix, which is empty if the whole pattern is literal. pattern_behind
- * returns the literal after a variable that follows the prefix, and sets *@key
- * to the variable's name, or to NULL if there is none. */
+ * suffix, which is empty if the whole pattern is literal. pattern_behind is for
+ * a pattern whose prefix is followed by a variable: it returns the literal
+ * after that variable, and sets *@key to the variable's name. For other
+ * patterns it sets *@key to NULL. */
 struct pattern_part pattern_head(const struct pattern *p);
 struct pattern_part pattern_tail(const struct pattern *p);
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);
 
 /* Adds one byte to a hash that starts at 0. A collision only costs a
- * comparison. The hash is a polynomial, so that of bytes i to j is hash(first
- * j) - hash(first i) * BASE^(j - i). */
+ * comparison. The hash is a polynomial, so the hash of bytes i to j is
+ * hash(first j) - hash(first i) * BASE^(j - i). */
 #define PATTERN_HASH_BASE 16777619u
 
 static inline uint32_t pattern_hash_step(uint32_t h, uint8_t c)

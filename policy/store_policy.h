@@ -37,11 +37,14 @@ struct err;
 #define STORE_POLICY_BYTES_MAX (32 << 10)
 #define STORE_POLICY_RULES_MAX 100
 #define STORE_POLICY_NAME_MAX 64
-#define STORE_POLICY_WORDS_MAX 64 /* users, or purposes */
+/* The most users or purposes in one list. */
+#define STORE_POLICY_WORDS_MAX 64
 #define STORE_POLICY_WORD_MAX 128
-#define STORE_POLICY_REDACT_MAX 32     /* names of each kind */
-#define STORE_POLICY_REDACT_BYTES 1024 /* total, as JSON */
-#define STORE_POLICY_RECIPIENTS_MAX 8  /* as many as an envelope can have */
+/* The most names in each list of what to redact. */
+#define STORE_POLICY_REDACT_MAX 32
+/* The total size of those lists, as JSON. */
+#define STORE_POLICY_REDACT_BYTES 1024
+#define STORE_POLICY_RECIPIENTS_MAX 8 /* as many as an envelope can have */
 
 enum store_mode {
     STORE_MODE_NONE,
@@ -86,19 +89,21 @@ struct store_rule {
     enum store_end at_end;
     /* Privacy. */
     enum store_sealing sealing;
-    char *key; /* CLUSTER: the master key; NULL: any */
-    /* END_TO_END: the only allowed recipients; empty allows any. */
+    /* With STORE_SEALING_CLUSTER, the master key to use; NULL allows any. */
+    char *key;
+    /* With STORE_SEALING_END_TO_END, the only allowed recipients. An empty list
+     * allows any. */
     uint8_t recipients[STORE_POLICY_RECIPIENTS_MAX][OBJECT_RECIPIENT];
     size_t recipient_count;
-    /* CLUSTER: the only users who may decrypt; empty allows all who may read.
-     */
+    /* With STORE_SEALING_CLUSTER, the only users who may decrypt. If the list
+     * is empty, everyone who may read may also decrypt. */
     struct store_words openers;
     /* An upload must name one of these purposes, unless the list is empty. */
     struct store_words purposes;
     bool names_sealed; /* the key after the prefix must be sealed */
     enum store_telling telling;
-    /* Versions of this age are rewritten with the code below; 0 means not set.
-     */
+    /* Versions that reach this age are rewritten with the erasure code @recode;
+     * 0 means not set. */
     uint64_t recode_ms;
     struct ec_policy recode;
 };
@@ -106,7 +111,7 @@ struct store_rule {
 #define STORE_POLICY_ZONES_MAX 16
 
 struct store_zones {
-    char *names[STORE_POLICY_ZONES_MAX]; /* rising */
+    char *names[STORE_POLICY_ZONES_MAX]; /* in ascending order */
     size_t count;
 };
 
@@ -118,8 +123,9 @@ struct store_policy {
     struct store_zones data;
     uint32_t realm;
     /* The zones in which every server must be; empty means anywhere. It is the
-     * intersection of the lists catalogue, keys and repair, because every
-     * server has the whole catalogue and may take part in repairs. */
+     * intersection of the policy's zone lists "catalogue", "keys" and "repair",
+     * because every server has the whole catalogue and may take part in
+     * repairs. */
     struct store_zones servers;
     char *subject; /* metadata field that names the data's subject, or NULL */
     /* What devices remove before sealing, as canonical JSON:
@@ -142,8 +148,8 @@ void store_policy_free(struct store_policy *p); /* accepts NULL */
 bool store_policy_admits(const struct store_policy *p, const void *zone,
                          size_t len);
 
-/* The combined effect of all rules on one key. Each value comes with the
- * deciding rule, or NULL. */
+/* The combined effect of all rules on one key. Each field named *_by points to
+ * the rule that decided the value, or is NULL if no rule did. */
 struct store_care {
     uint64_t minimum_ms;
     enum store_mode mode;
@@ -163,11 +169,12 @@ struct store_version {
     const char *key;
     uint64_t modified_ms;
     bool is_marker, hold;
-    enum store_mode mode; /* of its own retention */
-    uint64_t retain_ms;   /* end of its own retention */
+    enum store_mode mode; /* mode of the version's own retention */
+    uint64_t retain_ms;   /* end of the version's own retention */
     bool is_latest;
-    size_t newer; /* if noncurrent: the number of newer noncurrent versions */
-    uint64_t since_ms; /* if noncurrent: when it was replaced */
+    /* For a noncurrent version, the number of newer noncurrent versions. */
+    size_t newer;
+    uint64_t since_ms; /* when a noncurrent version was replaced */
 };
 enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 /* What happens to a version. A hold overrides retention; retention overrides
@@ -175,10 +182,11 @@ enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 struct store_verdict {
     enum store_kept kept;
     uint64_t until_ms;    /* end of the retention */
-    enum store_mode mode; /* of the longest retention */
-    /* The rule that retains it; NULL if its own Object Lock does. */
+    enum store_mode mode; /* mode of the longest retention */
+    /* The rule that retains the version, or NULL if the version's own Object
+     * Lock does. */
     const struct store_rule *kept_by;
-    uint64_t ends_ms; /* when it expires; 0: never */
+    uint64_t ends_ms; /* when the version expires; 0: never */
     enum store_end at_end;
     const struct store_rule *ended_by;
     uint64_t recode_ms; /* when recoded_by starts to apply */
@@ -205,7 +213,7 @@ const struct store_rule *store_policy_unsealed(const struct store_policy *p,
 const struct store_rule *store_policy_aimless(const struct store_policy *p,
                                               const void *key, size_t key_len,
                                               const struct object_facts *f);
-/* Returns the first rule that requires a sealed name if @key is not one, or
+/* Returns the first rule that @key violates by not being a sealed name, or
  * NULL. */
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
@@ -220,8 +228,8 @@ const struct store_rule *store_policy_closed(const struct store_policy *p,
  * are stored in the catalogue. */
 bool store_policy_seals(const struct store_policy *p, const char *key,
                         const char **master);
-/* Returns the audit level for requests on @key. NULL means the bucket itself,
- * to which all rules apply. */
+/* Returns the audit level for requests on @key. A NULL @key means the bucket
+ * itself, to which all rules apply. */
 enum store_telling store_policy_telling(const struct store_policy *p,
                                         const char *key);
 /* Returns true if any rule makes versions expire. */
