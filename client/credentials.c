@@ -353,7 +353,7 @@ int credentials_find(const char *profile, bool loopback,
                      "AWS_SECRET_ACCESS_KEY, or write them to %s%s",
                      path != NULL ? path : "a credentials file",
                      loopback ? ", or run the command in the folder that has "
-                                "./" CREDENTIALS_LOCAL " is"
+                                "./" CREDENTIALS_LOCAL
                               : "");
     }
 done:
