@@ -34,8 +34,8 @@
 
 #define ACCESS "root-key"
 #define SECRET "root-secret-key"
-#define SIZE ((size_t)(1 << 20) + 70001) /* more than the first request gets \
-                                          */
+/* This is more than the first request fetches. */
+#define SIZE ((size_t)(1 << 20) + 70001)
 
 static struct server_options options;
 static struct gateway *gateway;
