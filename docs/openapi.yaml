@@ -1159,6 +1159,7 @@ paths:
                     required: [versions, keys_destroyed, bytes, held, retained, uploads]
                     additionalProperties: {type: integer}
         "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
     delete:
       operationId: AdminEraseCancel
       tags: [erasures]
