@@ -4,6 +4,7 @@ import { admin } from "./api.js";
 import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, small, sure,
   table } from "./dom.js";
 import { ago, count, size, some } from "./format.js";
+import { classes } from "./classes.js";
 import { moves } from "./moves.js";
 
 /**
@@ -69,7 +70,7 @@ const groupState = (site, others) => h("p", {},
 
 /** @param {string[]} _ @param {AbortSignal} signal */
 export async function show(_, signal) {
-  const body = h("div", {});
+  const body = h("div", { class: "stack" });
 
   async function look() {
     const [{ links }, { remotes }] = await Promise.all(
@@ -86,7 +87,7 @@ export async function show(_, signal) {
           : h("p", {}, "No bucket is linked yet."),
         site ? groupState(site, others) : h("p", {}, "To link a bucket, run ",
           h("code", {}, `godwit link add BUCKET ${remotes[0].name}`), "."),
-        h("h2", {}, "Remotes"),
+        ...await classes(signal), h("h2", {}, "Remotes"),
         table("Remotes", [["Name", "long"], ["URL", "long"], ["", "do"]], remotes.map(remoteRow))]);
   }
 

@@ -29,6 +29,7 @@
     CONSOLE_SCRIPT(X, calendar)                                \
     CONSOLE_SCRIPT(X, chain)                                   \
     CONSOLE_SCRIPT(X, chart)                                   \
+    CONSOLE_SCRIPT(X, classes)                                 \
     CONSOLE_SCRIPT(X, demands)                                 \
     CONSOLE_SCRIPT(X, devices)                                 \
     CONSOLE_SCRIPT(X, document)                                \
