@@ -56,7 +56,7 @@ def test_a_bucket_keeps_to_its_zones(tmp_path):
         godwit("kms", "create", "clinic")
         home = policy["residency"]["data"]
         file.write_text(json.dumps(policy))
-        assert "it would be refused: residency.data: 4+2 should survive the loss" in (
+        assert "it would be refused: residency.data: the erasure code 4+2 should survive" in (
             godwit("policy", "dry-run", str(file)))
         apply(["mars"], refused="residency.data: there is no zone mars")
         apply(home, refused="4+2 should survive the loss of any 2 drives")
