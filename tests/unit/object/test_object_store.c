@@ -517,7 +517,8 @@ static void groups_that_do_not_fit_are_refused(void **state)
     groups[1].id = 1;
     groups[0].policy.m = 1;
     assert_int_equal(object_store_open(&o, &s, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "placement group 0 is 4+1, not 4+2");
+    assert_string_equal(err.text,
+                        "placement group 0 has the erasure code 4+1, not 4+2");
     groups[0].policy.m = 2;
     groups[1].policy = (struct ec_policy){6, 4, 2};
     assert_null(s);
