@@ -603,6 +603,13 @@ def bench_links():
                      DEFAULTS, ROUNDS, SHORT)
 
 
+def bench_moves():
+    """Moving in from another store."""
+    import of_moves
+    of_moves.measure(Result("moves", "Moving in from another store", SHORT),
+                     DEFAULTS, ROUNDS)
+
+
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
@@ -610,7 +617,8 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
-           "bundles": bench_bundles, "links": bench_links}
+           "bundles": bench_bundles, "links": bench_links,
+           "moves": bench_moves}
 
 
 def main():

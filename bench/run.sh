@@ -3,7 +3,7 @@
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
-# encryption seal audit cores bundles links peers peers-cluster; none: all of them.
+# encryption seal audit cores bundles links moves peers peers-cluster; none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load, bench_wire) are built by `make bench`.
 # peers starts minio, weed and garage if they are on PATH, and writes the README's

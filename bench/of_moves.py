@@ -1,0 +1,76 @@
+"""How fast a move takes the names of an old store, and how much later an object
+arrives while its bytes are still there. The old store is MinIO if it is on PATH,
+and otherwise a second Godwit."""
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import shutil
+import statistics
+import tempfile
+import time
+from typing import Any
+
+from peers import Godwit, MinIO, Peer
+from s3http import S3
+from server import Server
+
+BUCKET, OBJECTS, READS = "old", 2000, 200
+
+
+def names_a_second(new: Server) -> float:
+    raw, start = new.raw(), time.monotonic()
+    new.cli("move", "start", "old", BUCKET)
+    while json.loads(raw.request("GET", path="/-/moves").body)["moves"][0]["state"] != "ready":
+        time.sleep(0.05)
+    return OBJECTS / (time.monotonic() - start)
+
+
+def read_ms(store: S3, key: str) -> float:
+    """Objects are so small that their first byte and their last come together."""
+    start = time.monotonic()
+    assert store.get(BUCKET, key).status == 200
+    return (time.monotonic() - start) * 1000
+
+
+def one_round(old: Peer, flags: list[str]) -> dict[str, float]:
+    direct, start = S3("127.0.0.1", old.port, *old.keys), time.monotonic()
+    keys = list(direct.list_keys(BUCKET))
+    listed = len(keys) / (time.monotonic() - start)
+    with contextlib.closing(Server(flags=flags)) as new:
+        secret = os.path.join(new.data, "remote-secret")
+        with open(secret, "w", encoding="ascii") as file:
+            file.write(old.keys[1])
+        new.cli("remote", "add", "old", "--url", old.endpoint, "--access-key", old.keys[0],
+                "--secret-file", secret)
+        new.cli("job", "pause", "move-bytes")
+        moved, through = names_a_second(new), new.raw()
+        times = [(read_ms(direct, key), read_ms(through, key)) for key in keys[:READS]]
+    return {"names listed by the old store": listed,
+            "names taken by a move": moved,
+            "time of a GET from the old store": statistics.median(t[0] for t in times),
+            "time of a GET through Godwit": statistics.median(t[1] for t in times)}
+
+
+def measure(result: Any, flags: list[str], rounds: int) -> None:
+    with tempfile.TemporaryDirectory(prefix="godwit-moves.", dir="/tmp") as folder:
+        old = (MinIO if shutil.which("minio") else Godwit)(os.path.join(folder, "old"))
+        try:
+            old.bench("get", "--bucket", BUCKET, "--size", "4096", "--objects", str(OBJECTS),
+                      "--duration", "10ms")
+            got = [one_round(old, flags) for _ in range(rounds)]
+        finally:
+            old.stop()
+    medians = []
+    for name in got[0]:
+        values = [one[name] for one in got]
+        result.measured(name, values, "ms" if name.startswith("time") else "/s")
+        medians.append(statistics.median(values))
+    listed, moved, direct, through = medians
+    result.figure("names taken / bare listing", moved / listed, 0.5)
+    result.figure("first byte, through Godwit / from the old store", through / direct, 1.2,
+                  at_least=False)
+    result.text += [f"The old store is {old.name}, on loopback, with {OBJECTS:,} objects of 4 KiB.",
+                    "A move asks for each version's metadata with a HEAD of its own.", ""]
+    result.write()
