@@ -146,6 +146,7 @@ class Godwit(Peer):
         self.server = Server(data=os.path.join(folder, "data"),
                              flags=["--segment-bytes", "0"])
         self.process = self.server.process
+        self.port = self.server.port
         self.endpoint = self.server.endpoint
         self.keys = self.server.credentials
         self.path = GODWIT
