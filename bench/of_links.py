@@ -18,6 +18,14 @@ OBJECTS, OBJECT_BYTES = 2000, 64 << 10
 BUCKETS = ("plain", "linked", "existing", "copied")
 
 
+def add_remote(server: Server, name: str, url: str, keys: tuple[str, str]) -> None:
+    secret = os.path.join(server.data, "remote-secret")
+    with open(secret, "w", encoding="ascii") as file:
+        file.write(keys[1])
+    server.cli("remote", "add", name, "--url", url, "--access-key", keys[0],
+               "--secret-file", secret)
+
+
 @contextlib.contextmanager
 def two_servers(flags: list[str]) -> Iterator[tuple[Server, Server]]:
     with contextlib.closing(Server(flags=flags)) as here, \
@@ -27,11 +35,7 @@ def two_servers(flags: list[str]) -> Iterator[tuple[Server, Server]]:
                 s3.create_bucket(Bucket=bucket)
                 s3.put_bucket_versioning(
                     Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-        secret = os.path.join(here.data, "remote-secret")
-        with open(secret, "w", encoding="ascii") as file:
-            file.write(there.credentials[1])
-        here.cli("remote", "add", "there", "--url", there.endpoint, "--access-key",
-                 there.credentials[0], "--secret-file", secret, "--accept", "ids,times")
+        add_remote(here, "there", there.endpoint, there.credentials)
         yield here, there
 
 
@@ -95,5 +99,6 @@ def measure(result: Any, flags: list[str], rounds: int, seconds: float) -> None:
     result.figure("catching up / godwit cp", by_link / by_cp, 0.8)
     result.figure("clients' p99, catching up / idle", busy / idle, 1.2, at_least=False)
     result.text += ["Both servers and the load share this machine's processors and disk. So the",
-                    "clients' p99 includes the work of the remote, too.", ""]
+                    "clients' p99 includes the work of the remote, too. A linked PUT also writes",
+                    "its row of the backlog, and wakes the sender.", ""]
     result.write()

@@ -12,6 +12,7 @@ import tempfile
 import time
 from typing import Any
 
+from of_links import add_remote
 from peers import Godwit, MinIO, Peer
 from s3http import S3
 from server import Server
@@ -39,11 +40,7 @@ def one_round(old: Peer, flags: list[str]) -> dict[str, float]:
     keys = list(direct.list_keys(BUCKET))
     listed = len(keys) / (time.monotonic() - start)
     with contextlib.closing(Server(flags=flags)) as new:
-        secret = os.path.join(new.data, "remote-secret")
-        with open(secret, "w", encoding="ascii") as file:
-            file.write(old.keys[1])
-        new.cli("remote", "add", "old", "--url", old.endpoint, "--access-key", old.keys[0],
-                "--secret-file", secret)
+        add_remote(new, "old", old.endpoint, old.keys)
         new.cli("job", "pause", "move-bytes")
         moved, through = names_a_second(new), new.raw()
         times = [(read_ms(direct, key), read_ms(through, key)) for key in keys[:READS]]
