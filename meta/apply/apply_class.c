@@ -11,14 +11,6 @@
 #include "base/mem.h"
 #include "meta/apply/apply_away.h"
 
-static bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b)
-{
-    const void *p = sqlite3_column_blob(q, at);
-
-    return (size_t)sqlite3_column_bytes(q, at) == b->len &&
-           (b->len == 0 || memcmp(p, b->p, b->len) == 0);
-}
-
 /* ---- CLASS_PUT ---- */
 
 static int judge_class(struct step *s)

@@ -26,6 +26,14 @@ int step_find(struct step *s, sqlite3_stmt *stmt, bool *found)
     return 0;
 }
 
+bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b)
+{
+    const void *p = sqlite3_column_blob(q, at);
+
+    return (size_t)sqlite3_column_bytes(q, at) == b->len &&
+           (b->len == 0 || memcmp(p, b->p, b->len) == 0);
+}
+
 int step_has(struct step *s, enum meta_statement name,
              const struct command_bytes *text, bool *found)
 {

@@ -69,6 +69,8 @@ int step_run(struct step *s, enum meta_statement name, sqlite3_stmt *stmt);
 /* Step a SELECT; *@found tells whether there is a row, which stays readable
  * until meta_db_done. */
 int step_find(struct step *s, sqlite3_stmt *stmt, bool *found);
+/* Returns true if column @at of the current row holds exactly the bytes @b. */
+bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b);
 /* Does the SELECT @name find a row for @text? */
 int step_has(struct step *s, enum meta_statement name,
              const struct command_bytes *text, bool *found);

@@ -15,13 +15,6 @@ static int run(struct step *s, enum meta_statement name,
     return step_run(s, name, q);
 }
 
-static bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b)
-{
-    return (size_t)sqlite3_column_bytes(q, at) == b->len &&
-           (b->len == 0 ||
-            memcmp(sqlite3_column_blob(q, at), b->p, b->len) == 0);
-}
-
 /* Is the policy still what was read? */
 static int same_policy(struct step *s, enum meta_statement get, bool *same)
 {
