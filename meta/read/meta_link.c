@@ -197,14 +197,6 @@ static void owed_drop(void *row)
     free(((struct meta_owed *)row)->key);
 }
 
-void meta_owed_free(struct meta_owed *list, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        owed_drop(&list[i]);
-    }
-    free(list);
-}
-
 int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err)
 {

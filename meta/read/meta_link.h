@@ -66,10 +66,10 @@ struct meta_owed {
     uint32_t fails;
 };
 /* Lists up to @max changes that bucket @id of partition @one may send now,
- * oldest first and at most one per key. Free them with meta_owed_free. */
+ * oldest first and at most one per key. The caller frees each key and
+ * the array. */
 int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err);
-void meta_owed_free(struct meta_owed *list, size_t count);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 /* Returns whether a change of version number @version is still owed. Sets
