@@ -224,6 +224,15 @@ char *json_text(const char *json, const char *path)
     return (char *)buf_take(&b, &len);
 }
 
+bool json_is(const char *json, const char *path, const char *text)
+{
+    char *found = json_text(json != NULL ? json : "{}", path);
+    bool same = strcmp(found, text) == 0;
+
+    free(found);
+    return same;
+}
+
 size_t json_count(const char *json, const char *path)
 {
     size_t count = 0;

@@ -62,15 +62,6 @@ struct run {
     bool whole;        /* nothing has failed */
 };
 
-static bool has_text(const char *json, const char *path, const char *wanted)
-{
-    char *text = json_text(json, path);
-    bool has = strcmp(text, wanted) == 0;
-
-    free(text);
-    return has;
-}
-
 static int read_moves(const struct run *r, struct buf *out, struct err *err)
 {
     buf_clear(out);
@@ -82,7 +73,7 @@ static const char *find_move(const struct buf *moves, const char *bucket)
 {
     const char *item = json_item((const char *)moves->data, "moves", 0);
 
-    while (item != NULL && !has_text(item, "bucket", bucket)) {
+    while (item != NULL && !json_is(item, "bucket", bucket)) {
         item = json_next(item);
     }
     return item;
@@ -115,7 +106,7 @@ static int await(const struct run *r, const char *bucket, struct buf *moves,
         int rc = read_moves(r, moves, err);
         if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
             (proof ? json_u64(*move, "proof.done_ms") != 0
-                   : has_text(*move, "order", ""))) {
+                   : json_is(*move, "order", ""))) {
             return rc;
         }
         trouble = json_text(*move, proof ? "proof.trouble" : "pass.trouble");
@@ -327,8 +318,7 @@ static int find_names(const struct run *r, bool starts, struct buf *out,
     }
     for (; item != NULL; item = json_next(item)) {
         char *name = json_text(item, starts ? "name" : "bucket");
-        if (starts || r->remote == NULL ||
-            has_text(item, "remote", r->remote)) {
+        if (starts || r->remote == NULL || json_is(item, "remote", r->remote)) {
             buf_append(out, name, strlen(name) + 1);
         }
         free(name);

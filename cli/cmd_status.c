@@ -145,15 +145,6 @@ static size_t print_capacity(const char *json)
     return bad + awaited;
 }
 
-static bool is_text(const char *json, const char *path, const char *value)
-{
-    char *text = json_text(json, path);
-    bool same = strcmp(text, value) == 0;
-
-    free(text);
-    return same;
-}
-
 /* What keeps drive @id, or a drive of @server, from being removed, as the
  * server would say it; NULL when nothing does. free(). */
 static char *held_by(const char *json, uint64_t server, uint64_t id)
@@ -162,7 +153,7 @@ static char *held_by(const char *json, uint64_t server, uint64_t id)
         const char *d = json_item(json, "cluster.drives", i);
         if ((server != 0 ? json_u64(d, "server") == server
                          : json_u64(d, "id") == id) &&
-            !is_text(d, "holds", "")) {
+            !json_is(d, "holds", "")) {
             char *holds = json_text(d, "holds");
             char *text = mem_printf(
                 "drive %llu %s", (unsigned long long)json_u64(d, "id"), holds);
@@ -199,7 +190,7 @@ static bool print_draining(const char *json)
 
     for (size_t i = 0; i < json_count(json, "cluster.servers"); i++) {
         const char *s = json_item(json, "cluster.servers", i);
-        if (is_text(s, "state", "draining")) {
+        if (json_is(s, "state", "draining")) {
             empty = print_leaving(json, "node", json_u64(s, "id"), 0) && empty;
         }
     }

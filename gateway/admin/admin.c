@@ -25,6 +25,13 @@
 
 /* An election takes about a second, and load balancers need not hear of it. */
 
+bool admin_param_is_true(const struct request *r, const char *name)
+{
+    const char *value = request_param(r, name);
+
+    return value != NULL && strcmp(value, "true") == 0;
+}
+
 bool admin_is_ready(struct request *r)
 {
     bool ready = atomic_load(&r->store->ready);

@@ -19,6 +19,8 @@ struct store;
 
 /* Returns false if the server is still starting: an error reply was sent. */
 bool admin_is_ready(struct request *r);
+/* Returns true if the request has the parameter @name with the value "true". */
+bool admin_param_is_true(const struct request *r, const char *name);
 /* Why S3 is not served here, as load balancers, people and monitors are told;
  * NULL: it is. */
 const char *admin_unready(struct store *store);

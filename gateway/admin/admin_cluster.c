@@ -284,11 +284,6 @@ static const char *param_or(const struct request *r, const char *name,
     return value != NULL ? value : deflt;
 }
 
-static bool is_set(const struct request *r, const char *name)
-{
-    return strcmp(param_or(r, name, ""), "true") == 0;
-}
-
 /* ---- tokens ---- */
 
 void admin_token_create(struct request *r)
@@ -366,9 +361,9 @@ void admin_token_revoke(struct request *r)
 
 static enum cluster_remove how_to_remove(const struct request *r)
 {
-    return !is_set(r, "force")        ? CLUSTER_REMOVE_EMPTY
-           : is_set(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
-                                      : CLUSTER_REMOVE_GONE;
+    return !admin_param_is_true(r, "force")        ? CLUSTER_REMOVE_EMPTY
+           : admin_param_is_true(r, "accept-loss") ? CLUSTER_REMOVE_LOSING
+                                                   : CLUSTER_REMOVE_GONE;
 }
 
 static bool is_drain(const char *action)
@@ -499,7 +494,8 @@ void admin_drive(struct request *r)
     if (!request_param_u64(r, "drive", UINT16_MAX, 0, UINT16_MAX, &id)) {
         return;
     }
-    if (c == NULL && strcmp(action, "remove") == 0 && is_set(r, "force")) {
+    if (c == NULL && strcmp(action, "remove") == 0 &&
+        admin_param_is_true(r, "force")) {
         remove_alone(r, id);
         return;
     }

@@ -27,32 +27,23 @@ struct progress {
     uint64_t devices, selected, updated, failed;
 };
 
-static bool has_text(const char *json, const char *path, const char *wanted)
-{
-    char *text = json_text(json != NULL ? json : "{}", path);
-    bool same = strcmp(text, wanted) == 0;
-
-    free(text);
-    return same;
-}
-
 static void count_device(struct progress *p, const struct meta_device *d)
 {
     const struct release *release = &p->offer.release;
     char *version;
 
     if (d->state != META_DEVICE_ENROLLED ||
-        !has_text(d->settings, "group", p->group) ||
-        !has_text(d->report, "arch", release->arch)) {
+        !json_is(d->settings, "group", p->group) ||
+        !json_is(d->report, "arch", release->arch)) {
         return;
     }
     version = json_text(d->report, "version");
     p->devices++;
     p->selected += release_is_in_share(d->name, p->offer.share);
     p->updated += !release_is_newer(release->version, version) &&
-                  !has_text(d->report, "update", "trial");
-    p->failed += has_text(d->report, "update", "failed") &&
-                 has_text(d->report, "update_version", release->version);
+                  !json_is(d->report, "update", "trial");
+    p->failed += json_is(d->report, "update", "failed") &&
+                 json_is(d->report, "update_version", release->version);
     free(version);
 }
 

@@ -116,18 +116,11 @@ static void refuse(struct request *r, int rc, const struct err *err)
     }
 }
 
-static bool is_true(const struct request *r, const char *name)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL && strcmp(value, "true") == 0;
-}
-
 void admin_move(struct request *r)
 {
     struct command_actor actor;
-    struct move_request m = {.force = is_true(r, "force"),
-                             .bytes = is_true(r, "bytes"),
+    struct move_request m = {.force = admin_param_is_true(r, "force"),
+                             .bytes = admin_param_is_true(r, "bytes"),
                              .actor = &actor};
     struct err err = {{0}};
     size_t verb;

@@ -27,13 +27,6 @@ static bool is_for_root(struct request *r)
     return s3_require_full_key(r) && admin_is_ready(r);
 }
 
-static bool is_true(const struct request *r, const char *name)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL && strcmp(value, "true") == 0;
-}
-
 /* Returns true, without a reply, if @rc is 0. */
 static bool went_well(struct request *r, int rc, const struct err *err)
 {
@@ -62,8 +55,10 @@ void admin_site(struct request *r)
     struct buf json = {0};
 
     if (admin_is_ready(r) &&
-        went_well(r, site_status(r->store, is_true(r, "alone"), &json, &err),
-                  &err)) {
+        went_well(
+            r,
+            site_status(r->store, admin_param_is_true(r, "alone"), &json, &err),
+            &err)) {
         reply_json(r);
         buf_append(&r->reply_body, json.data, json.len);
     }
@@ -119,7 +114,7 @@ void admin_site_leave(struct request *r)
     if (is_for_root(r)) {
         reply_changed(r,
                       site_leave(r->store, request_param(r, "id"),
-                                 is_true(r, "force"), &err),
+                                 admin_param_is_true(r, "force"), &err),
                       &err);
     }
 }

@@ -30,19 +30,10 @@ struct status {
     uint64_t online, offline;
 };
 
-static bool text_is(const char *item, const char *path, const char *expected)
-{
-    char *text = json_text(item, path);
-    bool is = strcmp(text, expected) == 0;
-
-    free(text);
-    return is;
-}
-
 static bool is_online(const char *drive)
 {
-    return text_is(drive, "state", "up") || text_is(drive, "state", "full") ||
-           text_is(drive, "state", "draining");
+    return json_is(drive, "state", "up") || json_is(drive, "state", "full") ||
+           json_is(drive, "state", "draining");
 }
 
 /* The caller frees s->json. */
