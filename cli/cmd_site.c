@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "cli/cli.h"
 #include "cli/remote_secret.h"
-#include "store/jobs/site_group.h"
+#include "store/sites/site_group.h"
 
 struct options {
     struct cli_options common;

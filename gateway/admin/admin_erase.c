@@ -26,9 +26,9 @@
 #include "store/jobs/cleanness.h"
 #include "store/jobs/erase_walk.h"
 #include "store/jobs/eraser.h"
-#include "store/jobs/move.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
+#include "store/moves/move.h"
 #include "store/store.h"
 
 #define PAGE 1000

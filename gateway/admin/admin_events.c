@@ -13,9 +13,9 @@
 #include "gateway/http/request.h"
 #include "meta/read/meta_event.h"
 #include "policy/json_tree.h"
-#include "store/jobs/event_password.h"
-#include "store/jobs/event_process.h"
-#include "store/jobs/event_sender.h"
+#include "store/events/event_password.h"
+#include "store/events/event_process.h"
+#include "store/events/event_sender.h"
 #include "store/store.h"
 
 #define ROOM 100000 /* events that may wait, when nothing is said */

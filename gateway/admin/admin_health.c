@@ -12,7 +12,7 @@
 #include "meta/meta.h"
 #include "object/drives.h"
 #include "object/object_store.h"
-#include "store/jobs/event_sender.h"
+#include "store/events/event_sender.h"
 #include "store/store.h"
 
 static void add_drive(struct health_facts *f, const struct shard_store_stats *s)

@@ -1,4 +1,4 @@
-/* Buckets that are moved in (store/jobs/move.h): GET and POST of /-/moves, the
+/* Buckets that are moved in (store/moves/move.h): GET and POST of /-/moves, the
  * signed result of a proof, and the settings that the old store has. */
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "gateway/http/request.h"
 #include "meta/meta_record.h"
 #include "store/documents/s3_names.h"
-#include "store/jobs/move.h"
+#include "store/moves/move.h"
 #include "store/store.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])

@@ -13,8 +13,8 @@
 #include "meta/read/meta_link.h"
 #include "policy/json_tree.h"
 #include "store/documents/s3_replication.h"
-#include "store/jobs/link_remote.h"
 #include "store/keys/remote.h"
+#include "store/links/link_remote.h"
 #include "store/store.h"
 
 #define LOSES "ids,times"

@@ -1,4 +1,4 @@
-/* The site group below /-/site (store/jobs/site_group.h). */
+/* The site group below /-/site (store/sites/site_group.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@
 #include "meta/command/command_link.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/site_group.h"
+#include "store/sites/site_group.h"
 #include "store/store.h"
 
 /* A site learns every secret key and can change every policy, so no policy can

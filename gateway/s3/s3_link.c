@@ -16,9 +16,9 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
-#include "store/jobs/link_remote.h"
-#include "store/jobs/link_status.h"
-#include "store/jobs/site_state.h"
+#include "store/links/link_remote.h"
+#include "store/objects/link_status.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define STATUS "x-amz-replication-status"

@@ -15,7 +15,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
-#include "store/jobs/link_transfer.h"
+#include "store/links/link_transfer.h"
 #include "store/store.h"
 
 /* ---- the name ---- */

@@ -1,7 +1,7 @@
 /* command_site.h: the items that the clusters of a site group keep in sync.
  *
  * An item describes a user, a bucket, a setting or the like. It has a name and
- * a value, which only store/jobs/site_state.h interprets. Of two values, the
+ * a value, which only store/sites/site_state.h interprets. Of two values, the
  * one with the higher stamp wins, so clusters that exchange their items in any
  * order end up with the same values. The catalogue's first partition stores the
  * items.

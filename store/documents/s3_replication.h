@@ -49,7 +49,7 @@ struct s3_link_options {
     /* The link is two-way. The remote accepts changes only while it also
      * replicates back to this bucket. */
     bool both;
-    bool group; /* a site group manages this link (store/jobs/site_state.h) */
+    bool group; /* a site group manages this link (store/sites/site_state.h) */
     uint64_t rate; /* bytes a second; 0: no limit */
     /* The link sends only from the start of @from_hour to the start of
      * @to_hour, in UTC. If the two are equal, it sends at all times. */

@@ -14,7 +14,7 @@
 
 #include "base/text.h"
 #include "store/documents/move_state.h"
-#include "store/jobs/move_facts.h"
+#include "store/moves/move_facts.h"
 
 #define NOW_MS ((uint64_t)1800000000000)
 

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "store/jobs/site_state.h"
+#include "store/sites/site_state.h"
 #include "tests/lib/apply_base.h"
 
 #define NAME "user\nalice"

@@ -1,0 +1,259 @@
+#include "store/classes/away_sweep.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "meta/meta.h"
+#include "meta/read/meta_away.h"
+#include "store/jobs/jobs.h"
+#include "store/jobs/timekeeper.h"
+#include "store/objects/away_get.h"
+#include "store/objects/away_put.h"
+#include "store/objects/away_remote.h"
+#include "store/objects/storage_class.h"
+#include "store/store.h"
+
+#define BATCH META_AWAY_BATCH_MAX
+#define ROUND_MS 5000
+#define REST_ROUNDS 12 /* after a failure */
+
+struct sweep {
+    struct store *store;
+    struct job *job;
+    struct metric *bytes, *missing, *to_delete;
+    /* The rounds that each class, by its place in the list, still rests. */
+    unsigned rests[META_CLASSES_MAX];
+};
+
+/* ---- deleting ---- */
+
+static int doom_in(struct meta *one, const char *place,
+                   enum meta_away_state state, uint64_t before_ms,
+                   struct err *err)
+{
+    uint8_t ids[BATCH][META_AWAY_ID];
+    size_t count = BATCH;
+    int rc = 0;
+
+    while (rc == 0 && count == BATCH) {
+        struct meta_away_row *rows = NULL;
+        count = 0;
+        rc = meta_away_unused(one, place, state, before_ms, BATCH, &rows,
+                              &count, err);
+        for (size_t i = 0; i < count; i++) {
+            memcpy(ids[i], rows[i].id, META_AWAY_ID);
+        }
+        meta_away_rows_free(rows, count);
+        if (count > 0) {
+            rc = away_change(one, place, META_AWAY_DOOM, (const uint8_t *)ids,
+                             count, err);
+        }
+    }
+    return rc;
+}
+
+int away_doom(struct store *store, const char *place,
+              enum meta_away_state state, uint64_t before_ms, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
+        rc = doom_in(meta_partition(store->meta, i), place, state, before_ms,
+                     err);
+    }
+    return rc;
+}
+
+static int delete_pieces(struct s3_client *client,
+                         const struct meta_away_row *row, struct err *err)
+{
+    struct meta_away a;
+    int rc = 0;
+
+    if (!command_away_decode(row->manifest, row->manifest_len, &a)) {
+        return err_set(err, ERR_CORRUPT, "a manifest is damaged");
+    }
+    for (uint64_t i = 0; i < away_pieces(&a) && rc == 0; i++) {
+        char *key = away_piece_key(&a, i);
+        rc = away_delete_key(client, a.bucket, key, err);
+        free(key);
+    }
+    return rc;
+}
+
+/* Deletes some doomed bytes, and forgets them afterwards. Bytes that the remote
+ * refuses to delete do not hold up the others. *@more: call again. */
+static int delete_batch(struct sweep *s, struct s3_client *client,
+                        struct meta *one, const char *place, bool *more,
+                        struct err *err)
+{
+    uint8_t ids[BATCH][META_AWAY_ID];
+    struct meta_away_row *rows = NULL;
+    size_t count = 0, done = 0;
+    int rc = meta_away_unused(one, place, META_AWAY_DOOMED, UINT64_MAX, BATCH,
+                              &rows, &count, err);
+
+    for (size_t i = 0;
+         i < count && (rc == 0 || rc == ERR_DENIED) && job_goes_on(s->job);
+         i++) {
+        int status = delete_pieces(client, &rows[i], err);
+        if (status == 0) {
+            memcpy(ids[done++], rows[i].id, META_AWAY_ID);
+        } else {
+            rc = status;
+        }
+    }
+    meta_away_rows_free(rows, count);
+    *more = done == BATCH;
+    if (done > 0) {
+        int status = away_change(one, place, META_AWAY_FORGET,
+                                 (const uint8_t *)ids, done, err);
+        rc = status != 0 ? status : rc;
+    }
+    return rc;
+}
+
+static int delete_unused(struct sweep *s, const struct storage_class *c,
+                         struct err *err)
+{
+    struct meta *m = s->store->meta;
+    uint64_t delay_ms = s->store->options->gc_delay_ms; /* for running reads */
+    uint64_t keep_ms = c->keep_ms > delay_ms ? c->keep_ms : delay_ms;
+    uint64_t now_ms = timekeeper_now_ms(s->store);
+    struct s3_client *client = NULL;
+    struct meta_away_count count;
+    int rc = meta_away_count(m, c->name, true, &count, err);
+
+    if (rc != 0 || count.unused == 0) {
+        return rc;
+    }
+    rc = away_doom(s->store, c->name, META_AWAY_RELEASED,
+                   now_ms > keep_ms ? now_ms - keep_ms : 0, err);
+    if (rc == 0) {
+        rc = away_client_get(s->store, c->remote, &client, err);
+    }
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        for (bool more = true; more && rc == 0;) {
+            rc = delete_batch(s, client, meta_partition(m, i), c->name, &more,
+                              err);
+        }
+    }
+    away_client_put(s->store, client);
+    return rc;
+}
+
+/* ---- comparing ---- */
+
+struct checked {
+    uint64_t before_ms, now_ms;
+};
+
+/* An operator's request that came meanwhile must not be overwritten. */
+static bool set_checked(struct storage_class *c, const void *arg)
+{
+    const struct checked *times = arg;
+    bool same = c->checked_ms == times->before_ms;
+
+    c->checked_ms = times->now_ms;
+    return same;
+}
+
+static int compare_if_due(struct sweep *s, const struct storage_class *c,
+                          struct err *err)
+{
+    struct checked times = {c->checked_ms, timekeeper_now_ms(s->store)};
+    int rc;
+
+    if (c->checked_ms <= times.now_ms &&
+        times.now_ms - c->checked_ms < c->check_ms) {
+        return 0;
+    }
+    rc = away_compare(s->store, s->job, c, err);
+    times.now_ms = timekeeper_now_ms(s->store);
+    return rc == 0 ? class_update(s->store, c->name, set_checked, &times, err)
+                   : rc;
+}
+
+/* ---- the round ---- */
+
+/* Returns true if @rc is a failure, and logs it. */
+static bool failed(const struct sweep *s, const struct storage_class *c,
+                   const char *what, int rc, const struct err *err)
+{
+    if (rc != 0 && job_goes_on(s->job)) {
+        log_line(LOG_WARN, what, "class", c->name, "err", err->text, NULL);
+    }
+    return rc != 0;
+}
+
+static void sweep_class(struct sweep *s, const struct storage_class *c,
+                        unsigned *rests)
+{
+    struct err err = {{0}};
+
+    if (*rests > 0) {
+        --*rests;
+        return;
+    }
+    if (failed(s, c, "could not delete unused data from a remote",
+               delete_unused(s, c, &err), &err)) {
+        *rests = REST_ROUNDS;
+    }
+    if (failed(s, c, "could not compare a remote with the catalogue",
+               compare_if_due(s, c, &err), &err)) {
+        *rests = REST_ROUNDS;
+    }
+}
+
+static uint64_t sweep_round(void *state)
+{
+    struct sweep *s = state;
+    uint64_t interval = s->store->options->gc_interval_ms;
+    struct meta_away_count count;
+    struct classes all = {0};
+
+    if (store_leads(s->store) &&
+        classes_read(s->store, true, &all, NULL) == 0) {
+        for (size_t i = 0; i < all.count && job_goes_on(s->job); i++) {
+            if (class_is_remote(&all.items[i])) {
+                sweep_class(s, &all.items[i], &s->rests[i]);
+            }
+        }
+        classes_free(&all);
+    }
+    if (meta_away_count(s->store->meta, NULL, true, &count, NULL) == 0) {
+        metric_set(s->bytes, (int64_t)count.bytes);
+        metric_set(s->missing, (int64_t)count.missing);
+        metric_set(s->to_delete, (int64_t)count.unused);
+    }
+    return interval < ROUND_MS ? interval : ROUND_MS;
+}
+
+static void *sweep_open(void *arg, struct job *job)
+{
+    struct sweep *s = mem_alloc(sizeof *s);
+
+    s->store = arg;
+    s->job = job;
+    s->bytes = metric_gauge("godwit_away_bytes", NULL,
+                            "Bytes of objects that are stored at remotes.");
+    s->missing = metric_gauge("godwit_away_missing", NULL,
+                              "Objects and parts that a remote has lost.");
+    s->to_delete =
+        metric_gauge("godwit_away_to_delete", NULL,
+                     "Objects and parts at remotes that no version refers to.");
+    return s;
+}
+
+const struct job_kind away_job = {
+    JOB_NAME("away"),
+    .purpose = "deletes unused data from remotes, and looks for losses there",
+    .place = JOB_EVERY_SERVER,
+    .open = sweep_open,
+    .round = sweep_round,
+    .close = free,
+};

@@ -1,0 +1,161 @@
+#include "store/classes/class_tidy.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "meta/read/meta_away.h"
+#include "store/classes/away_sweep.h"
+#include "store/jobs/job.h"
+#include "store/jobs/policy_walk.h"
+#include "store/jobs/timekeeper.h"
+#include "store/objects/class_plan.h"
+#include "store/store.h"
+
+#define PAGE 1000
+
+int class_each_bucket(struct store *store,
+                      int (*fn)(void *arg, const char *bucket, struct err *err),
+                      void *arg, struct err *err)
+{
+    char after[META_BUCKET_MAX + 1] = "";
+    size_t count = PAGE;
+    int rc = 0;
+
+    while (rc == 0 && count == PAGE) {
+        struct meta_bucket *buckets = NULL;
+        count = 0;
+        rc = meta_buckets(store->meta, after, PAGE, &buckets, &count, err);
+        for (size_t i = 0; i < count; i++) {
+            memcpy(after, buckets[i].name, sizeof after);
+            rc = rc == 0 ? fn(arg, after, err) : rc;
+            rc = rc == ERR_NO_BUCKET ? 0 : rc;
+            meta_bucket_free(&buckets[i]);
+        }
+        free(buckets);
+    }
+    return rc;
+}
+
+/* ---- whether a class is empty ---- */
+
+struct search {
+    struct store *store;
+    struct job *job;
+    const char *name;
+};
+
+static bool stops(void *arg)
+{
+    const struct search *s = arg;
+
+    return !job_goes_on(s->job);
+}
+
+/* Ends the walk with ERR_EXISTS at a version that may have bytes in the class.
+ */
+static int see(void *arg, const struct policy_seen *seen, struct err *err)
+{
+    const struct search *s = arg;
+    struct class_marks m;
+
+    (void)err;
+    class_marks_read(seen->entry->attrs, seen->entry->attrs_len, &m);
+    return strcmp(m.shown, s->name) == 0 || strcmp(m.placed, s->name) == 0 ||
+                   strcmp(m.placed, CLASS_MIXED) == 0
+               ? ERR_EXISTS
+               : 0;
+}
+
+static int search_bucket(void *arg, const char *bucket, struct err *err)
+{
+    const struct search *s = arg;
+    struct meta *m = s->store->meta;
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        const struct policy_walk walk = {.store = s->store,
+                                         .bucket = bucket,
+                                         .prefix = "",
+                                         .part = meta_partition(m, i),
+                                         .stopping = stops,
+                                         .see = see,
+                                         .arg = arg};
+        rc = policy_walk(&walk, err);
+    }
+    return rc;
+}
+
+static bool set_empty(struct storage_class *c, const void *arg)
+{
+    (void)arg;
+    if (c->state != CLASS_EMPTYING) {
+        return false;
+    }
+    c->state = CLASS_EMPTY;
+    c->trouble[0] = '\0';
+    return true;
+}
+
+static int see_if_empty(struct search *s, struct err *err)
+{
+    struct meta_away_count count;
+    int rc = meta_away_count(s->store->meta, s->name, false, &count, err);
+
+    if (rc != 0 || count.runs > 0) {
+        return rc;
+    }
+    rc = class_each_bucket(s->store, search_bucket, s, err);
+    if (rc == 0) {
+        rc = class_update(s->store, s->name, set_empty, NULL, err);
+    }
+    return rc == ERR_EXISTS ? 0 : rc;
+}
+
+void class_tidy(struct store *store, struct job *job, const struct classes *all)
+{
+    /* A request that timed out, or a former leader's, may still arrive. Its row
+     * must outlast that, or the piece would stay at the remote. */
+    uint64_t age_ms = store->options->orphan_age_ms;
+    uint64_t now_ms = timekeeper_now_ms(store);
+    uint64_t before_ms = now_ms > age_ms ? now_ms - age_ms : 0;
+
+    for (size_t i = 0; i < all->count && job_goes_on(job); i++) {
+        const struct storage_class *c = &all->items[i];
+        struct search s = {store, job, c->name};
+        struct err err = {{0}};
+        int rc = class_is_remote(c) ? away_doom(store, c->name, META_AWAY_BEGUN,
+                                                before_ms, &err)
+                                    : 0;
+        if (rc == 0 && c->state == CLASS_EMPTYING) {
+            rc = see_if_empty(&s, &err);
+        }
+        if (rc != 0 && job_goes_on(job)) {
+            log_errf(LOG_WARN, "transition", "%s: %s", c->name, err.text);
+        }
+    }
+}
+
+/* ---- trouble ---- */
+
+/* A remote's own words become part of a JSON document, so only printable ASCII
+ * is kept. */
+static bool set_trouble(struct storage_class *c, const void *arg)
+{
+    snprintf(c->trouble, sizeof c->trouble, "%s", (const char *)arg);
+    for (char *p = c->trouble; *p != '\0'; p++) {
+        *p = *p >= ' ' && *p <= '~' ? *p : '?';
+    }
+    return true;
+}
+
+void class_note_trouble(struct store *store, const struct storage_class *c,
+                        const char *trouble)
+{
+    /* Each change is an entry of the audit log, so the first reason stays. If
+     * this fails, the next pass tries again. */
+    if ((c->trouble[0] == '\0') != (trouble[0] == '\0')) {
+        class_update(store, c->name, set_trouble, trouble, NULL);
+    }
+}

@@ -1,0 +1,700 @@
+#include "store/events/event_sender.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "base/workers.h"
+#include "client/http_client.h"
+#include "client/http_endpoint.h"
+#include "crypto/digest.h"
+#include "events/protocol.h"
+#include "meta/meta.h"
+#include "meta/read/meta_event.h"
+#include "store/events/event_process.h"
+#include "store/events/event_record.h"
+#include "store/identity/access.h"
+#include "store/jobs/jobs.h"
+#include "store/store.h"
+
+/* Threads of one target, which its partitions share. */
+#define SENDERS_MAX 4
+#define BATCH_MAX 100   /* events of a message */
+#define LOOK_MS 1000    /* who leads may have changed */
+#define CONNECT_MS 5000 /* ... and the next are the target's */
+#define ANSWER_MS 10000
+#define CLOSE_POLL_MS 5
+#define AGAIN_MIN_MS 250
+#define AGAIN_MAX_MS 60000
+/* An idle lane gives up its threads, and its sender program is ended before a
+ * broker or firewall drops it. */
+#define IDLE_MS 30000
+
+_Static_assert(BATCH_MAX <= PROTOCOL_BATCH_MAX, "a sender takes every batch");
+
+/* What is sent to one target. A sender's while it is busy, else the looker's.
+ */
+struct lane {
+    struct work work;
+    struct event_sender *sender;
+    struct meta *part;                  /* of the catalogue */
+    char name[META_EVENT_NAME_MAX + 1]; /* "": free */
+    char *url, *secret;
+    char *trouble; /* as the catalogue has it */
+    struct http_client *client;
+    struct event_process *process; /* for a broker; NULL if none runs */
+    struct workers *workers; /* shared by the target's lanes; NULL if idle */
+    uint64_t used_ms;        /* when the lane last had work */
+    bool listed;      /* the looker's: the last round saw the target, and led */
+    bool busy;        /* under the mutex */
+    unsigned fails;   /* in a row */
+    uint64_t next_ms; /* not before */
+};
+
+struct event_sender {
+    struct store *store;
+    struct job *job;
+    pthread_mutex_t mutex; /* guards stopping, busy and clients */
+    bool stopping;
+    struct lane *lanes; /* META_EVENT_TARGETS_MAX of each partition */
+    size_t lane_count;
+    struct metric *sent, *failed;            /* events; messages */
+    struct metric *waiting, *lost, *failing; /* events; events; targets */
+};
+
+static bool asked_to_stop(struct event_sender *s)
+{
+    bool stop;
+
+    pthread_mutex_lock(&s->mutex);
+    stop = s->stopping;
+    pthread_mutex_unlock(&s->mutex);
+    return stop;
+}
+
+/* ---- a message ---- */
+
+int event_url_check(const char *url, struct err *err)
+{
+    struct http_endpoint parsed;
+    int rc;
+
+    for (const char *p = url; *p != '\0'; p++) {
+        if (*p <= ' ' || *p >= 127 || *p == '#') {
+            return err_set(err, ERR_BAD_INPUT,
+                           "url: special characters must be percent-encoded");
+        }
+    }
+    rc = http_url_endpoint(url, &parsed, err);
+    if (rc == 0) {
+        http_endpoint_free(&parsed);
+    }
+    return rc == 0 ? 0 : err_wrap(err, ERR_BAD_INPUT, "url");
+}
+
+/* Returns the owner of the event's bucket, or "" if the bucket is gone. The
+ * caller frees it. */
+static char *owner_of(struct store *store, const struct event *e)
+{
+    char *name = mem_strndup((const char *)e->bucket.p, e->bucket.len);
+    struct access_bucket *b = NULL;
+    char *owner;
+
+    access_bucket(store, name, &b, NULL);
+    owner = mem_strdup(b != NULL ? b->owner : "");
+    access_bucket_free(b);
+    free(name);
+    return owner;
+}
+
+static void put_record(struct store *store, struct buf *body,
+                       const struct event *e, uint64_t number)
+{
+    char *owner = owner_of(store, e);
+
+    event_record(body, e, number, store->region, owner);
+    free(owner);
+}
+
+/* The message of the first events, and how many it has. A test goes alone. */
+static size_t compose(struct store *store, const struct meta_event *list,
+                      size_t count, struct buf *body)
+{
+    size_t taken = 0;
+
+    buf_str(body, "{\"Records\":[");
+    for (size_t i = 0; i < count; i++) {
+        struct event e;
+        if (!event_read(list[i].content, list[i].len, &e)) {
+            continue; /* of a later program: it is not ours to send */
+        }
+        if (e.type == EVENT_TEST && taken > 0) {
+            buf_str(body, "]}");
+            return i;
+        }
+        if (e.type == EVENT_TEST) {
+            buf_clear(body);
+            event_test_message(body, &e);
+            return i + 1;
+        }
+        buf_str(body, taken++ > 0 ? "," : "");
+        put_record(store, body, &e, list[i].number);
+    }
+    buf_str(body, "]}");
+    return count;
+}
+
+static void sign(const char *secret, const struct buf *body, char out[128])
+{
+    uint8_t mac[DIGEST_MAX];
+    char hex[2 * DIGEST_MAX + 1];
+    struct buf signed_text = {0};
+    unsigned long long now = clock_real_ms() / 1000;
+
+    buf_printf(&signed_text, "%llu.", now);
+    buf_append(&signed_text, body->data, body->len);
+    hmac_sha256(secret, strlen(secret), signed_text.data, signed_text.len, mac);
+    snprintf(out, 128, "t=%llu,v1=%s", now, text_hex(mac, 32, hex));
+    buf_free(&signed_text);
+}
+
+static int open_client(struct lane *l, const char *endpoint, struct err *err)
+{
+    struct http_client_options options = {.endpoint = endpoint,
+                                          .connect_timeout_ms = CONNECT_MS,
+                                          .stall_timeout_ms = ANSWER_MS};
+    struct http_client *c;
+    int rc = l->client == NULL ? http_client_new(&options, &c, err) : 0;
+
+    if (rc == 0 && l->client == NULL) {
+        pthread_mutex_lock(&l->sender->mutex);
+        l->client = c;
+        if (l->sender->stopping) {
+            http_client_break(c);
+        }
+        pthread_mutex_unlock(&l->sender->mutex);
+    }
+    return rc;
+}
+
+/* 0 when it was taken; else @err says why not. */
+static int post(struct lane *l, const struct buf *body, struct err *err)
+{
+    struct http_response response = {0};
+    char signature[128];
+    const struct http_header headers[] = {
+        {"content-type", "application/json"},
+        {"user-agent", "godwit/" GODWIT_VERSION},
+        {"x-godwit-signature", signature},
+    };
+    const char *path;
+    char *endpoint, *target;
+    int rc;
+
+    http_url_split(l->url, &endpoint, &path);
+    target = mem_printf("%s%s", path[0] == '/' ? "" : "/", path);
+    sign(l->secret, body, signature);
+    rc = open_client(l, endpoint, err);
+    if (rc == 0) {
+        rc = http_client_request(l->client,
+                                 &(struct http_request){
+                                     .method = "POST",
+                                     .target = target,
+                                     .headers = headers,
+                                     .header_count = 3,
+                                     .body = body->data,
+                                     .body_len = body->len,
+                                 },
+                                 &response, err);
+    }
+    if (rc == 0 && (response.status < 200 || response.status > 299)) {
+        rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response.status);
+    }
+    http_response_free(&response);
+    free(endpoint);
+    free(target);
+    return rc;
+}
+
+/* Sends the first of @count events by HTTP, and sets *@taken to how many the
+ * target accepted. */
+static int send_by_http(struct lane *l, const struct meta_event *list,
+                        size_t count, size_t *taken, struct err *err)
+{
+    struct buf body = {0};
+    size_t composed = compose(l->sender->store, list, count, &body);
+    int rc = post(l, &body, err);
+
+    *taken = rc == 0 ? composed : 0;
+    buf_free(&body);
+    return rc;
+}
+
+/* ---- a batch for a broker ---- */
+
+/* Fills @batch, and sets @places[i] to the index in @list of its message i. A
+ * test event gets no message, because MinIO's consumers do not expect one; it
+ * only makes the sender connect. */
+static void compose_batch(struct store *store, const struct meta_event *list,
+                          size_t count, struct protocol_batch *batch,
+                          size_t *places)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct event e;
+        if (event_read(list[i].content, list[i].len, &e) &&
+            e.type != EVENT_TEST) {
+            char *owner = owner_of(store, &e);
+            places[batch->count] = i;
+            event_broker_message(&batch->messages[batch->count++], &e,
+                                 list[i].number, store->region, owner);
+            free(owner);
+        }
+    }
+}
+
+static bool sender_stops(void *sender)
+{
+    return asked_to_stop(sender);
+}
+
+static void end_process(struct lane *l)
+{
+    event_process_end(l->process);
+    l->process = NULL;
+}
+
+/* Like send_by_http. A broker may confirm some events and then fail. */
+static int send_to_broker(struct lane *l, const struct meta_event *list,
+                          size_t count, size_t *taken, struct err *err)
+{
+    struct event_sender *s = l->sender;
+    struct protocol_batch batch = {.count = 0};
+    size_t places[BATCH_MAX] = {0}, confirmed = 0;
+    int rc = 0;
+
+    if (l->process == NULL) {
+        rc = event_process_start(s->store, l->url, l->secret, sender_stops, s,
+                                 &l->process, err);
+    }
+    if (rc == 0) {
+        compose_batch(s->store, list, count, &batch, places);
+        rc = event_process_send(l->process, &batch, &confirmed, err);
+    }
+    if (rc != 0) {
+        end_process(l);
+    }
+    *taken = rc == 0 && confirmed == batch.count ? count
+             : confirmed > 0                     ? places[confirmed - 1] + 1
+                                                 : 0;
+    protocol_batch_clear(&batch);
+    return rc;
+}
+
+/* ---- a target ---- */
+
+/* Tell the catalogue: all up to @upto were taken, or what is in the way. */
+static int tell(struct lane *l, uint64_t upto, const char *trouble,
+                struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_event_sent(&command, l->name, upto, trouble, clock_real_ms());
+    rc = meta_propose_wait(l->part, &command, NULL, err);
+    buf_free(&command);
+    if (rc == 0 && strcmp(l->trouble, trouble) != 0) {
+        free(l->trouble);
+        l->trouble = mem_strdup(trouble);
+    }
+    return rc;
+}
+
+static void note_trouble(struct lane *l, const struct err *err)
+{
+    char text[META_EVENT_TROUBLE_MAX + 1];
+
+    metric_add(l->sender->failed, 1);
+    snprintf(text, sizeof text, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
+    if (strcmp(l->trouble, text) != 0 && !asked_to_stop(l->sender)) {
+        log_errf(LOG_WARN, "a target does not accept events", "%s: %s", l->name,
+                 text);
+        tell(l, 0, text, NULL);
+    }
+}
+
+static bool serves(const struct lane *l, const struct meta_event_target *t)
+{
+    return strcmp(l->name, t->name) == 0 && strcmp(l->url, t->url) == 0 &&
+           strcmp(l->secret, t->secret) == 0;
+}
+
+/* Sets *@same to false if the lane's target was changed or removed. */
+static int check_target(const struct lane *l, bool *same, struct err *err)
+{
+    struct meta_event_target *list = NULL;
+    size_t count = 0;
+    int rc = meta_event_targets(l->part, &list, &count, err);
+
+    *same = false;
+    for (size_t i = 0; i < count; i++) {
+        *same = *same || serves(l, &list[i]);
+    }
+    meta_event_targets_free(list, count);
+    return rc;
+}
+
+/* Sends one message, and sets *@more if others may wait. The target is read
+ * after the events, so no event goes to a URL that was replaced before it. */
+static int send_some(struct lane *l, bool *more)
+{
+    struct meta_event *list = NULL;
+    struct err err = {{0}};
+    size_t count = 0, taken = 0;
+    int rc = meta_events(l->part, l->name, BATCH_MAX, &list, &count, &err);
+
+    *more = false;
+    if (rc == 0 && count > 0) {
+        rc = check_target(l, more, &err);
+    }
+    if (*more) {
+        int sent = broker_url_is_broker(l->url)
+                       ? send_to_broker(l, list, count, &taken, &err)
+                       : send_by_http(l, list, count, &taken, &err);
+        if (taken > 0) {
+            rc = tell(l, list[taken - 1].number, "", NULL);
+            metric_add(l->sender->sent, rc == 0 ? taken : 0);
+        }
+        if (sent != 0) {
+            note_trouble(l, &err);
+            rc = sent;
+        }
+    }
+    meta_events_free(list, count);
+    return rc;
+}
+
+static bool leads(const struct event_sender *s, struct meta *part)
+{
+    struct meta_stats stats;
+
+    if (s->store->cluster == NULL) {
+        return true;
+    }
+    meta_stats(part, &stats);
+    return stats.leader;
+}
+
+/* After each message the lane goes to the back of the queue, so that the
+ * target's other partitions get their turn. */
+static void send_next(struct work *w)
+{
+    struct lane *l = LIST_OF(w, struct lane, work);
+    struct event_sender *s = l->sender;
+    bool more = false;
+    int rc = 0;
+
+    if (job_goes_on(s->job) && leads(s, l->part)) {
+        rc = send_some(l, &more);
+    }
+    l->used_ms = clock_mono_ms();
+    l->next_ms = rc != 0
+                     ? clock_mono_ms() +
+                           rng_pause_ms(l->fails, AGAIN_MIN_MS, AGAIN_MAX_MS)
+                     : 0;
+    l->fails = rc != 0 ? l->fails + 1 : 0;
+    if (rc == 0 && more && workers_run(l->workers, w)) {
+        return;
+    }
+    pthread_mutex_lock(&s->mutex);
+    l->busy = false;
+    pthread_mutex_unlock(&s->mutex);
+    job_wake(s->job); /* something may have come since it looked */
+}
+
+/* ---- looking ---- */
+
+/* Returns the threads that another lane of the same target has, or NULL. */
+static struct workers *shared_workers(const struct lane *l)
+{
+    const struct event_sender *s = l->sender;
+
+    for (size_t i = 0; i < s->lane_count; i++) {
+        const struct lane *other = &s->lanes[i];
+        if (other != l && other->workers != NULL &&
+            strcmp(other->name, l->name) == 0) {
+            return other->workers;
+        }
+    }
+    return NULL;
+}
+
+/* Each target has its own threads, so one that hangs delays no other. */
+static void take_workers(struct lane *l)
+{
+    unsigned parts = meta_partitions(l->sender->store->meta);
+
+    if (l->workers == NULL) {
+        l->workers = shared_workers(l);
+    }
+    if (l->workers == NULL) {
+        l->workers = workers_new(
+            "events", parts < SENDERS_MAX ? parts : SENDERS_MAX, parts);
+    }
+}
+
+/* The process goes first, because it dies with the thread that started it. */
+static void rest_lane(struct lane *l)
+{
+    end_process(l);
+    if (l->workers != NULL && shared_workers(l) == NULL) {
+        workers_free(l->workers);
+    }
+    l->workers = NULL;
+}
+
+static void clear_lane(struct lane *l)
+{
+    struct http_client *c = l->client;
+
+    pthread_mutex_lock(&l->sender->mutex);
+    l->client = NULL;
+    pthread_mutex_unlock(&l->sender->mutex);
+    http_client_free(c);
+    rest_lane(l);
+    if (l->secret != NULL) {
+        mem_wipe(l->secret, strlen(l->secret));
+    }
+    free(l->secret);
+    free(l->url);
+    free(l->trouble);
+    l->secret = l->url = l->trouble = NULL;
+    l->name[0] = '\0';
+    l->fails = 0;
+    l->next_ms = 0;
+}
+
+static bool is_busy(struct event_sender *s, const struct lane *l)
+{
+    bool busy;
+
+    pthread_mutex_lock(&s->mutex);
+    busy = l->busy;
+    pthread_mutex_unlock(&s->mutex);
+    return busy;
+}
+
+/* Of @lanes, a partition's: its lane, that of a target which is gone, or a free
+ * one; NULL: all are busy. */
+static struct lane *lane_of(struct event_sender *s, struct lane *lanes,
+                            const struct meta_event_target *list, size_t count,
+                            const char *name)
+{
+    struct lane *free_one = NULL;
+
+    for (size_t i = 0; i < META_EVENT_TARGETS_MAX; i++) {
+        struct lane *l = &lanes[i];
+        bool there = false;
+        if (strcmp(l->name, name) == 0) {
+            return l;
+        }
+        for (size_t j = 0; j < count && l->name[0] != '\0'; j++) {
+            there = there || strcmp(list[j].name, l->name) == 0;
+        }
+        if (!there && !is_busy(s, l)) {
+            free_one = l;
+        }
+    }
+    return free_one;
+}
+
+/* Send what waits for the target, unless it is too early: gives by how much. */
+static uint64_t start_lane(struct event_sender *s, struct lane *l,
+                           const struct meta_event_target *t)
+{
+    uint64_t now = clock_mono_ms();
+
+    if (!serves(l, t)) {
+        clear_lane(l); /* it is another one, or was told other things */
+        snprintf(l->name, sizeof l->name, "%s", t->name);
+        l->url = mem_strdup(t->url);
+        l->secret = mem_strdup(t->secret);
+    }
+    free(l->trouble); /* the target may have been removed and added again */
+    l->trouble = mem_strdup(t->trouble);
+    l->listed = true;
+    if (now < l->next_ms) {
+        return l->next_ms - now;
+    }
+    take_workers(l);
+    pthread_mutex_lock(&s->mutex);
+    l->busy = true;
+    pthread_mutex_unlock(&s->mutex);
+    CHECK(workers_run(l->workers, &l->work)); /* a place for each lane */
+    return LOOK_MS;
+}
+
+/* What was seen in all partitions that are led here. */
+struct seen {
+    uint64_t again_ms; /* when to look again */
+    uint64_t waiting, lost, failing;
+};
+
+/* Start what waits in a partition. */
+static void look_at(struct event_sender *s, struct lane *lanes,
+                    struct seen *seen)
+{
+    struct meta_event_target *list = NULL;
+    uint64_t failing = 0;
+    size_t count = 0;
+
+    if (!leads(s, lanes->part) ||
+        meta_event_targets(lanes->part, &list, &count, NULL) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct lane *l = lane_of(s, lanes, list, count, list[i].name);
+        seen->waiting += list[i].waiting;
+        seen->lost += list[i].lost;
+        failing += list[i].trouble[0] != '\0';
+        if (l != NULL && strcmp(l->name, list[i].name) == 0) {
+            l->listed = true;
+        }
+        if (l != NULL && list[i].waiting > 0 && !is_busy(s, l)) {
+            uint64_t wait = start_lane(s, l, &list[i]);
+            seen->again_ms = wait < seen->again_ms ? wait : seen->again_ms;
+        }
+    }
+    seen->failing = failing > seen->failing ? failing : seen->failing;
+    meta_event_targets_free(list, count);
+}
+
+/* Ends the threads and sender programs of lanes that are idle, or whose target
+ * was removed or is now served by another leader. */
+static void end_unneeded(struct event_sender *s)
+{
+    for (size_t i = 0; i < s->lane_count; i++) {
+        struct lane *l = &s->lanes[i];
+        if (l->workers != NULL && !is_busy(s, l) &&
+            (!l->listed || clock_mono_ms() - l->used_ms > IDLE_MS)) {
+            rest_lane(l);
+        }
+        l->listed = false;
+    }
+}
+
+static uint64_t sender_round(void *state)
+{
+    struct event_sender *s = state;
+    struct seen seen = {.again_ms = LOOK_MS};
+
+    for (size_t i = 0; i < s->lane_count; i += META_EVENT_TARGETS_MAX) {
+        look_at(s, &s->lanes[i], &seen);
+    }
+    end_unneeded(s);
+    metric_set(s->waiting, (int64_t)seen.waiting);
+    metric_set(s->lost, (int64_t)seen.lost);
+    metric_set(s->failing, (int64_t)seen.failing);
+    return seen.again_ms;
+}
+
+/* ---- life ---- */
+
+static void wake(void *job)
+{
+    job_wake(job);
+}
+
+static void *sender_open(void *arg, struct job *job)
+{
+    struct event_sender *s = mem_alloc(sizeof *s);
+    struct store *store = arg;
+
+    s->store = store;
+    s->job = job;
+    s->sent = metric_counter("godwit_events_sent_total", NULL,
+                             "Events delivered to their targets.");
+    s->failed = metric_counter("godwit_event_messages_failed_total", NULL,
+                               "Event messages that a target did not accept.");
+    s->waiting =
+        metric_gauge("godwit_events_waiting", NULL,
+                     "Events waiting for delivery; reported by the leader.");
+    s->lost = metric_gauge(
+        "godwit_events_lost", NULL,
+        "Events dropped because a queue was full; reported by the leader.");
+    s->failing =
+        metric_gauge("godwit_event_targets_failing", NULL,
+                     "Targets that are failing; reported by the leader.");
+    s->lane_count =
+        (size_t)meta_partitions(store->meta) * META_EVENT_TARGETS_MAX;
+    s->lanes = mem_calloc(s->lane_count, sizeof *s->lanes);
+    for (size_t i = 0; i < s->lane_count; i++) {
+        s->lanes[i].sender = s;
+        s->lanes[i].part =
+            meta_partition(store->meta, (unsigned)(i / META_EVENT_TARGETS_MAX));
+        s->lanes[i].work.fn = send_next;
+    }
+    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+    meta_on_events(store->meta, wake, job);
+    store->events = s;
+    return s;
+}
+
+/* Nobody waits for a target that hangs. */
+static void sender_leave(void *state)
+{
+    struct event_sender *s = state;
+
+    pthread_mutex_lock(&s->mutex);
+    s->stopping = true;
+    for (size_t i = 0; i < s->lane_count; i++) {
+        if (s->lanes[i].client != NULL) {
+            http_client_break(s->lanes[i].client);
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+static void sender_close(void *state)
+{
+    struct event_sender *s = state;
+
+    meta_on_events(s->store->meta, NULL, NULL);
+    s->store->events = NULL;
+    for (size_t i = 0; i < s->lane_count; i++) {
+        while (is_busy(s, &s->lanes[i])) { /* sender_leave has interrupted it */
+            clock_sleep_ms(CLOSE_POLL_MS);
+        }
+    }
+    for (size_t i = 0; i < s->lane_count; i++) {
+        clear_lane(&s->lanes[i]);
+    }
+    free(s->lanes);
+    pthread_mutex_destroy(&s->mutex);
+    free(s);
+}
+
+const struct job_kind events_job = {
+    JOB_NAME("events"),
+    .purpose = "sends events of buckets to their targets",
+    .place = JOB_EACH_PARTITION,
+    .open = sender_open,
+    .round = sender_round,
+    .leave = sender_leave,
+    .close = sender_close,
+};
+
+void event_sender_look(struct event_sender *s, uint64_t *failing,
+                       uint64_t *lost)
+{
+    *failing = metric_value(s->failing);
+    *lost = metric_value(s->lost);
+}

@@ -1,0 +1,75 @@
+/* link_internal.h: what the files behind link_transfer.h share.
+ *
+ * Threads: as link_transfer.h.
+ */
+#ifndef GODWIT_STORE_LINK_INTERNAL_H
+#define GODWIT_STORE_LINK_INTERNAL_H
+
+#include "client/http_response.h"
+#include "store/links/link_transfer.h"
+
+struct meta_object;
+struct meta_replica;
+struct s3_versions;
+
+#define LINK_SOURCE "x-amz-meta-godwit-source"
+
+/* ---- link_object.c ---- */
+
+#define LINK_NAMING_MAX 6
+
+/* What tells the remote which version a request is about. */
+struct link_naming {
+    struct http_header headers[LINK_NAMING_MAX];
+    size_t count;
+    const char *version; /* for the query, or NULL */
+    /* The remote is a Godwit or MinIO. It reads the headers when an upload is
+     * completed, and verifies checksums, so ETags need not be compared. */
+    bool replica;
+};
+
+/* Uploads @o in its own parts. */
+int link_send_object(const struct link_transfer *t, const struct meta_object *o,
+                     const struct link_naming *naming, struct err *err);
+/* Aborts the upload that was kept for the owed version, if there is one. */
+void link_abort_upload(const struct link_transfer *t);
+/* Returns the retention mode of @o, or NULL if its retention has ended or it
+ * has none. S3 refuses a date in the past. */
+const char *link_retention(const struct meta_object *o);
+
+/* ---- link_transfer.c ---- */
+
+/* Returns the name that the version of an owed removal had. @r is its record.
+ */
+uint64_t link_removed_name(const struct link_transfer *t,
+                           const struct meta_replica *r);
+/* Reads the record of the owed version, whose time is @modified_ms. */
+int link_read_replica(const struct link_transfer *t, uint64_t modified_ms,
+                      struct meta_replica *out, struct err *err);
+/* Reads the owed version. */
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err);
+
+/* ---- link_plain.c, link_minio.c, link_site.c ---- */
+
+/* These send what is owed of the object or marker @o, and an owed removal, to a
+ * plain S3 store, to a MinIO, or to the Godwit bucket that is @site. */
+int link_plain_send(const struct link_transfer *t, const struct meta_object *o,
+                    struct err *err);
+int link_plain_remove(const struct link_transfer *t, struct err *err);
+int link_minio_send(const struct link_transfer *t, const struct meta_object *o,
+                    struct err *err);
+int link_minio_remove(const struct link_transfer *t, struct err *err);
+int link_site_send(const struct link_transfer *t, uint64_t site,
+                   const struct meta_object *o, struct err *err);
+int link_site_remove(const struct link_transfer *t, struct err *err);
+
+/* Sends the owed tags, retention and hold of @o to the remote's version @id. */
+int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
+                   const char *id, struct err *err);
+/* Replaces @page, which is zeroed at first, by the next page of the remote's
+ * versions of the owed key. Sets *@more to whether another may follow. */
+int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
+                       bool *more, struct err *err);
+
+#endif

@@ -1,0 +1,477 @@
+/* Sends the bytes and metadata of one version to the remote. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+#include "meta/read/meta_link.h"
+#include "store/documents/s3_attrs.h"
+#include "store/documents/s3_replication.h"
+#include "store/links/link_internal.h"
+#include "store/objects/sse.h"
+#include "store/objects/store_get.h"
+#include "store/store.h"
+
+#define HEADERS_MAX 90 /* of HTTP_HEADERS_MAX; the client adds some */
+#define LOCK "x-amz-object-lock-"
+#define NAP_US 100000     /* a wait for the rate limit can end this often */
+#define PIECES_A_SECOND 4 /* at least, so that no connection seems idle */
+
+const char *link_retention(const struct meta_object *o)
+{
+    if (o->lock == META_LOCK_NONE || o->retain_ms <= clock_real_ms()) {
+        return NULL;
+    }
+    return o->lock == META_LOCK_COMPLIANCE ? "COMPLIANCE" : "GOVERNANCE";
+}
+
+/* ---- bytes ---- */
+
+/* Some bytes of the object, which may be read more than once. */
+struct source {
+    struct link_shared *shared;
+    const struct link_naming *naming;
+    bool sending; /* the pass that computes the checksum is over */
+    struct store_get reader;
+    uint64_t begin, size;
+    bool hashing; /* its ETag is no MD5 */
+    struct digest md5;
+    char etag[2 * DIGEST_MAX + 1];
+};
+
+static void open_at(struct source *s, uint64_t at)
+{
+    struct store_get *r = &s->reader;
+
+    store_get_close(r);
+    *r = (struct store_get){.store = r->store,
+                            .object = r->object,
+                            .key = r->key,
+                            .offset = s->begin + at,
+                            .left = s->size - at};
+    if (s->hashing && at == 0) {
+        digest_free(&s->md5);
+        digest_init(&s->md5, DIGEST_MD5);
+    }
+}
+
+static void hash(struct source *s, const void *p, size_t len)
+{
+    uint8_t sum[DIGEST_MAX];
+
+    digest_update(&s->md5, p, len);
+    if (s->reader.left == 0) {
+        text_hex(sum, digest_final(&s->md5, sum), s->etag);
+    }
+}
+
+static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
+                       struct err *err)
+{
+    struct source *s = arg;
+    struct object_bytes b;
+    int rc;
+
+    if (s->shared->rate != 0 && atomic_load(&s->shared->ended)) {
+        return err_set(err, ERR_PRECONDITION, "the link has changed");
+    }
+    if (s->sending && s->shared->rate != 0 &&
+        max > s->shared->rate / PIECES_A_SECOND) {
+        max = (size_t)(s->shared->rate / PIECES_A_SECOND);
+    }
+    if (s->reader.offset != s->begin + at || at == 0) {
+        open_at(s, at);
+    }
+    rc = store_get_take(&s->reader, max, &b, err);
+    if (rc != 0) {
+        return rc;
+    }
+    memcpy(p, b.p, b.len);
+    *len = b.len;
+    s->sending = s->sending || at + b.len == s->size;
+    if (s->hashing) {
+        hash(s, p, b.len);
+    }
+    object_bytes_free(s->reader.store->objects, &b);
+    return 0;
+}
+
+/* The client calls this before it sends @bytes. */
+static void wait_for_rate(void *arg, int64_t bytes)
+{
+    struct link_shared *shared = arg;
+    uint64_t now_us = clock_mono_us(), end_us;
+
+    if (bytes <= 0 || shared->rate == 0) {
+        return;
+    }
+    pthread_mutex_lock(&shared->mutex);
+    end_us = now_us + pace_take(&shared->pace, (uint64_t)bytes, now_us);
+    pthread_mutex_unlock(&shared->mutex);
+    while (now_us < end_us && !atomic_load(&shared->ended)) {
+        uint64_t left_us = end_us - now_us;
+        clock_sleep_ms((left_us < NAP_US ? left_us : NAP_US) / 1000 + 1);
+        now_us = clock_mono_us();
+    }
+}
+
+static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
+{
+    s->begin = begin;
+    s->size = size;
+    s->sending = false;
+    s->reader.offset = UINT64_MAX; /* to be opened */
+    return (struct s3_body){.fd = -1,
+                            .size = size,
+                            .read = read_source,
+                            .read_arg = s,
+                            .progress = wait_for_rate,
+                            .progress_arg = s->shared};
+}
+
+/* ---- what is said of it ---- */
+
+struct said {
+    struct http_header list[HEADERS_MAX];
+    size_t count;
+    char until[TEXT_TIME_MAX];
+    char *texts[HEADERS_MAX]; /* that the list has; free() */
+    size_t text_count;
+};
+
+static void say(struct said *s, const char *name, const char *value)
+{
+    if (s->count < HEADERS_MAX) {
+        s->list[s->count++] = (struct http_header){name, value};
+    }
+}
+
+/* The remote would refuse a storage class that only this store has. */
+static bool is_own_class(const char *name, const char *value)
+{
+    return strcmp(name, "x-amz-storage-class") == 0 &&
+           !s3_attrs_is_class(value);
+}
+
+static bool say_attr(void *arg, const char *name, const char *value)
+{
+    struct said *s = arg;
+
+    if (!text_starts(name, S3_ATTRS_HIDDEN) && strcmp(name, LINK_SOURCE) != 0 &&
+        !is_own_class(name, value) && !text_starts(name, "x-amz-checksum-") &&
+        !text_starts(name, "x-amz-server-side-encryption") &&
+        s->text_count + 2 <= HEADERS_MAX) {
+        char **two = &s->texts[s->text_count];
+        two[0] = mem_strdup(name);
+        two[1] = mem_strdup(value);
+        s->text_count += 2;
+        say(s, two[0], two[1]);
+    }
+    return true;
+}
+
+static void say_all(const struct meta_object *o, struct said *s)
+{
+    const char *mode = link_retention(o);
+
+    s3_attrs_each(o->attrs, o->attrs_len, say_attr, s);
+    if (o->tags_len > 0) {
+        s->texts[s->text_count] = mem_strndup((char *)o->tags, o->tags_len);
+        say(s, "x-amz-tagging", s->texts[s->text_count++]);
+    }
+    if (mode != NULL) {
+        say(s, LOCK "mode", mode);
+        say(s, LOCK "retain-until-date", text_iso8601(o->retain_ms, s->until));
+    }
+    if (o->hold) {
+        say(s, LOCK "legal-hold", "ON");
+    }
+}
+
+static void say_encryption(const struct link_transfer *t,
+                           const struct meta_object *o, struct said *s)
+{
+    const struct s3_replication_rule *rule =
+        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
+    const char *key = rule != NULL ? rule->kms_key : NULL;
+
+    say(s, "x-amz-server-side-encryption", key != NULL ? "aws:kms" : "AES256");
+    if (key != NULL) {
+        say(s, "x-amz-server-side-encryption-aws-kms-key-id", key);
+    }
+}
+
+static void said_free(struct said *s)
+{
+    for (size_t i = 0; i < s->text_count; i++) {
+        free(s->texts[i]);
+    }
+}
+
+/* ---- sending an object ---- */
+
+/* "\"abc\"" and "abc" are one. */
+static bool is_etag(const char *there, const char *here)
+{
+    size_t len = strlen(here);
+
+    there += there[0] == '"';
+    return strncmp(there, here, len) == 0 &&
+           (there[len] == '\0' || there[len] == '"');
+}
+
+/* The store answered @there for what has @here. One that seals by a key of KMS
+ * has ETags that tell nothing; it was sent a checksum, too. */
+static int judge_etag(const struct link_transfer *t, const char *there,
+                      const char *here, struct err *err)
+{
+    struct s3_info info;
+    const char *sealed;
+    bool tells_nothing;
+    int rc;
+
+    if (is_etag(there, here)) {
+        return 0;
+    }
+    rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key, &info,
+                               err);
+    if (rc != 0) {
+        return rc;
+    }
+    sealed =
+        http_response_header(&info.response, "x-amz-server-side-encryption");
+    tells_nothing = sealed != NULL && text_starts(sealed, "aws:kms");
+    s3_info_free(&info);
+    return tells_nothing
+               ? 0
+               : err_set(
+                     err, ERR_MISMATCH,
+                     "the other store has different bytes: ETag %.80s, not %s",
+                     there, here);
+}
+
+static int put_whole(const struct link_transfer *t, const struct meta_object *o,
+                     struct s3_put *p, struct source *s, struct err *err)
+{
+    char *etag = NULL;
+    int rc;
+
+    p->body = body_of(s, 0, o->size_bytes);
+    rc = s3_client_put_object(t->client, p, &etag, err);
+    if (rc == 0 && !s->naming->replica) {
+        rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
+    }
+    free(etag);
+    return rc;
+}
+
+/* ---- uploads that can be resumed ---- */
+
+static uint64_t upload_digest(const struct meta_owed *row)
+{
+    return crc64nvme(row->version & ~META_OWED_REMOVAL, row->key,
+                     strlen(row->key));
+}
+
+/* Takes the kept upload of the owed version. Its id is NULL if there is none.
+ */
+static struct link_upload take_upload(const struct link_transfer *t)
+{
+    struct link_upload taken = {.id = NULL};
+    uint64_t version = upload_digest(t->owed);
+
+    pthread_mutex_lock(&t->shared->mutex);
+    for (unsigned i = 0; i < LINK_UPLOADS && taken.id == NULL; i++) {
+        if (t->shared->uploads[i].version == version) {
+            taken = t->shared->uploads[i];
+            t->shared->uploads[i].id = NULL;
+        }
+    }
+    pthread_mutex_unlock(&t->shared->mutex);
+    return taken;
+}
+
+/* Returns false if there is no room for it. */
+static bool keep_upload(const struct link_transfer *t, uint64_t body,
+                        const char *id)
+{
+    bool kept = false;
+
+    pthread_mutex_lock(&t->shared->mutex);
+    for (unsigned i = 0; i < LINK_UPLOADS && !kept; i++) {
+        kept = t->shared->uploads[i].id == NULL;
+        if (kept) {
+            t->shared->uploads[i] = (struct link_upload){upload_digest(t->owed),
+                                                         body, mem_strdup(id)};
+        }
+    }
+    pthread_mutex_unlock(&t->shared->mutex);
+    return kept;
+}
+
+static void abort_upload(const struct link_transfer *t, const char *id)
+{
+    struct s3_client_upload u = {
+        .bucket = t->rules->bucket, .key = t->owed->key, .id = id};
+
+    s3_client_abort_upload(t->client, &u, NULL);
+}
+
+void link_abort_upload(const struct link_transfer *t)
+{
+    struct link_upload kept = take_upload(t);
+
+    if (kept.id != NULL) {
+        abort_upload(t, kept.id);
+    }
+    free(kept.id);
+}
+
+static bool is_of_line(int rc)
+{
+    return rc == ERR_CLOSED || rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT ||
+           rc == ERR_BUSY || rc == ERR_IO;
+}
+
+/* Starts an upload or resumes the kept one, whose parts go into @parts. The
+ * caller frees *@id, even after a failure. */
+static int begin_upload(const struct link_transfer *t, uint64_t body,
+                        const struct s3_put *p, struct s3_parts *parts,
+                        char **id, struct err *err)
+{
+    struct link_upload kept = take_upload(t);
+    struct s3_client_upload u = {
+        .bucket = p->bucket, .key = p->key, .id = kept.id};
+    struct s3_parts there = {.count = 0};
+    int rc = kept.id != NULL && kept.body == body
+                 ? s3_client_list_parts(t->client, &u, &there, err)
+                 : ERR_NO_UPLOAD;
+
+    for (size_t i = 0; i < there.count; i++) {
+        struct s3_part *part = &there.items[i];
+        if (part->number >= 1 && part->number <= parts->count &&
+            parts->items[part->number - 1].etag == NULL) {
+            parts->items[part->number - 1] = *part;
+            part->etag = NULL;
+        }
+    }
+    s3_parts_free(&there);
+    if (rc == 0 || is_of_line(rc)) {
+        *id = kept.id;
+        return rc;
+    }
+    if (kept.id != NULL) {
+        abort_upload(t, kept.id);
+    }
+    free(kept.id);
+    return s3_client_create_upload(t->client, p, id, err);
+}
+
+static int put_part(const struct link_transfer *t, const struct meta_object *o,
+                    const struct s3_client_upload *u, uint32_t number,
+                    struct source *s, struct s3_part *out, struct err *err)
+{
+    struct meta_part part = {0};
+    struct s3_body body;
+    int rc = meta_part_get(t->store->meta, o->body, number, &part, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (out->etag == NULL || out->size != part.size_bytes) {
+        free(out->etag);
+        *out = (struct s3_part){.number = number, .size = part.size_bytes};
+        body = body_of(s, part.offset, part.size_bytes);
+        rc =
+            s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
+    }
+    meta_part_free(&part);
+    return rc;
+}
+
+static int put_parts(const struct link_transfer *t, const struct meta_object *o,
+                     struct s3_put *p, struct source *s, struct err *err)
+{
+    struct s3_client_upload u = {.bucket = p->bucket, .key = p->key};
+    struct s3_parts parts = {
+        .items = mem_calloc(o->parts, sizeof(struct s3_part)),
+        .count = o->parts};
+    struct s3_info info;
+    char *id = NULL;
+    int rc = begin_upload(t, o->body, p, &parts, &id, err);
+
+    u.id = id;
+    u.headers = s->naming->headers;
+    u.header_count = s->naming->replica ? s->naming->count : 0;
+    for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
+        rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
+    }
+    if (rc == 0) {
+        rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
+                                       err);
+    }
+    if (rc != 0 && id != NULL &&
+        !(is_of_line(rc) && keep_upload(t, o->body, id))) {
+        abort_upload(t, id);
+    }
+    s3_parts_free(&parts);
+    free(id);
+    if (rc != 0 || s->hashing || s->naming->replica) {
+        return rc;
+    }
+    rc = s3_client_head_object(t->client, p->bucket, p->key, &info, err);
+    if (rc == 0) {
+        rc = judge_etag(t, info.etag, o->etag, err);
+        s3_info_free(&info);
+    }
+    return rc;
+}
+
+int link_send_object(const struct link_transfer *t, const struct meta_object *o,
+                     const struct link_naming *naming, struct err *err)
+{
+    struct said said = {.count = 0};
+    struct s3_put p = {.bucket = t->rules->bucket,
+                       .key = t->owed->key,
+                       .headers = said.list,
+                       .version = naming->version};
+    struct source s = {.shared = t->shared,
+                       .naming = naming,
+                       .reader = {.store = t->store, .object = o}};
+    uint8_t key[AEAD_KEY];
+    struct sse_how how;
+    int rc = 0;
+
+    sse_how_of(o->attrs, o->attrs_len, &how);
+    if (how.kind == SSE_C) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the object is encrypted with a key that only its "
+                       "client has (SSE-C)");
+    }
+    if (how.kind != SSE_NONE) {
+        rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
+        s.reader.key = key;
+        s.hashing = how.kind == SSE_KMS;
+    }
+    if (rc == 0) {
+        for (size_t i = 0; i < naming->count; i++) {
+            say(&said, naming->headers[i].name, naming->headers[i].value);
+        }
+        if (how.kind != SSE_NONE) { /* what is sealed here is there */
+            say_encryption(t, o, &said);
+        }
+        say_all(o, &said);
+        p.header_count = said.count;
+        rc = o->parts > 0 ? put_parts(t, o, &p, &s, err)
+                          : put_whole(t, o, &p, &s, err);
+        said_free(&said);
+    }
+    store_get_close(&s.reader);
+    digest_free(&s.md5);
+    mem_wipe(key, sizeof key);
+    return rc;
+}

@@ -1,0 +1,780 @@
+/* Changes of linked buckets on their way to other stores.
+ *
+ * What is owed stands in the catalogue from the transaction of the change until
+ * the other store has confirmed it (meta/apply/apply_link.c). Whoever leads a
+ * partition of the catalogue sends what it owes: of each key one change at a
+ * time, the oldest first, and several keys at once. What is refused is tried
+ * again after 1 s to an hour; when the store takes nothing at all, one change
+ * now and then, at least every minute.
+ *
+ *     looker     reads what may be sent, and hands it to
+ *     lanes      one for each linked bucket and partition, with some workers
+ *
+ * What was there before the link is found by a walk, which lets it be owed a
+ * page at a time and goes on at the key that it has reached.
+ *
+ * Threads: one looks, workers send.
+ */
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "base/rng.h"
+#include "base/workers.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_user.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/jobs.h"
+#include "store/keys/remote.h"
+#include "store/links/link_transfer.h"
+#include "store/store.h"
+
+#define SENDERS 64     /* threads; a store that hangs holds up some of them */
+#define TRANSFERS 16   /* of one bucket, over all partitions */
+#define ROWS_MAX 256   /* read at a time */
+#define LOOK_MS 1000   /* who leads may have changed */
+#define STALL_MS 60000 /* that nothing may move */
+#define AGAIN_MIN_MS 1000
+#define AGAIN_MAX_MS 3600000
+#define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
+#define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
+#define WALK_PAGE 1000
+#define WALK_OWED_MAX 2000 /* a walk waits until less is owed */
+
+/* What one partition owes for one bucket. */
+struct lane {
+    struct lane *next;
+    struct link_sender *sender;
+    struct meta *part;
+    uint64_t id; /* of the bucket there */
+    char bucket[META_BUCKET_MAX + 1];
+    bool seen; /* by the round at hand */
+
+    /* The looker's while nobody runs, else read by all. */
+    struct s3_client *client; /* NULL: what is owed is let go of */
+    struct s3_replication rules;
+    uint64_t digest;      /* of the rules and the remote: read_target */
+    uint64_t revision;    /* of the catalogue when that was read */
+    uint64_t term, begun; /* others may have sent what is older */
+    struct link_shared shared;
+
+    /* Under the mutex. */
+    struct meta_owed *rows;
+    size_t count, taken;
+    unsigned running;
+    uint64_t flying[TRANSFERS]; /* flight_of their rows; 0: none */
+    unsigned fails;             /* of the store, in a row */
+    uint64_t next_ms;           /* not before */
+};
+
+struct link_sender {
+    struct store *store;
+    struct job *job;
+    pthread_mutex_t mutex;
+    bool stopping;
+    struct workers *workers; /* NULL: nothing was ever sent */
+    struct lane *lanes;
+    unsigned width; /* transfers of a lane */
+    struct metric *sent;
+    struct metric *owed, *bytes, *oldest, *failed;
+};
+
+struct lane_work {
+    struct work work;
+    struct lane *lane;
+};
+
+static bool is_stopping(struct link_sender *s)
+{
+    bool is;
+
+    pthread_mutex_lock(&s->mutex);
+    is = s->stopping;
+    pthread_mutex_unlock(&s->mutex);
+    return is;
+}
+
+/* ---- one change ---- */
+
+static bool is_of_store(int rc)
+{
+    return rc == ERR_UNAVAILABLE || rc == ERR_BUSY || rc == ERR_DENIED ||
+           rc == ERR_FULL;
+}
+
+/* Tell the catalogue; what cannot be told may be sent again. */
+static void tell(struct lane *l, const struct meta_owed *row, int rc,
+                 const struct err *err)
+{
+    struct link_sender *s = l->sender;
+    uint64_t max_ms = is_of_store(rc) ? STORE_AGAIN_MAX_MS : AGAIN_MAX_MS;
+    struct command_owed told = {.key = row->key,
+                                .version = row->version,
+                                .number = row->number,
+                                .trouble = ""};
+    char trouble[META_OWED_TROUBLE_MAX + 1];
+    struct buf command = {0};
+
+    if (rc != 0) {
+        snprintf(trouble, sizeof trouble, "%.*s", META_OWED_TROUBLE_MAX,
+                 err->text[0] != '\0' ? err->text : err_text(rc));
+        told.trouble = trouble;
+        told.fails = row->fails + 1;
+        told.again_ms =
+            clock_real_ms() + rng_pause_ms(row->fails, AGAIN_MIN_MS, max_ms);
+    }
+    command_owed_told(&command, l->bucket, &told);
+    if (meta_propose_wait(l->part, &command, NULL, NULL) != 0) {
+        pthread_mutex_lock(&s->mutex);
+        l->begun = UINT64_MAX;
+        pthread_mutex_unlock(&s->mutex);
+    }
+    buf_free(&command);
+}
+
+static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
+                    struct err *err)
+{
+    struct link_transfer t = {.store = l->sender->store,
+                              .client = l->client,
+                              .rules = &l->rules,
+                              .bucket = l->bucket,
+                              .shared = &l->shared,
+                              .owed = row,
+                              .tried = tried};
+
+    return l->client != NULL ? link_transfer(&t, err) : 0;
+}
+
+/* ---- a lane ---- */
+
+/* Identifies a row's key. A key can get another first row while one is being
+ * sent, and the two must not overtake each other. */
+static uint64_t flight_of(const struct meta_owed *row)
+{
+    return command_replica_key(row->key, strlen(row->key)) | 1;
+}
+
+static bool is_open(const struct lane *l)
+{
+    return s3_link_is_open(&l->rules.options, clock_real_ms());
+}
+
+/* The next row, for a worker in @slot. False: there is none for now, or @go is;
+ * the worker then is done with the lane. */
+static bool take_row(struct lane *l, bool go, unsigned *slot,
+                     struct meta_owed *row, bool *tried)
+{
+    struct link_sender *s = l->sender;
+    bool any;
+
+    pthread_mutex_lock(&s->mutex);
+    any = go && !s->stopping && l->taken < l->count &&
+          clock_mono_ms() >= l->next_ms && is_open(l);
+    if (any) {
+        *row = l->rows[l->taken];
+        l->rows[l->taken++].key = NULL;
+        *tried = row->fails > 0 || row->number < l->begun;
+        for (*slot = 0; l->flying[*slot] != 0; (*slot)++) {
+        }
+        l->flying[*slot] = flight_of(row);
+    } else {
+        l->running--;
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return any;
+}
+
+/* The result says whether the remote accepts anything. Transfers that fail
+ * together count as one failure, or a short outage would cause a long pause. */
+static void note_result(struct lane *l, unsigned slot, int rc)
+{
+    pthread_mutex_lock(&l->sender->mutex);
+    l->flying[slot] = 0;
+    if (is_of_store(rc) && clock_mono_ms() >= l->next_ms) {
+        l->next_ms = clock_mono_ms() +
+                     rng_pause_ms(l->fails++, AGAIN_MIN_MS, STORE_AGAIN_MAX_MS);
+    } else if (rc == 0) {
+        l->fails = 0;
+        l->next_ms = 0;
+    }
+    pthread_mutex_unlock(&l->sender->mutex);
+}
+
+static void run_lane(struct work *w)
+{
+    struct lane_work *work = LIST_OF(w, struct lane_work, work);
+    struct lane *l = work->lane;
+    struct link_sender *s = l->sender;
+    struct meta_owed row;
+    unsigned slot;
+    bool tried;
+
+    free(work);
+    while (take_row(l, job_goes_on(s->job), &slot, &row, &tried)) {
+        struct err err = {{0}};
+        int rc = send_one(l, &row, tried, &err);
+        if (rc == ERR_CLOSED && !tried) { /* often just a kept connection */
+            rc = send_one(l, &row, true, &err);
+        }
+        if (rc == 0 || !is_stopping(s)) {
+            tell(l, &row, rc, &err);
+        }
+        if (rc != 0) {
+            log_errf(LOG_WARN, "the other store refused a change", "%s/%s: %s",
+                     l->bucket, row.key, err.text);
+        }
+        metric_add(s->sent, rc == 0 && l->client != NULL);
+        note_result(l, slot, rc);
+        free(row.key);
+    }
+    job_wake(s->job);
+}
+
+static bool is_running(struct lane *l)
+{
+    bool is;
+
+    pthread_mutex_lock(&l->sender->mutex);
+    is = l->running > 0;
+    pthread_mutex_unlock(&l->sender->mutex);
+    return is;
+}
+
+static void drop_rows(struct lane *l)
+{
+    for (size_t i = l->taken; i < l->count; i++) {
+        free(l->rows[i].key);
+    }
+    free(l->rows);
+    l->rows = NULL;
+    l->count = l->taken = 0;
+}
+
+/* Nobody runs. */
+static void close_target(struct lane *l)
+{
+    struct s3_client *c;
+
+    pthread_mutex_lock(&l->sender->mutex);
+    c = l->client;
+    l->client = NULL;
+    pthread_mutex_unlock(&l->sender->mutex);
+    s3_client_free(c);
+    link_shared_reset(&l->shared);
+    s3_replication_free(&l->rules);
+}
+
+static void lane_free(struct lane *l)
+{
+    close_target(l);
+    drop_rows(l);
+    link_shared_close(&l->shared);
+    free(l);
+}
+
+/* ---- where to ---- */
+
+/* What a bucket is linked to. */
+struct target {
+    struct s3_replication rules;
+    struct meta_remote remote;
+    uint64_t own_site;
+    char header[META_USER_MAX + 1];
+    uint64_t digest; /* changes with the rules or the remote */
+};
+
+static int read_target(const struct lane *l, struct target *t, struct err *err)
+{
+    struct store *store = l->sender->store;
+    struct meta_bucket bucket = {0};
+    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    int rc = meta_bucket_get(store->meta, l->bucket, &bucket, err);
+
+    *t = (struct target){.digest = 0};
+    if (rc == 0 && !s3_replication_read(c->value, c->len, &t->rules)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket %s is not linked to a remote", l->bucket);
+    }
+    if (rc == 0) {
+        rc = meta_remote_get(store->meta, t->rules.remote, &t->remote, err);
+    }
+    if (rc == 0) { /* every remote add seals the secret with a new nonce */
+        t->digest = crc64nvme(crc64nvme(0, c->value, c->len), t->remote.secret,
+                              t->remote.secret_len);
+        t->own_site = replica_site(store->cluster_id, &bucket);
+        snprintf(t->header, sizeof t->header, "%s",
+                 link_header_value(store, &bucket, &t->rules));
+    }
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
+/* No worker runs. It takes over the rules of @t. */
+static int open_target(struct lane *l, struct target *t, struct err *err)
+{
+    struct link_sender *s = l->sender;
+    struct s3_client *client = NULL;
+    int rc = remote_client(s->store, &t->remote, STALL_MS, &client, err);
+
+    close_target(l);
+    if (rc != 0) {
+        return rc;
+    }
+    l->rules = t->rules;
+    t->rules = (struct s3_replication){.count = 0};
+    l->shared.own_site = t->own_site;
+    memcpy(l->shared.header, t->header, sizeof t->header);
+    /* Other servers may lead the other partitions, so each has its share. */
+    l->shared.rate = l->rules.options.rate / meta_partitions(s->store->meta);
+    l->shared.pace = (struct pace){.rate = l->shared.rate};
+    l->digest = t->digest;
+    pthread_mutex_lock(&s->mutex);
+    l->client = client;
+    if (s->stopping) {
+        s3_client_break(client);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return 0;
+}
+
+/* Follows a change of the link or its remote. Returns ERR_BUSY if transfers
+ * that began before the change must end first. */
+static int follow_target(struct lane *l, bool linked, bool running,
+                         struct err *err)
+{
+    uint64_t revision = meta_access_revision(l->sender->store->meta);
+    struct target t;
+    int rc;
+
+    if (!linked) {
+        if (!running) {
+            close_target(l);
+        }
+        return l->client != NULL ? ERR_BUSY : 0;
+    }
+    if (l->client != NULL && l->revision == revision) {
+        return 0;
+    }
+    rc = read_target(l, &t, err);
+    if (rc == 0 && (l->client == NULL || t.digest != l->digest)) {
+        rc = running ? ERR_BUSY : open_target(l, &t, err);
+    }
+    if (rc == 0) {
+        l->revision = revision;
+    }
+    s3_replication_free(&t.rules);
+    meta_remote_free(&t.remote);
+    return rc;
+}
+
+/* ---- what was there before ---- */
+
+/* Queues the versions of @page, and records that the walk is past @reached. */
+static int owe_page(struct lane *l, const struct meta_list *page,
+                    const char *reached, bool end, struct err *err)
+{
+    bool history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS;
+    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
+    struct buf command = {0};
+    size_t n = 0;
+    int rc;
+
+    for (size_t i = 0; i < page->count; i++) {
+        const struct meta_list_entry *e = &page->entries[i];
+        if (history || (e->is_latest && !e->is_marker)) {
+            items[n++] = (struct command_walked){e->name, e->version};
+        }
+    }
+    command_owed_walk(&command, l->bucket, l->rules.walk, reached, end, history,
+                      items, n, clock_real_ms());
+    rc = meta_propose_wait(l->part, &command, NULL, err);
+    buf_free(&command);
+    free(items);
+    return rc;
+}
+
+/* Queues the versions of the key of @last that are older than it. */
+static int walk_key(struct lane *l, const struct meta_list_entry *last,
+                    const char *reached, struct err *err)
+{
+    struct meta_list_query q = {.bucket = l->bucket,
+                                .prefix = last->name,
+                                .exact = true,
+                                .delimiter = "",
+                                .after = last->name,
+                                .after_version = last->version,
+                                .max = WALK_PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list page = {0};
+        rc = meta_list_versions(l->part, &q, &page, err);
+        if (rc == 0 && page.count > 0) {
+            q.after_version = page.entries[page.count - 1].version;
+            rc = owe_page(l, &page, reached, false, err);
+        }
+        more = page.truncated;
+        meta_list_free(&page);
+    }
+    return rc;
+}
+
+/* A walk goes on at a key, so a page that ends within one is extended. */
+static int walk_page(struct lane *l, const char *reached, struct err *err)
+{
+    struct meta_list_query q = {.bucket = l->bucket,
+                                .prefix = "",
+                                .delimiter = "",
+                                .after = reached,
+                                .max = WALK_PAGE};
+    struct meta_list page = {0};
+    int rc = meta_list_versions(l->part, &q, &page, err);
+
+    if (rc == 0 && page.truncated) {
+        rc = walk_key(l, &page.entries[page.count - 1], reached, err);
+    }
+    if (rc == 0) {
+        rc = owe_page(l, &page,
+                      page.count > 0 ? page.entries[page.count - 1].name : "",
+                      !page.truncated, err);
+    }
+    meta_list_free(&page);
+    return rc;
+}
+
+static bool is_walking(const struct lane *l, const struct meta_link *link)
+{
+    return l->rules.walk != 0 && (link->walk != l->rules.walk || !link->walked);
+}
+
+/* ---- looking ---- */
+
+static bool leads(const struct link_sender *s, struct meta *part,
+                  uint64_t *term)
+{
+    struct meta_stats stats;
+
+    meta_stats(part, &stats);
+    *term = stats.term;
+    return s->store->cluster == NULL || stats.leader;
+}
+
+static struct lane *lane_of(struct link_sender *s, struct meta *part,
+                            const struct meta_link *link)
+{
+    struct lane *l = s->lanes;
+
+    while (l != NULL && (l->part != part || l->id != link->id)) {
+        l = l->next;
+    }
+    if (l == NULL) {
+        l = mem_alloc(sizeof *l);
+        *l = (struct lane){.sender = s, .part = part, .id = link->id};
+        link_shared_init(&l->shared);
+        memcpy(l->bucket, link->bucket, sizeof l->bucket);
+        pthread_mutex_lock(&s->mutex);
+        l->next = s->lanes;
+        s->lanes = l;
+        pthread_mutex_unlock(&s->mutex);
+    }
+    l->seen = true;
+    return l;
+}
+
+static bool is_among(const uint64_t numbers[TRANSFERS], uint64_t number)
+{
+    for (unsigned i = 0; i < TRANSFERS; i++) {
+        if (numbers[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All rows that were read are taken: read others. Those that are with workers
+ * now may be done, and still be in what is read. */
+static void read_rows(struct lane *l)
+{
+    struct link_sender *s = l->sender;
+    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(l->part);
+    struct meta_owed *list = NULL;
+    uint64_t flying[TRANSFERS];
+    size_t count = 0, kept = 0;
+
+    pthread_mutex_lock(&s->mutex);
+    memcpy(flying, l->flying, sizeof flying);
+    pthread_mutex_unlock(&s->mutex);
+    if (meta_owed(l->part, l->id, now_ms > cluster_ms ? now_ms : cluster_ms,
+                  ROWS_MAX, &list, &count, NULL) != 0) {
+        return;
+    }
+    pthread_mutex_lock(&s->mutex);
+    drop_rows(l);
+    for (size_t i = 0; i < count; i++) {
+        if (is_among(flying, flight_of(&list[i]))) {
+            free(list[i].key);
+        } else {
+            list[kept++] = list[i];
+        }
+    }
+    l->rows = list;
+    l->count = kept;
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* Counts the rows that are being sent or wait for a worker. */
+static size_t rows_open(const struct lane *l)
+{
+    size_t open = l->count - l->taken;
+
+    for (unsigned i = 0; i < TRANSFERS; i++) {
+        open += l->flying[i] != 0;
+    }
+    return open;
+}
+
+/* Returns how many transfers may run: one while the remote accepts nothing. */
+static unsigned width_of(const struct lane *l)
+{
+    uint64_t by_rate = 1 + l->shared.rate / RATE_A_TRANSFER;
+
+    if (l->fails > 0) {
+        return 1;
+    }
+    return l->shared.rate != 0 && by_rate < l->sender->width ? (unsigned)by_rate
+                                                             : l->sender->width;
+}
+
+/* Starts a worker for each row. */
+static void start_workers(struct lane *l)
+{
+    struct link_sender *s = l->sender;
+
+    if (s->workers == NULL) {
+        s->workers = workers_new("links", SENDERS, SIZE_MAX / 2);
+    }
+    pthread_mutex_lock(&s->mutex);
+    while (l->running < width_of(l) && is_open(l) &&
+           l->running < rows_open(l) && clock_mono_ms() >= l->next_ms) {
+        struct lane_work *w = mem_alloc(sizeof *w);
+        *w = (struct lane_work){.work.fn = run_lane, .lane = l};
+        l->running++;
+        CHECK(workers_run(s->workers, &w->work));
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* Is there something to be read? */
+static bool is_empty(struct lane *l)
+{
+    bool is;
+
+    pthread_mutex_lock(&l->sender->mutex);
+    is = l->taken == l->count;
+    pthread_mutex_unlock(&l->sender->mutex);
+    return is;
+}
+
+static void look_at_link(struct lane *l, const struct meta_link *link,
+                         uint64_t term)
+{
+    struct err err = {{0}};
+    bool running = is_running(l);
+    int rc;
+
+    if (!running && l->term != term) {
+        l->term = term;
+        l->begun = UINT64_MAX;
+        meta_position(l->part, &l->begun, NULL);
+    }
+    rc = follow_target(l, link->linked, running, &err);
+    pthread_mutex_lock(&l->sender->mutex);
+    atomic_store(&l->shared.ended, rc == ERR_BUSY || l->sender->stopping);
+    if (rc != 0) {
+        drop_rows(l);
+    }
+    pthread_mutex_unlock(&l->sender->mutex);
+    if (rc != 0) {
+        if (rc != ERR_BUSY) {
+            log_errf(LOG_WARN, "cannot replicate a bucket", "%s: %s", l->bucket,
+                     err.text);
+        }
+        return;
+    }
+    if (link->linked && is_walking(l, link) && link->owed < WALK_OWED_MAX &&
+        walk_page(l, link->walk == l->rules.walk ? link->reached : "", &err) !=
+            0) {
+        log_errf(LOG_WARN, "the scan of existing objects is stuck", "%s: %s",
+                 l->bucket, err.text);
+    }
+    if (is_empty(l)) {
+        read_rows(l);
+    }
+    start_workers(l);
+}
+
+/* What was seen in all partitions that are led here. */
+struct seen {
+    uint64_t owed, bytes, failed, oldest_ms;
+};
+
+static void look_at(struct link_sender *s, struct meta *part, struct seen *seen)
+{
+    struct meta_link *list = NULL;
+    size_t count = 0;
+    uint64_t term;
+
+    if (!leads(s, part, &term) || meta_links(part, &list, &count, NULL) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < count && job_goes_on(s->job); i++) {
+        const struct meta_link *link = &list[i];
+        struct lane *l;
+        if (!link->linked && link->owed == 0) {
+            continue;
+        }
+        l = lane_of(s, part, link);
+        look_at_link(l, link, term);
+        seen->owed += link->owed + (link->linked && is_walking(l, link));
+        seen->bytes += link->bytes;
+        seen->failed += link->failed;
+        if (link->owed > 0 &&
+            (seen->oldest_ms == 0 || link->oldest_ms < seen->oldest_ms)) {
+            seen->oldest_ms = link->oldest_ms;
+        }
+    }
+    meta_links_free(list, count);
+}
+
+/* Lanes of buckets that are gone, and of partitions led elsewhere. */
+static void free_unseen(struct link_sender *s)
+{
+    struct lane **at = &s->lanes;
+
+    while (*at != NULL) {
+        struct lane *l = *at;
+        if (!l->seen) {
+            atomic_store(&l->shared.ended, true);
+        }
+        if (l->seen || is_running(l)) {
+            l->seen = false;
+            at = &l->next;
+            continue;
+        }
+        pthread_mutex_lock(&s->mutex);
+        *at = l->next;
+        pthread_mutex_unlock(&s->mutex);
+        lane_free(l);
+    }
+}
+
+static uint64_t sender_round(void *state)
+{
+    struct link_sender *s = state;
+    struct seen seen = {.owed = 0};
+    uint64_t now_ms = clock_real_ms();
+
+    for (unsigned i = 0; i < meta_partitions(s->store->meta); i++) {
+        look_at(s, meta_partition(s->store->meta, i), &seen);
+    }
+    free_unseen(s);
+    metric_set(s->owed, (int64_t)seen.owed);
+    metric_set(s->bytes, (int64_t)seen.bytes);
+    metric_set(s->failed, (int64_t)seen.failed);
+    metric_set(s->oldest, seen.oldest_ms != 0 && now_ms > seen.oldest_ms
+                              ? (int64_t)(now_ms - seen.oldest_ms) / 1000
+                              : 0);
+    return LOOK_MS;
+}
+
+/* ---- life ---- */
+
+static void wake(void *job)
+{
+    job_wake(job);
+}
+
+static void *sender_open(void *arg, struct job *job)
+{
+    struct link_sender *s = mem_alloc(sizeof *s);
+    struct store *store = arg;
+
+    *s = (struct link_sender){.store = store, .job = job};
+    s->width = TRANSFERS / meta_partitions(store->meta);
+    s->width = s->width > 0 ? s->width : 1;
+    s->sent = metric_counter("godwit_link_sent_total", NULL,
+                             "Changes replicated to other stores.");
+    s->owed = metric_gauge("godwit_link_owed", NULL,
+                           "Changes waiting for replication, plus running "
+                           "scans; reported by the leader.");
+    s->bytes =
+        metric_gauge("godwit_link_owed_bytes", NULL,
+                     "Bytes waiting for replication; reported by the leader.");
+    s->oldest = metric_gauge("godwit_link_oldest_seconds", NULL,
+                             "Age of the oldest change waiting for "
+                             "replication; reported by the leader.");
+    s->failed = metric_gauge("godwit_link_failed", NULL,
+                             "Waiting changes whose replication has failed; "
+                             "reported by the leader.");
+    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+    meta_on_owed(store->meta, wake, job);
+    return s;
+}
+
+/* Nobody waits for a store that hangs. */
+static void sender_leave(void *state)
+{
+    struct link_sender *s = state;
+
+    pthread_mutex_lock(&s->mutex);
+    s->stopping = true;
+    for (struct lane *l = s->lanes; l != NULL; l = l->next) {
+        atomic_store(&l->shared.ended, true);
+        if (l->client != NULL) {
+            s3_client_break(l->client);
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+static void sender_close(void *state)
+{
+    struct link_sender *s = state;
+
+    meta_on_owed(s->store->meta, NULL, NULL);
+    if (s->workers != NULL) {
+        workers_free(s->workers);
+    }
+    while (s->lanes != NULL) {
+        struct lane *l = s->lanes;
+        s->lanes = l->next;
+        lane_free(l);
+    }
+    pthread_mutex_destroy(&s->mutex);
+    free(s);
+}
+
+const struct job_kind links_job = {
+    JOB_NAME("links"),
+    .purpose = "sends changes of linked buckets to other stores",
+    .place = JOB_EACH_PARTITION,
+    .open = sender_open,
+    .round = sender_round,
+    .leave = sender_leave,
+    .close = sender_close,
+};

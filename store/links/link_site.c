@@ -1,0 +1,225 @@
+/* Sends changes to another Godwit, which keeps the names and times of versions
+ * and ignores what it already has (docs/WIRE.md). */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "client/s3_client.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/documents/version_id.h"
+#include "store/links/link_internal.h"
+#include "store/store.h"
+
+#define NUMBER_TEXT 24
+
+/* One version, as all sites name it. */
+struct named {
+    const struct link_transfer *transfer;
+    struct meta_replica replica;
+    char text[REPLICA_NAME_MAX];
+    char id[VERSION_ID_TEXT];
+    struct link_naming naming;
+};
+
+static void add_header(struct named *n, const char *name, const char *value)
+{
+    n->naming.headers[n->naming.count++] = (struct http_header){name, value};
+}
+
+/* @o is the version, or NULL if it was removed. */
+static int read_name(const struct link_transfer *t, const struct meta_object *o,
+                     struct named *n, struct err *err)
+{
+    struct command_replica name = {
+        .modified_ms = o != NULL ? o->modified_ms : t->owed->modified_ms};
+    int rc = link_read_replica(t, name.modified_ms, &n->replica, err);
+    const char *id =
+        o != NULL ? version_id_shown(o->version, o->id, n->id)
+                  : version_id_text(link_removed_name(t, &n->replica), n->id);
+
+    name.site = n->replica.site != 0 ? n->replica.site : t->shared->own_site;
+    name.origin = n->replica.origin;
+    n->transfer = t;
+    n->naming = (struct link_naming){
+        .headers = {{REPLICA_HEADER, replica_name_text(&name, n->text)},
+                    {REPLICA_ID_HEADER, id}},
+        .count = 2,
+        .replica = true};
+    if (o != NULL && !o->is_marker) {
+        add_header(n, REPLICA_ETAG_HEADER, o->etag);
+    }
+    if (t->rules->options.both) {
+        add_header(n, REPLICA_LINK_HEADER, t->shared->header);
+    }
+    return rc;
+}
+
+/* Makes one request with the query @pairs, and @tags as its body if that is not
+ * NULL. Sets *@known, unless it is NULL, to whether the site knew the version.
+ */
+static int post(const struct named *n, const char *const *pairs,
+                const struct meta_object *tags, bool *known, struct err *err)
+{
+    const struct link_transfer *t = n->transfer;
+    struct s3_put p = {.bucket = t->rules->bucket,
+                       .key = t->owed->key,
+                       .headers = n->naming.headers,
+                       .header_count = n->naming.count,
+                       .body.data = ""};
+    struct buf answer = {0};
+    int rc;
+
+    if (tags != NULL && tags->tags_len > 0) {
+        p.body = (struct s3_body){.data = tags->tags, .size = tags->tags_len};
+    }
+    rc = s3_client_post(t->client, &p, pairs, &answer, err);
+    if (known != NULL) {
+        *known = answer.len == strlen(REPLICA_KNOWN) &&
+                 memcmp(answer.data, REPLICA_KNOWN, answer.len) == 0;
+    }
+    buf_free(&answer);
+    return rc;
+}
+
+static int tell(const struct named *n, const char *change, bool *known,
+                struct err *err)
+{
+    const char *pairs[] = {REPLICA_SUBRESOURCE, change, NULL};
+
+    return post(n, pairs, NULL, known, err);
+}
+
+/* ---- a new version ---- */
+
+static int send_object(const struct named *n, const struct meta_object *o,
+                       struct err *err)
+{
+    const struct link_transfer *t = n->transfer;
+    bool known = false;
+    int rc = 0;
+
+    if (t->tried || (t->owed->what & META_OWED_WALK) != 0 ||
+        n->replica.site == REPLICA_SITE_FOREIGN) {
+        rc = tell(n, "ask", &known, err); /* cheaper than sending the bytes */
+    }
+    if (rc != 0 || known) {
+        return rc;
+    }
+    rc = link_send_object(t, o, &n->naming, err);
+    /* The site names the header if it has the version already. */
+    return rc == ERR_PRECONDITION && strstr(err->text, REPLICA_HEADER) != NULL
+               ? 0
+               : rc;
+}
+
+/* ---- tags, hold and retention ---- */
+
+static const char *number_text(uint64_t number, char out[NUMBER_TEXT])
+{
+    snprintf(out, NUMBER_TEXT, "%llu", (unsigned long long)number);
+    return out;
+}
+
+/* Returns @stamp if the value that @what stands for must be sent, or else 0. */
+static uint64_t stamp_of(const struct meta_owed *row, unsigned what,
+                         uint64_t stamp)
+{
+    return (row->what & (what | META_OWED_NEW)) != 0 ? stamp : 0;
+}
+
+static int send_values(const struct named *n, const struct meta_object *o,
+                       uint64_t tags, uint64_t hold, struct err *err)
+{
+    const char *mode = link_retention(o);
+    char number[NUMBER_TEXT];
+    int rc = 0;
+
+    if (tags != 0) {
+        const char *pairs[] = {REPLICA_SUBRESOURCE, "tags", "stamp",
+                               number_text(tags, number), NULL};
+        rc = post(n, pairs, o, NULL, err);
+    }
+    if (rc == 0 && hold != 0) {
+        const char *pairs[] = {REPLICA_SUBRESOURCE,
+                               "hold",
+                               "stamp",
+                               number_text(hold, number),
+                               "on",
+                               o->hold ? "1" : "0",
+                               NULL};
+        rc = post(n, pairs, NULL, NULL, err);
+    }
+    if (rc == 0 && mode != NULL &&
+        (n->transfer->owed->what & META_OWED_LOCK) != 0) {
+        const char *pairs[] = {REPLICA_SUBRESOURCE,
+                               "retention",
+                               "mode",
+                               mode,
+                               "until",
+                               number_text(o->retain_ms, number),
+                               NULL};
+        rc = post(n, pairs, NULL, NULL, err);
+    }
+    return rc;
+}
+
+/* The values are read after their stamps. An old value under a new stamp would
+ * make the site ignore the new value when it follows. */
+static int send_changes(const struct named *n, struct err *err)
+{
+    const struct link_transfer *t = n->transfer;
+    uint64_t tags = stamp_of(t->owed, META_OWED_TAGS, n->replica.tags_stamp);
+    uint64_t hold = stamp_of(t->owed, META_OWED_LOCK, n->replica.hold_stamp);
+    struct meta_object o = {0};
+    int rc;
+
+    if (tags == 0 && hold == 0 && (t->owed->what & META_OWED_LOCK) == 0) {
+        return 0;
+    }
+    rc = link_read_version(t, false, &o, err);
+    if (rc == 0) {
+        rc = send_values(n, &o, tags, hold, err);
+    }
+    meta_object_free(&o);
+    return rc == ERR_NO_VERSION ? 0 : rc;
+}
+
+/* ---- one change ---- */
+
+int link_site_send(const struct link_transfer *t, uint64_t site,
+                   const struct meta_object *o, struct err *err)
+{
+    struct named n;
+    int rc = read_name(t, o, &n, err);
+
+    if (rc == 0 && (t->owed->what & META_OWED_NEW) != 0 &&
+        n.replica.site != site) { /* a version never goes back to its origin */
+        rc = o->is_marker ? tell(&n, "marker", NULL, err)
+                          : send_object(&n, o, err);
+    }
+    return rc == 0 && !o->is_marker ? send_changes(&n, err) : rc;
+}
+
+int link_site_remove(const struct link_transfer *t, struct err *err)
+{
+    bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
+    struct named n;
+    int rc = read_name(t, NULL, &n, err);
+
+    if (rc != 0 ||
+        ((t->owed->what & META_OWED_REPLICA) != 0 && n.replica.site == 0)) {
+        return rc; /* its name was forgotten, a week after the removal */
+    }
+    if (erased) {
+        /* It may have been sent before the remote was upgraded. */
+        rc = tell(&n, "ask", &known, err);
+    }
+    if (rc == 0 && !known) {
+        rc = link_plain_remove(t, err);
+    }
+    return rc == 0 ? tell(&n, erased ? "erase" : "remove", NULL, err) : rc;
+}

@@ -1,0 +1,173 @@
+#include "store/links/link_transfer.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "meta/command/command_user.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/identity/access.h"
+#include "store/links/link_internal.h"
+#include "store/links/link_remote.h"
+#include "store/store.h"
+
+void link_shared_init(struct link_shared *s)
+{
+    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+}
+
+void link_shared_reset(struct link_shared *s)
+{
+    atomic_store(&s->site, LINK_SITE_UNKNOWN);
+    for (unsigned i = 0; i < LINK_UPLOADS; i++) {
+        free(s->uploads[i].id);
+        s->uploads[i].id = NULL;
+    }
+}
+
+void link_shared_close(struct link_shared *s)
+{
+    link_shared_reset(s);
+    pthread_mutex_destroy(&s->mutex);
+}
+
+const char *link_header_value(const struct store *store,
+                              const struct meta_bucket *bucket,
+                              const struct s3_replication *rules)
+{
+    if (!rules->options.group) {
+        return REPLICA_BOTH;
+    }
+    return access_is_root(store, bucket->owner) ? META_ROOT_USER
+                                                : bucket->owner;
+}
+
+uint64_t link_removed_name(const struct link_transfer *t,
+                           const struct meta_replica *r)
+{
+    bool brought = (t->owed->what & META_OWED_BROUGHT) != 0;
+    uint64_t number =
+        brought ? r->origin : t->owed->version & ~META_OWED_REMOVAL;
+
+    if ((t->owed->what & META_OWED_SHARED) == 0 ||
+        number >= META_VERSION_SHARED) {
+        return number;
+    }
+    return version_name_shared(brought ? r->site : t->shared->own_site, number);
+}
+
+int link_read_replica(const struct link_transfer *t, uint64_t modified_ms,
+                      struct meta_replica *out, struct err *err)
+{
+    return meta_replica_of(t->store->meta, t->bucket, t->owed->key,
+                           t->owed->version & ~META_OWED_REMOVAL, modified_ms,
+                           out, err);
+}
+
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err)
+{
+    uint64_t which = t->owed->version;
+
+    which |= which != META_VERSION_NULL ? META_VERSION_NUMBER : 0;
+    return meta_version_get(t->store->meta, t->bucket, t->owed->key, which,
+                            with_content, out, err);
+}
+
+static int find_site(const struct link_transfer *t, uint64_t *site,
+                     struct err *err)
+{
+    struct remote_bucket there;
+    int rc;
+
+    *site = t->rules->ordered ? atomic_load(&t->shared->site) : LINK_SITE_PLAIN;
+    if (*site != LINK_SITE_UNKNOWN) {
+        return 0;
+    }
+    rc = remote_ask_bucket(t->client, t->rules->bucket, &there, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (t->rules->options.both && there.kind != REMOTE_GODWIT) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the remote does not answer as a Godwit does");
+    }
+    *site = there.kind == REMOTE_GODWIT  ? there.site
+            : there.kind == REMOTE_MINIO ? LINK_SITE_MINIO
+                                         : LINK_SITE_PLAIN;
+    atomic_store(&t->shared->site, *site);
+    return 0;
+}
+
+static int send_removal(const struct link_transfer *t, struct err *err)
+{
+    uint64_t site;
+    int rc;
+
+    if (!s3_replication_removes(t->rules, t->owed->key,
+                                (t->owed->what & META_OWED_ERASED) != 0)) {
+        return 0;
+    }
+    rc = find_site(t, &site, err);
+    if (rc == 0) {
+        rc = site == LINK_SITE_PLAIN   ? link_plain_remove(t, err)
+             : site == LINK_SITE_MINIO ? link_minio_remove(t, err)
+                                       : link_site_remove(t, err);
+        /* A locked version is refused with AccessDenied. That must not slow
+         * down the other keys, as a wrong access key does. */
+        rc = rc == ERR_DENIED ? ERR_RETAINED : rc;
+    }
+    /* In a site group, a bucket's deletion can overtake its last removals. */
+    return rc == ERR_NO_BUCKET && t->rules->options.group ? 0 : rc;
+}
+
+static int send_version(const struct link_transfer *t,
+                        const struct meta_object *o, struct err *err)
+{
+    const struct s3_replication_rule *rule =
+        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
+    uint64_t site;
+    int rc;
+
+    if (rule == NULL || (o->is_marker && !rule->markers)) {
+        return 0;
+    }
+    rc = find_site(t, &site, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return site == LINK_SITE_PLAIN   ? link_plain_send(t, o, err)
+           : site == LINK_SITE_MINIO ? link_minio_send(t, o, err)
+                                     : link_site_send(t, site, o, err);
+}
+
+static int send_change(const struct link_transfer *t, struct err *err)
+{
+    struct meta_object o = {0};
+    int rc = link_read_version(t, true, &o, err);
+
+    if (rc == ERR_NO_VERSION || rc == ERR_NO_KEY || rc == ERR_NO_BUCKET) {
+        return 0; /* it was removed meanwhile */
+    }
+    if (rc == 0) {
+        rc = send_version(t, &o, err);
+    }
+    meta_object_free(&o);
+    return rc;
+}
+
+int link_transfer(const struct link_transfer *t, struct err *err)
+{
+    int rc = (t->owed->version & META_OWED_REMOVAL) != 0 ? send_removal(t, err)
+                                                         : send_change(t, err);
+
+    if (rc == 0) { /* one may be left whose completion was not answered */
+        link_abort_upload(t);
+    } else { /* the remote may have been upgraded or replaced */
+        atomic_store(&t->shared->site, LINK_SITE_UNKNOWN);
+    }
+    return rc;
+}

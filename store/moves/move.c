@@ -1,0 +1,264 @@
+#include "store/moves/move.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "client/s3_client.h"
+#include "meta/meta_record.h"
+#include "meta/read/meta_erase.h"
+#include "meta/read/meta_link.h"
+#include "store/jobs/jobs.h"
+#include "store/keys/remote.h"
+#include "store/moves/move_job.h"
+#include "store/store.h"
+
+#define ANSWER_MS 20000 /* that a request waits for the old store */
+
+void move_place(const char *bucket, char out[META_AWAY_PLACE_MAX + 1])
+{
+    snprintf(out, META_AWAY_PLACE_MAX + 1, "move/%s", bucket);
+}
+
+int move_away(struct store *store, const char *bucket,
+              struct meta_away_count *out, struct err *err)
+{
+    char place[META_AWAY_PLACE_MAX + 1];
+
+    move_place(bucket, place);
+    return meta_away_count(store->meta, place, false, out, err);
+}
+
+static int no_move(struct err *err)
+{
+    return err_set(err, ERR_NOT_FOUND, "it is not being moved in");
+}
+
+int move_get(struct store *store, const char *bucket, struct move_state *out,
+             struct err *err)
+{
+    struct buf record = {0};
+    int rc =
+        meta_record_get(store->meta, bucket, META_RECORD_MOVE, &record, err);
+
+    if (rc == 0 && !move_state_read(record.data, record.len, out)) {
+        rc = no_move(err);
+    }
+    buf_free(&record);
+    return rc;
+}
+
+/* ---- the old store ---- */
+
+static int put_buckets(struct s3_client *client, struct buf *out,
+                       struct err *err)
+{
+    struct s3_buckets buckets;
+    int rc = s3_client_list_buckets(client, &buckets, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    buf_str(out, "{\"buckets\":[");
+    for (size_t i = 0; i < buckets.count; i++) {
+        buf_str(out, i > 0 ? ",{" : "{");
+        put_json_member(out, "name", buckets.items[i].name, true);
+        buf_char(out, '}');
+    }
+    buf_str(out, "]}\n");
+    s3_buckets_free(&buckets);
+    return 0;
+}
+
+/* The document is "" if the bucket has none, or its store has no such setting.
+ */
+static int put_setting(struct s3_client *client, const char *bucket,
+                       const char *setting, struct buf *out, struct err *err)
+{
+    char *document = NULL;
+    int rc = s3_client_get_document(client, bucket, setting, &document, err);
+
+    if (rc != 0 && rc != ERR_NOT_FOUND && rc != ERR_UNSUPPORTED) {
+        return rc;
+    }
+    buf_char(out, '{');
+    put_json_member(out, "document", document != NULL ? document : "", true);
+    buf_str(out, "}\n");
+    free(document);
+    return 0;
+}
+
+int move_ask_remote(struct store *store, const char *remote, const char *bucket,
+                    const char *setting, struct buf *json, struct err *err)
+{
+    struct meta_remote r = {0};
+    struct s3_client *client = NULL;
+    int rc = meta_remote_get(store->meta, remote, &r, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        err_set(err, rc, "there is no remote \"%.64s\"; see godwit remote",
+                remote);
+    } else if (rc == 0) {
+        rc = remote_client(store, &r, ANSWER_MS, &client, err);
+    }
+    if (rc == 0 &&
+        (bucket != NULL ? put_setting(client, bucket, setting, json, err)
+                        : put_buckets(client, json, err)) != 0) {
+        rc = err_wrap(err, ERR_PRECONDITION, "%s", remote);
+    }
+    s3_client_free(client);
+    meta_remote_free(&r);
+    return rc;
+}
+
+/* ---- requests ---- */
+
+const char *const move_verbs[MOVE_VERBS] = {"start", "switch", "prove", "end"};
+
+struct asked {
+    const struct move_request *request;
+    uint64_t away;    /* bytes */
+    bool empty;       /* the bucket has no version */
+    uint64_t erasure; /* an unfinished one of the bucket, or 0 */
+};
+
+static int apply_request(const struct asked *a, struct move_state *s,
+                         struct err *err)
+{
+    const struct move_request *r = a->request;
+
+    if (r->verb == MOVE_DO_SWITCH || r->verb == MOVE_DO_END) {
+        return move_state_order(s,
+                                r->verb == MOVE_DO_END ? MOVE_END : MOVE_SWITCH,
+                                r->force, a->away, err);
+    }
+    if (s->order == MOVE_ENDING) {
+        return err_set(err, ERR_PRECONDITION, "its move is ending");
+    }
+    if (r->verb == MOVE_DO_START) {
+        s->pass.due_ms = 0;
+        return 0;
+    }
+    if (r->bytes && a->away > 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--bytes must wait until all bytes are here");
+    }
+    /* A proof that reads all bytes takes long, so asking again joins it. */
+    if (!(r->bytes && s->proof_bytes && s->proof.done_ms == 0)) {
+        move_walk_restart(&s->proof);
+    }
+    s->proof.due_ms = 0;
+    s->proof.trouble[0] = '\0';
+    s->proof_bytes = r->bytes;
+    return 0;
+}
+
+static int change(void *arg, const struct buf *old, struct buf *out,
+                  struct err *err)
+{
+    const struct asked *a = arg;
+    const struct move_request *r = a->request;
+    struct move_state s;
+    int rc;
+
+    if (!move_state_read(old->data, old->len, &s)) {
+        if (r->verb != MOVE_DO_START) {
+            return no_move(err);
+        }
+        if (a->erasure != 0) {
+            return err_set(err, ERR_PRECONDITION,
+                           "its erasure %llu is unfinished and would miss what "
+                           "is moved in; wait, or cancel it",
+                           (unsigned long long)a->erasure);
+        }
+        snprintf(s.remote, sizeof s.remote, "%s", r->remote);
+        s.started_ms = clock_real_ms();
+        s.mirrors = a->empty;
+        move_walk_restart(&s.pass);
+    }
+    rc = strcmp(s.remote, r->remote) != 0
+             ? err_set(err, ERR_PRECONDITION, "it is being moved in from %s",
+                       s.remote)
+             : apply_request(a, &s, err);
+    if (rc == 0) {
+        move_state_write(&s, out);
+    }
+    return rc;
+}
+
+static int is_empty(struct store *store, const char *bucket, bool *empty,
+                    struct err *err)
+{
+    const struct meta_list_query q = {
+        .bucket = bucket, .prefix = "", .delimiter = "", .after = "", .max = 1};
+    struct meta_list list = {0};
+    int rc = meta_list_versions(store->meta, &q, &list, err);
+
+    *empty = list.count == 0;
+    meta_list_free(&list);
+    return rc;
+}
+
+/* Erasures by the bucket's policy do not count, because they repeat for
+ * whatever becomes due. */
+static int find_erasure(struct store *store, const char *bucket, uint64_t *id,
+                        struct err *err)
+{
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc = meta_erase_pending(store->meta, 0, META_ERASE_OPEN_MAX, &list,
+                                &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].selector != META_ERASE_POLICY &&
+            strcmp(list[i].bucket, bucket) == 0) {
+            *id = list[i].id;
+        }
+        meta_erase_free(&list[i]);
+    }
+    free(list);
+    return rc;
+}
+
+int move_request(struct store *store, const struct move_request *r,
+                 struct err *err)
+{
+    struct asked a = {.request = r};
+    struct meta_away_count away;
+    char note[META_NOTE_MAX + 1];
+    const struct meta_record_change c = {.bucket = r->bucket,
+                                         .kind = META_RECORD_MOVE,
+                                         .change = change,
+                                         .arg = &a,
+                                         .note = note,
+                                         .actor = r->actor};
+    int rc = is_empty(store, r->bucket, &a.empty, err);
+
+    snprintf(note, sizeof note, "move/%.64s/%s%s", r->remote,
+             move_verbs[r->verb], r->force ? "/force" : "");
+    if (rc == 0 &&
+        r->verb == MOVE_DO_START) { /* the bucket must be there too */
+        struct buf unused = {0};
+        rc = move_ask_remote(store, r->remote, r->bucket, "versioning", &unused,
+                             err);
+        buf_free(&unused);
+    }
+    if (rc == 0) {
+        rc = move_away(store, r->bucket, &away, err);
+    }
+    if (rc == 0 && r->verb == MOVE_DO_START) {
+        rc = find_erasure(store, r->bucket, &a.erasure, err);
+    }
+    if (rc == 0) {
+        a.away = away.bytes;
+        rc = meta_record_change(store->meta, &c, err);
+    }
+    if (rc == 0) {
+        job_wake(jobs_find(store->jobs, r->verb == MOVE_DO_PROVE
+                                            ? move_proof_job.name
+                                            : move_names_job.name));
+    }
+    return rc;
+}

@@ -1,0 +1,371 @@
+/* The job that fetches the bytes of moved versions (move.h).
+ *
+ * It walks a bucket for as long as the catalogue counts bytes that are away.
+ * Its position is not saved, because passing over what is here costs no
+ * request to the old store. Versions that clients read through this server are
+ * fetched first. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "store/documents/version_id.h"
+#include "store/jobs/jobs.h"
+#include "store/moves/move_job.h"
+#include "store/objects/away.h"
+#include "store/store.h"
+
+#define PAGE 1000
+#define THREADS 8 /* each holds a buffer of the pool */
+/* After a walk with failures, the next one waits this long and then four times
+ * as long as that walk took, unless the number of bytes that are away changes.
+ */
+#define RETRY_MS 5000
+#define RETRY_FACTOR 4
+#define WANTED_MAX 64 /* further ones wait for the walk */
+
+/* The walk over one bucket. */
+struct walk {
+    char bucket[META_BUCKET_MAX + 1];
+    uint64_t started_ms; /* of its move */
+    char after[META_KEY_MAX + 1];
+    uint64_t after_version;
+    uint64_t began_ms, due_ms; /* by the monotonic clock */
+    uint64_t left;             /* runs that were away when the last one ended */
+    struct move_tally tally;
+    bool seen; /* in this round */
+    struct walk *next;
+};
+
+/* A version that a client has read while its bytes were away. */
+struct wanted {
+    char bucket[META_BUCKET_MAX + 1], key[META_KEY_MAX + 1];
+    uint64_t version;
+};
+
+/* A version that a thread is fetching. */
+struct claim {
+    struct list_node node;
+    const char *bucket, *key;
+    uint64_t version;
+};
+
+struct bytes {
+    struct move_job job;
+    struct walk *walks;
+    struct metric *fetched;
+    /* A ring, guarded by the job's mutex. An entry stays after it was taken, so
+     * that more reads of one version do not fetch it again. */
+    struct wanted wanted[WANTED_MAX];
+    uint64_t added, taken;
+    struct list_node claims; /* guarded by that mutex too */
+};
+
+struct fetching {
+    struct bytes *b;
+    const char *bucket;
+    struct meta_list list;
+};
+
+/* Sealed bytes that are away belong to a storage class. */
+static bool is_plain(const void *manifest, size_t len)
+{
+    struct meta_away a;
+
+    return command_away_decode(manifest, len, &a) && !a.sealed;
+}
+
+int move_is_away(struct store *store, const struct meta_object *o, bool *away,
+                 struct err *err)
+{
+    int rc = 0;
+
+    *away = is_plain(o->manifest, o->manifest_len);
+    for (uint32_t i = 1; rc == 0 && !*away && i <= o->parts; i++) {
+        struct meta_part part = {0};
+        rc = meta_part_get(store->meta, o->body, i, &part, err);
+        *away = is_plain(part.manifest, part.manifest_len);
+        meta_part_free(&part);
+    }
+    return rc;
+}
+
+static bool note_moved(void *arg, uint64_t bytes)
+{
+    struct bytes *b = arg;
+
+    metric_add(b->fetched, bytes);
+    job_did(b->job.job, bytes);
+    return move_job_goes_on(&b->job);
+}
+
+/* Returns false if another thread is fetching the same version. */
+static bool add_claim(struct bytes *b, struct claim *c)
+{
+    bool alone = true;
+
+    pthread_mutex_lock(&b->job.mutex);
+    LIST_EACH (node, &b->claims) {
+        const struct claim *other = LIST_OF(node, struct claim, node);
+        alone = alone && (other->version != c->version ||
+                          strcmp(other->key, c->key) != 0 ||
+                          strcmp(other->bucket, c->bucket) != 0);
+    }
+    if (alone) {
+        list_push(&b->claims, &c->node);
+    }
+    pthread_mutex_unlock(&b->job.mutex);
+    return alone;
+}
+
+static int fetch(struct bytes *b, const char *bucket, const char *key,
+                 uint64_t version, struct err *err)
+{
+    struct claim claim = {.bucket = bucket, .key = key, .version = version};
+    const struct away_pace pace = {note_moved, b};
+    struct meta_object o = {0};
+    int rc;
+
+    if (!add_claim(b, &claim)) {
+        return 0;
+    }
+    rc = meta_version_get(b->job.store->meta, bucket, key, version, true, &o,
+                          err);
+    if (rc == 0) {
+        rc = away_bring_back(b->job.store, bucket, &o, &pace, err);
+    }
+    meta_object_free(&o);
+    pthread_mutex_lock(&b->job.mutex);
+    list_remove(&claim.node);
+    pthread_mutex_unlock(&b->job.mutex);
+    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+}
+
+static void note_read(void *arg, const struct meta_away *a)
+{
+    struct bytes *b = arg;
+    struct wanted w = {.version = META_VERSION_NULL};
+    const char *why;
+    bool known = false;
+
+    if (a->version[0] != '\0' &&
+        !version_id_parse(a->version, &w.version, &why)) {
+        return;
+    }
+    snprintf(w.bucket, sizeof w.bucket, "%.*s", META_BUCKET_MAX, a->bucket);
+    strcpy(w.key, a->key);
+    pthread_mutex_lock(&b->job.mutex);
+    for (size_t i = 0; i < WANTED_MAX && !known; i++) {
+        const struct wanted *other = &b->wanted[i];
+        known = other->version == w.version && strcmp(other->key, w.key) == 0 &&
+                strcmp(other->bucket, w.bucket) == 0;
+    }
+    if (!known && b->added - b->taken < WANTED_MAX) {
+        b->wanted[b->added++ % WANTED_MAX] = w;
+    }
+    pthread_mutex_unlock(&b->job.mutex);
+}
+
+/* A failure is left for the walk to report. */
+static void fetch_wanted(struct bytes *b)
+{
+    struct wanted w = {.version = 0};
+
+    pthread_mutex_lock(&b->job.mutex);
+    if (b->taken < b->added) {
+        w = b->wanted[b->taken++ % WANTED_MAX];
+    }
+    pthread_mutex_unlock(&b->job.mutex);
+    if (w.version != 0) {
+        fetch(b, w.bucket, w.key, w.version, &(struct err){{0}});
+    }
+}
+
+static int fetch_one(void *arg, size_t i, struct move_tally *t, struct err *err)
+{
+    const struct fetching *f = arg;
+    const struct meta_list_entry *e = &f->list.entries[i];
+
+    fetch_wanted(f->b);
+    if (e->is_replica && e->size_bytes > 0 &&
+        fetch(f->b, f->bucket, e->name, e->version, err) != 0) {
+        move_tally_problem(t, MOVE_FAILED, e->name, err->text);
+    }
+    return 0;
+}
+
+/* Sets *@more unless this was the last page. */
+static int fetch_page(struct bytes *b, struct walk *w, bool *more)
+{
+    const struct meta_list_query q = {.bucket = w->bucket,
+                                      .prefix = "",
+                                      .delimiter = "",
+                                      .after = w->after,
+                                      .after_version = w->after_version,
+                                      .max = PAGE};
+    struct fetching f = {.b = b, .bucket = w->bucket};
+    int rc = meta_list_versions(b->job.store->meta, &q, &f.list, NULL);
+
+    if (rc == 0) {
+        rc = move_job_each(&b->job, f.list.count, THREADS, fetch_one, &f,
+                           &w->tally, NULL);
+    }
+    *more = f.list.truncated;
+    if (rc == 0 && *more) {
+        strcpy(w->after, f.list.entries[f.list.count - 1].name);
+        w->after_version = f.list.entries[f.list.count - 1].version;
+    }
+    meta_list_free(&f.list);
+    return rc;
+}
+
+static struct walk *walk_of(struct bytes *b, const char *bucket,
+                            const struct move_state *s)
+{
+    struct walk *w = b->walks;
+
+    while (w != NULL &&
+           (w->started_ms != s->started_ms || strcmp(w->bucket, bucket) != 0)) {
+        w = w->next;
+    }
+    if (w == NULL) {
+        w = mem_alloc(sizeof *w);
+        strcpy(w->bucket, bucket);
+        w->started_ms = s->started_ms;
+        w->next = b->walks;
+        b->walks = w;
+    }
+    w->seen = true;
+    return w;
+}
+
+/* Frees the walks that the last round has not seen. */
+static void drop_unseen(struct bytes *b)
+{
+    for (struct walk **at = &b->walks; *at != NULL;) {
+        struct walk *w = *at;
+        if (w->seen) {
+            w->seen = false;
+            at = &w->next;
+        } else {
+            *at = w->next;
+            free(w);
+        }
+    }
+}
+
+static bool set_fetched(void *tally, struct move_state *s)
+{
+    s->fetched = *(const struct move_tally *)tally;
+    return true;
+}
+
+/* Shows the failures of a walk as soon as they outnumber those of the last one,
+ * and at its end. */
+static void show_failures(struct move_job *j, const char *bucket,
+                          const struct move_state *s, struct move_tally *t,
+                          bool ended)
+{
+    uint64_t shown = s->fetched.count[MOVE_FAILED];
+
+    if (t->count[MOVE_FAILED] > shown ||
+        (ended && (t->count[MOVE_FAILED] < shown ||
+                   strcmp(t->problems, s->fetched.problems) != 0))) {
+        move_job_save(j, bucket, s, set_fetched, t, NULL);
+    }
+}
+
+static void end_walk(struct move_job *j, struct walk *w)
+{
+    uint64_t now_ms = clock_mono_ms();
+    uint64_t rest_ms = (now_ms - w->began_ms) * RETRY_FACTOR;
+    struct meta_away_count away = {0};
+
+    /* Without failures, what is away now has come during the walk. */
+    if (w->tally.count[MOVE_FAILED] > 0) {
+        move_away(j->store, w->bucket, &away, NULL);
+    }
+    w->left = away.runs;
+    w->due_ms = now_ms + RETRY_MS +
+                (rest_ms < MOVE_REST_MAX_MS ? rest_ms : MOVE_REST_MAX_MS);
+    w->after[0] = '\0';
+    w->after_version = 0;
+    w->tally = (struct move_tally){.count = {0}};
+}
+
+static bool step(struct move_job *j, const char *bucket,
+                 const struct move_state *s)
+{
+    struct bytes *b = (struct bytes *)j;
+    struct meta_away_count away;
+    char task[JOB_TASK_MAX];
+    struct walk *w;
+    bool more;
+
+    if (move_away(j->store, bucket, &away, NULL) != 0) {
+        return false;
+    }
+    if (away.runs == 0) {
+        show_failures(j, bucket, s, &(struct move_tally){.count = {0}}, true);
+        return false;
+    }
+    w = walk_of(b, bucket, s);
+    if (w->after[0] == '\0') {
+        if (away.runs == w->left && clock_mono_ms() < w->due_ms) {
+            return false;
+        }
+        w->began_ms = clock_mono_ms();
+    }
+    snprintf(task, sizeof task, "fetching %s", bucket);
+    job_begin(j->job, task, away.bytes);
+    if (fetch_page(b, w, &more) != 0 || !move_job_goes_on(j)) {
+        w->seen = false;
+        return false;
+    }
+    show_failures(j, bucket, s, &w->tally, !more);
+    if (!more) {
+        end_walk(j, w);
+    }
+    return more;
+}
+
+static uint64_t bytes_round(void *state)
+{
+    uint64_t rest_ms = move_job_round(state, step);
+
+    drop_unseen(state);
+    return rest_ms;
+}
+
+static void *bytes_open(void *store, struct job *job)
+{
+    struct bytes *b = mem_alloc(sizeof *b);
+
+    move_job_init(&b->job, store, job);
+    b->fetched = metric_counter("godwit_move_bytes_total", NULL,
+                                "Bytes fetched from old stores.");
+    list_init(&b->claims);
+    away_on_read(store, note_read, b);
+    return b;
+}
+
+static void bytes_close(void *state)
+{
+    const struct bytes *b = state;
+
+    away_on_read(b->job.store, NULL, NULL);
+    drop_unseen(state);
+    move_job_close(state);
+}
+
+const struct job_kind move_bytes_job = {
+    JOB_NAME("move-bytes"),
+    .purpose = "fetches the bytes of buckets that are moved in",
+    .place = JOB_LEADER,
+    .open = bytes_open,
+    .round = bytes_round,
+    .close = bytes_close,
+};

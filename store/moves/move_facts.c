@@ -1,0 +1,209 @@
+#include "store/moves/move_facts.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "client/s3_about.h"
+#include "store/documents/s3_attrs.h"
+#include "store/documents/s3_tags.h"
+
+#define LOCK "x-amz-object-lock-"
+#define NO_TYPE "binary/octet-stream" /* what S3 shows if none was given */
+#define ATTRS_ROOM 1024               /* for the checksum and the data key */
+
+/* A header that is repeated becomes one with commas. */
+static void add_header(struct move_facts *f, const char *name,
+                       const char *value)
+{
+    struct move_header *h;
+
+    for (h = f->headers; h != NULL && h < f->headers + f->header_count; h++) {
+        if (strcmp(h->name, name) == 0) {
+            char *both = mem_printf("%s,%s", h->value, value);
+            free(h->value);
+            h->value = both;
+            return;
+        }
+    }
+    f->headers = mem_realloc(f->headers, (f->header_count + 1) * sizeof *h);
+    f->headers[f->header_count++] =
+        (struct move_header){mem_strdup(name), mem_strdup(value)};
+}
+
+static void add_lower(struct move_facts *f, const char *name, const char *value)
+{
+    enum digest_kind kind;
+
+    if (s3_about_is_header(name) ||
+        (strcmp(name, "content-type") == 0 && value[0] != '\0' &&
+         strcmp(value, NO_TYPE) != 0)) {
+        add_header(f, name, value);
+    } else if (strcmp(name, "x-amz-tagging") == 0) {
+        buf_clear(&f->tags);
+        buf_str(&f->tags, value);
+    } else if (strcmp(name, LOCK "mode") == 0) {
+        f->lock = text_ieq(value, "COMPLIANCE")   ? META_LOCK_COMPLIANCE
+                  : text_ieq(value, "GOVERNANCE") ? META_LOCK_GOVERNANCE
+                                                  : META_LOCK_NONE;
+    } else if (strcmp(name, LOCK "retain-until-date") == 0) {
+        text_parse_iso8601(value, &f->retain_ms);
+    } else if (strcmp(name, LOCK "legal-hold") == 0) {
+        f->hold = text_ieq(value, "ON");
+    } else if (strcmp(name, "x-amz-server-side-encryption") == 0) {
+        f->encrypted = true;
+        f->etag_is_odd = strcmp(value, "AES256") != 0;
+    } else if (s3_checksum_kind(name, &kind) && f->checksum == NULL &&
+               strlen(value) == TEXT_BASE64_MAX(digest_size(kind)) - 1) {
+        /* A checksum of the parts' checksums is longer, by "-N". */
+        f->checksum_name = mem_strdup(name);
+        f->checksum = mem_strdup(value);
+    }
+}
+
+void move_facts_add(struct move_facts *f, const char *name, const char *value)
+{
+    char *lower = mem_strdup(name);
+
+    text_lower(lower);
+    add_lower(f, lower, value);
+    free(lower);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct move_header *)a)->name,
+                  ((const struct move_header *)b)->name);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const struct s3_tag *)a)->key,
+                  ((const struct s3_tag *)b)->key);
+}
+
+static int order_tags(struct buf *query, struct err *err)
+{
+    struct s3_tags tags = {0};
+
+    if (query->len == 0) {
+        return 0;
+    }
+    if (s3_tags_query((char *)query->data, S3_TAGS_OBJECT_MAX, &tags, err) !=
+        S3_OK) {
+        return err_wrap(err, ERR_BAD_INPUT, "its tags are not valid in S3");
+    }
+    if (tags.count > 1) {
+        qsort(tags.list, tags.count, sizeof *tags.list, by_key);
+    }
+    buf_clear(query);
+    s3_tags_write_query(&tags, query);
+    s3_tags_free(&tags);
+    return 0;
+}
+
+int move_facts_finish(struct move_facts *f, struct err *err)
+{
+    struct buf attrs = {0};
+    size_t len;
+
+    for (size_t i = 0; i < f->header_count; i++) {
+        const struct move_header *h = &f->headers[i];
+        if (text_has_control(h->value, strlen(h->value))) {
+            return err_set(err, ERR_BAD_INPUT, "%.64s has a control character",
+                           h->name);
+        }
+    }
+    if (f->header_count > 1) {
+        qsort(f->headers, f->header_count, sizeof *f->headers, by_name);
+    }
+    move_facts_attrs(f, &attrs);
+    len = attrs.len;
+    buf_free(&attrs);
+    if (len > META_ATTRS_MAX - ATTRS_ROOM) {
+        return err_set(err, ERR_BAD_INPUT, "its metadata has over %d bytes",
+                       META_ATTRS_MAX - ATTRS_ROOM);
+    }
+    if (f->lock != META_LOCK_NONE && f->retain_ms == 0) {
+        return err_set(err, ERR_BAD_INPUT, "its retention has no valid date");
+    }
+    f->retain_ms = f->lock != META_LOCK_NONE ? f->retain_ms : 0;
+    return order_tags(&f->tags, err);
+}
+
+static bool add_attr(void *facts, const char *name, const char *value)
+{
+    add_lower(facts, name, value);
+    return true;
+}
+
+int move_facts_of(const struct meta_object *o, struct move_facts *out,
+                  struct err *err)
+{
+    s3_attrs_each(o->attrs, o->attrs_len, add_attr, out);
+    buf_append(&out->tags, o->tags, o->tags_len);
+    out->lock = o->lock;
+    out->retain_ms = o->retain_ms;
+    out->hold = o->hold;
+    return move_facts_finish(out, err);
+}
+
+void move_facts_free(struct move_facts *f)
+{
+    for (size_t i = 0; i < f->header_count; i++) {
+        free(f->headers[i].name);
+        free(f->headers[i].value);
+    }
+    free(f->headers);
+    free(f->checksum_name);
+    free(f->checksum);
+    buf_free(&f->tags);
+    memset(f, 0, sizeof *f);
+}
+
+void move_facts_attrs(const struct move_facts *f, struct buf *out)
+{
+    s3_attrs_begin(out);
+    for (size_t i = 0; i < f->header_count; i++) {
+        s3_attrs_add(out, f->headers[i].name, f->headers[i].value);
+    }
+    if (f->checksum != NULL) {
+        s3_attrs_add(out, f->checksum_name, f->checksum);
+        s3_attrs_add(out, "x-amz-checksum-type", "FULL_OBJECT");
+    }
+}
+
+static bool same_headers(const struct move_facts *a, const struct move_facts *b)
+{
+    bool same = a->header_count == b->header_count;
+
+    for (size_t i = 0; same && i < a->header_count; i++) {
+        same = strcmp(a->headers[i].name, b->headers[i].name) == 0 &&
+               strcmp(a->headers[i].value, b->headers[i].value) == 0;
+    }
+    return same;
+}
+
+unsigned move_facts_differ(const struct move_facts *there,
+                           const struct move_facts *here)
+{
+    /* Not every answer has the milliseconds. */
+    uint64_t until_there = there->retain_ms / 1000;
+    uint64_t until_here = here->retain_ms / 1000;
+    unsigned set = 0;
+
+    set |= same_headers(there, here) ? 0 : MOVE_OTHER_HEADERS;
+    set |= there->hold == here->hold ? 0 : MOVE_OTHER_HOLD;
+    if (there->tags.len != here->tags.len ||
+        (here->tags.len > 0 &&
+         memcmp(there->tags.data, here->tags.data, here->tags.len) != 0)) {
+        set |= MOVE_OTHER_TAGS;
+    }
+    if (until_here < until_there || here->lock < there->lock) {
+        set |= MOVE_WEAKER_LOCK;
+    } else if (until_here > until_there || here->lock > there->lock) {
+        set |= MOVE_STRICTER_LOCK;
+    }
+    return set;
+}

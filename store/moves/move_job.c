@@ -1,0 +1,213 @@
+#include "store/moves/move_job.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "client/s3_client.h"
+#include "meta/meta_record.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_user.h"
+#include "store/jobs/job.h"
+#include "store/keys/remote.h"
+#include "store/store.h"
+
+#define LOOK_MS 1000
+#define ANSWER_MS 60000 /* that the old store may stay silent */
+
+void move_job_init(struct move_job *j, struct store *store, struct job *job)
+{
+    j->store = store;
+    j->job = job;
+    j->idle_revision = UINT64_MAX;
+    CHECK(pthread_mutex_init(&j->mutex, NULL) == 0);
+}
+
+void move_job_leave(void *state)
+{
+    struct move_job *j = state;
+
+    pthread_mutex_lock(&j->mutex);
+    j->left = true;
+    if (j->client != NULL) {
+        s3_client_break(j->client);
+    }
+    pthread_mutex_unlock(&j->mutex);
+}
+
+void move_job_close(void *state)
+{
+    struct move_job *j = state;
+
+    pthread_mutex_destroy(&j->mutex);
+    free(j);
+}
+
+bool move_job_goes_on(const struct move_job *j)
+{
+    return job_goes_on(j->job) && store_leads(j->store);
+}
+
+uint64_t move_job_round(struct move_job *j,
+                        bool (*step)(struct move_job *j, const char *bucket,
+                                     const struct move_state *s))
+{
+    uint64_t revision = meta_access_revision(j->store->meta);
+    struct meta_record *list = NULL;
+    size_t count = 0;
+    bool more = false;
+
+    if (revision == j->idle_revision ||
+        meta_records(j->store->meta, META_RECORD_MOVE, &list, &count, NULL) !=
+            0) {
+        return LOOK_MS;
+    }
+    j->idle_revision = count == 0 ? revision : UINT64_MAX;
+    for (size_t i = 0; i < count && move_job_goes_on(j); i++) {
+        struct move_state s;
+        if (move_state_read(list[i].value, list[i].len, &s)) {
+            more = step(j, list[i].bucket, &s) || more;
+        }
+    }
+    meta_records_free(list, count);
+    return more ? 0 : LOOK_MS;
+}
+
+/* ---- the old store ---- */
+
+int move_job_connect(struct move_job *j, const char *remote, struct err *err)
+{
+    struct meta_remote r = {0};
+    struct s3_client *client = NULL;
+    int rc = meta_remote_get(j->store->meta, remote, &r, err);
+
+    if (rc == 0) {
+        rc = remote_client(j->store, &r, ANSWER_MS, &client, err);
+    }
+    meta_remote_free(&r);
+    pthread_mutex_lock(&j->mutex);
+    j->client = client;
+    if (client != NULL && j->left) {
+        s3_client_break(client);
+    }
+    pthread_mutex_unlock(&j->mutex);
+    return rc;
+}
+
+void move_job_disconnect(struct move_job *j)
+{
+    pthread_mutex_lock(&j->mutex);
+    s3_client_free(j->client);
+    j->client = NULL;
+    pthread_mutex_unlock(&j->mutex);
+}
+
+/* ---- the state ---- */
+
+struct saving {
+    const struct move_state *read;
+    bool (*fn)(void *arg, struct move_state *s);
+    void *arg;
+};
+
+static int change(void *arg, const struct buf *old, struct buf *out,
+                  struct err *err)
+{
+    const struct saving *saving = arg;
+    struct move_state s;
+
+    if (!move_state_read(old->data, old->len, &s) ||
+        s.started_ms != saving->read->started_ms ||
+        !saving->fn(saving->arg, &s)) {
+        return err_set(err, ERR_NOT_FOUND, "the move has changed");
+    }
+    move_state_write(&s, out);
+    return 0;
+}
+
+int move_job_save(struct move_job *j, const char *bucket,
+                  const struct move_state *read,
+                  bool (*fn)(void *arg, struct move_state *s), void *arg,
+                  struct err *err)
+{
+    struct saving saving = {read, fn, arg};
+    const struct meta_record_change c = {.bucket = bucket,
+                                         .kind = META_RECORD_MOVE,
+                                         .change = change,
+                                         .arg = &saving};
+
+    return meta_record_change(j->store->meta, &c, err);
+}
+
+/* ---- threads ---- */
+
+struct crew {
+    const struct move_job *job;
+    size_t count;
+    int (*fn)(void *arg, size_t i, struct move_tally *t, struct err *err);
+    void *arg;
+    pthread_mutex_t mutex; /* guards all below */
+    size_t next;
+    struct move_tally *sum;
+    int rc;
+    struct err err;
+};
+
+static bool take_next(struct crew *c, size_t *i)
+{
+    bool has;
+
+    pthread_mutex_lock(&c->mutex);
+    has = c->rc == 0 && c->next < c->count;
+    *i = c->next;
+    c->next += has;
+    pthread_mutex_unlock(&c->mutex);
+    return has;
+}
+
+static void *work(void *arg)
+{
+    struct crew *c = arg;
+    struct move_tally tally = {.count = {0}};
+    struct err err = {{0}};
+    size_t i;
+    int rc = 0;
+
+    while (rc == 0 && take_next(c, &i)) {
+        rc = move_job_goes_on(c->job)
+                 ? c->fn(c->arg, i, &tally, &err)
+                 : err_set(&err, ERR_CLOSED, "the job was stopped");
+    }
+    pthread_mutex_lock(&c->mutex);
+    move_tally_add(c->sum, &tally);
+    if (c->rc == 0) {
+        c->rc = rc;
+        c->err = err;
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return NULL;
+}
+
+int move_job_each(const struct move_job *j, size_t count, unsigned threads,
+                  int (*fn)(void *arg, size_t i, struct move_tally *t,
+                            struct err *err),
+                  void *arg, struct move_tally *sum, struct err *err)
+{
+    struct crew c = {
+        .job = j, .count = count, .fn = fn, .arg = arg, .sum = sum};
+    pthread_t *others = mem_calloc(threads, sizeof *others);
+    unsigned started = 0;
+
+    CHECK(pthread_mutex_init(&c.mutex, NULL) == 0);
+    while (started + 1 < threads && started + 1 < count &&
+           pthread_create(&others[started], NULL, work, &c) == 0) {
+        started++;
+    }
+    work(&c);
+    for (unsigned i = 0; i < started; i++) {
+        pthread_join(others[i], NULL);
+    }
+    pthread_mutex_destroy(&c.mutex);
+    free(others);
+    return c.rc != 0 ? err_set(err, c.rc, "%s", c.err.text) : 0;
+}

@@ -1,0 +1,339 @@
+/* The job that runs the passes of moves, and ends them (move.h). */
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "meta/meta_move.h"
+#include "meta/meta_record.h"
+#include "store/jobs/jobs.h"
+#include "store/moves/move_page.h"
+#include "store/store.h"
+
+/* They mostly wait for the old store or for a commit, which they share. */
+#define THREADS 32
+
+enum { GAUGE_BUCKETS, GAUGE_AWAY, GAUGE_FAILED, GAUGES };
+
+static const struct {
+    const char *name, *help;
+} gauge_texts[GAUGES] = {
+    {"godwit_move_buckets", "Buckets that are being moved in."},
+    {"godwit_move_away_bytes",
+     "Bytes that are still to be fetched from old stores."},
+    {"godwit_move_failed",
+     "Versions that could not be taken over or fetched, and moves that cannot "
+     "list their old store."},
+};
+
+struct names {
+    struct move_job job;
+    struct metric *versions;
+    struct gauge {
+        const struct store *store;
+        uint64_t sum;        /* of the running round */
+        atomic_ullong value; /* of the last one */
+    } gauges[GAUGES];
+};
+
+/* ---- one key ---- */
+
+/* A null version is dated after the one that it replaces, which a listing in
+ * whole seconds may not do. */
+static uint64_t time_of(const struct move_pair *pair, uint64_t described_ms)
+{
+    uint64_t ms = described_ms > pair->time_ms ? described_ms : pair->time_ms;
+
+    return pair->here != NULL && pair->here->modified_ms >= ms
+               ? pair->here->modified_ms + 1
+               : ms;
+}
+
+static int take(const struct move_key *k, const struct move_pair *pair,
+                const struct move_version *v, struct move_tally *t,
+                struct err *err)
+{
+    int rc = move_take(k, pair, v,
+                       time_of(pair, v != NULL ? v->modified_ms : 0), err);
+
+    if (rc == 0) {
+        metric_add(((struct names *)k->page->job)->versions, 1);
+        t->count[MOVE_TAKEN]++;
+    } else if (rc == ERR_EXISTS) { /* a client has come first */
+        t->count[MOVE_CHANGED]++;
+    }
+    return rc == ERR_EXISTS ? 0 : rc;
+}
+
+/* Brings what the old store has changed of a version that is here. */
+static int refresh(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *v, struct move_tally *t,
+                   struct err *err)
+{
+    struct meta_object o = {0};
+    struct move_facts here = {0};
+    unsigned differ = 0;
+    int rc = move_key_read(k, pair->here, false, &o, err);
+
+    if (rc == 0) {
+        rc = move_facts_of(&o, &here, err);
+    }
+    if (rc == 0) {
+        differ = move_facts_differ(&v->facts, &here);
+    }
+    /* It was replaced by the same bytes, within the precision of its time. */
+    if ((differ & MOVE_OTHER_HEADERS) != 0 && pair->name == META_VERSION_NULL &&
+        pair->there->headers.len == 0) {
+        rc = take(k, pair, v, t, err);
+    } else if (rc == 0) {
+        rc = move_update(k, pair, &v->facts, differ, err);
+        t->count[MOVE_EQUAL] += rc == 0;
+    }
+    move_facts_free(&here);
+    meta_object_free(&o);
+    return rc;
+}
+
+/* Tags and locks change without a trace in most listings. They are compared if
+ * the listing has them, and for every version when clients are switched. */
+static bool needs_refresh(const struct move_state *s,
+                          const struct s3_version *v)
+{
+    return !v->is_marker && (s->order == MOVE_SWITCH ||
+                             (s->switched_ms == 0 && v->headers.len > 0));
+}
+
+static int visit_pair(const struct move_key *k, const struct move_pair *pair,
+                      struct move_tally *t, struct err *err)
+{
+    bool here = pair->standing == MOVE_IS_HERE;
+    struct move_version v = {0};
+    int rc;
+
+    if (pair->standing == MOVE_IS_DELETED ||
+        pair->standing == MOVE_IS_CHANGED) {
+        t->count[pair->here == NULL ? MOVE_DELETED : MOVE_CHANGED]++;
+        return 0;
+    }
+    if (here && !needs_refresh(k->page->state, pair->there)) {
+        t->count[MOVE_EQUAL]++;
+        return 0;
+    }
+    if (pair->there->is_marker) {
+        return take(k, pair, NULL, t, err);
+    }
+    rc = move_source_describe(&k->page->source, pair->there,
+                              here && pair->there->headers.len > 0, &v, err);
+    if (rc == 0) {
+        rc = here ? refresh(k, pair, &v, t, err) : take(k, pair, &v, t, err);
+    }
+    move_facts_free(&v.facts);
+    return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
+}
+
+/* A listing that omits a version is not enough to remove it. */
+static int remove_if_deleted(const struct move_key *k,
+                             const struct meta_list_entry *e,
+                             struct move_tally *t, struct err *err)
+{
+    struct meta_object o = {0};
+    char id[VERSION_ID_TEXT];
+    bool lacks = false;
+    int rc = move_key_read(k, e, false, &o, err);
+
+    if (rc == 0 && o.is_moved) {
+        rc = move_source_lacks(&k->page->source, k->name,
+                               version_id_shown(e->version, e->id, id), &lacks,
+                               err);
+    }
+    if (rc == 0 && lacks) {
+        rc = move_remove(k, e, err);
+        t->count[rc == 0 ? MOVE_REMOVED : MOVE_ONLY_HERE]++;
+    }
+    meta_object_free(&o);
+    return rc == ERR_NO_KEY || rc == ERR_RETAINED ? 0 : rc;
+}
+
+static int visit_key(const struct move_key *k, struct move_tally *t,
+                     struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < k->count; i++) {
+        rc = move_job_goes_on(k->page->job)
+                 ? visit_pair(k, &k->pairs[i], t, err)
+                 : err_set(err, ERR_CLOSED, "the job was stopped");
+        /* A version that will never be readable holds up no newer one. */
+        if (rc == ERR_BAD_INPUT || rc == ERR_DENIED) {
+            move_tally_problem(t, MOVE_FAILED, k->name, err->text);
+            rc = 0;
+        }
+    }
+    for (size_t i = 0; rc == 0 && i < k->here.count; i++) {
+        if (k->page->others != MOVE_NO_OTHERS && !k->paired[i] &&
+            k->here.entries[i].is_replica) {
+            rc = remove_if_deleted(k, &k->here.entries[i], t, err);
+        }
+    }
+    return rc;
+}
+
+/* ---- one move ---- */
+
+static bool note_ending(void *arg, struct move_state *s)
+{
+    const uint64_t *away = arg;
+
+    if (s->order != MOVE_END || !s->force) {
+        return false;
+    }
+    s->order = *away == 0 ? MOVE_ENDING : MOVE_NO_ORDER;
+    s->force = false;
+    return true;
+}
+
+/* A forced end needs no last pass, as the old store may be gone. Only this job
+ * adds bytes that are away, so it has the last word on them. */
+static int force_end(struct move_job *j, const char *bucket,
+                     const struct move_state *s, struct err *err)
+{
+    struct meta_away_count away;
+    int rc = move_away(j->store, bucket, &away, err);
+
+    return rc == 0 ? move_job_save(j, bucket, s, note_ending, &away.bytes, err)
+                   : rc;
+}
+
+static int remove_record(void *arg, const struct buf *old, struct buf *out,
+                         struct err *err)
+{
+    struct move_state s;
+
+    (void)arg;
+    (void)out;
+    return move_state_read(old->data, old->len, &s) && s.order == MOVE_ENDING
+               ? 0
+               : err_set(err, ERR_NOT_FOUND, "the move has changed");
+}
+
+static int end(struct move_job *j, const char *bucket, struct err *err)
+{
+    const struct meta_record_change c = {.bucket = bucket,
+                                         .kind = META_RECORD_MOVE,
+                                         .change = remove_record,
+                                         .note = "move/ended"};
+    int rc = meta_move_watch(j->store->meta, bucket, false, err);
+
+    return rc == 0 ? meta_record_change(j->store->meta, &c, err) : rc;
+}
+
+static int prepare(struct move_job *j, const char *bucket,
+                   const struct move_state *s, struct err *err)
+{
+    int rc = 0;
+
+    if (s->last.done_ms == 0 && s->pass.reached[0] == '\0') {
+        rc = meta_move_watch(j->store->meta, bucket, true, err);
+    }
+    return rc == 0 ? move_abort_uploads(j->store, bucket, err) : rc;
+}
+
+static void count_move(struct names *n, const char *bucket,
+                       const struct move_state *s)
+{
+    const struct move_walk *w = s->last.done_ms != 0 ? &s->last : &s->pass;
+    struct meta_away_count away = {0};
+
+    move_away(n->job.store, bucket, &away, NULL);
+    n->gauges[GAUGE_BUCKETS].sum++;
+    n->gauges[GAUGE_AWAY].sum += away.bytes;
+    n->gauges[GAUGE_FAILED].sum += w->tally.count[MOVE_FAILED] +
+                                   s->fetched.count[MOVE_FAILED] +
+                                   (s->pass.trouble[0] != '\0');
+}
+
+static bool step(struct move_job *j, const char *bucket,
+                 const struct move_state *s)
+{
+    struct move_page page = {.job = j,
+                             .bucket = bucket,
+                             .state = s,
+                             .others = s->mirrors && s->switched_ms == 0
+                                           ? MOVE_OTHER_REPLICAS
+                                           : MOVE_NO_OTHERS,
+                             .threads = THREADS,
+                             .visit = visit_key};
+    struct err err = {{0}};
+    int rc;
+
+    count_move((struct names *)j, bucket, s);
+    if (s->order == MOVE_ENDING) {
+        rc = end(j, bucket, &err);
+    } else if (s->order == MOVE_END && s->force) {
+        rc = force_end(j, bucket, s, &err);
+    } else if (!move_walk_is_due(&s->pass, clock_real_ms())) {
+        return false;
+    } else if ((rc = prepare(j, bucket, s, &err)) == 0) {
+        return move_page_run(&page);
+    }
+    if (rc != 0) { /* an election or a full disk, which others report */
+        log_line(LOG_DEBUG, "a move must wait", "bucket", bucket, "reason",
+                 err.text, NULL);
+    }
+    return rc == 0;
+}
+
+static uint64_t names_round(void *state)
+{
+    struct names *n = state;
+    uint64_t rest_ms = move_job_round(&n->job, step);
+
+    for (unsigned i = 0; i < GAUGES; i++) {
+        atomic_store(&n->gauges[i].value, n->gauges[i].sum);
+        n->gauges[i].sum = 0;
+    }
+    return rest_ms;
+}
+
+/* Only the leader knows the values. */
+static double read_gauge(void *arg)
+{
+    struct gauge *g = arg;
+
+    return store_leads(g->store) ? (double)atomic_load(&g->value) : 0;
+}
+
+static void *names_open(void *store, struct job *job)
+{
+    struct names *n = mem_alloc(sizeof *n);
+
+    move_job_init(&n->job, store, job);
+    n->versions = metric_counter("godwit_move_versions_total", NULL,
+                                 "Versions taken over from old stores.");
+    for (unsigned i = 0; i < GAUGES; i++) {
+        n->gauges[i].store = store;
+        metric_gauge_fn(gauge_texts[i].name, NULL, gauge_texts[i].help,
+                        read_gauge, &n->gauges[i]);
+    }
+    return n;
+}
+
+static void names_close(void *state)
+{
+    for (unsigned i = 0; i < GAUGES; i++) {
+        metric_gauge_fn(gauge_texts[i].name, NULL, gauge_texts[i].help, NULL,
+                        NULL);
+    }
+    move_job_close(state);
+}
+
+const struct job_kind move_names_job = {
+    JOB_NAME("move-names"),
+    .purpose = "takes over the versions of buckets that are moved in",
+    .place = JOB_LEADER,
+    .open = names_open,
+    .round = names_round,
+    .leave = move_job_leave,
+    .close = names_close,
+};

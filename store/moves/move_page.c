@@ -1,0 +1,267 @@
+#include "store/moves/move_page.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/job.h"
+#include "store/store.h"
+
+#define PAGE 1000
+#define RETRY_MS 5000
+/* With fewer unanswered requests in a page, only their keys have failed. So one
+ * object that hangs stops no other. */
+#define SILENCE_MAX 16
+
+/* A key to visit, with the versions that the old store has of it. */
+struct item {
+    const char *name;
+    const struct s3_version *there;
+    size_t count;
+};
+
+struct batch {
+    struct move_page *page;
+    struct item *items;
+    size_t count;
+};
+
+/* What one page has come to. */
+struct result {
+    const struct move_page *page;
+    uint64_t number, began_ms; /* of its walk */
+    const char *from;          /* the key after which it began */
+    char reached[META_KEY_MAX + 1];
+    bool more;
+    uint64_t away; /* bytes, after the last page */
+    struct move_tally tally;
+    int rc;
+    struct err err;
+};
+
+static int visit_item(void *arg, size_t i, struct move_tally *t,
+                      struct err *err)
+{
+    const struct batch *b = arg;
+    const struct item *item = &b->items[i];
+    struct move_key key;
+    int rc =
+        move_key_pair(b->page, item->name, item->there, item->count, &key, err);
+
+    t->count[MOVE_VERSIONS] += item->count;
+    for (size_t j = 0; j < item->count; j++) {
+        t->count[MOVE_BYTES] += item->there[j].size;
+    }
+    if (rc == 0) {
+        rc = b->page->visit(&key, t, err);
+    }
+    move_key_free(&key);
+    job_did(b->page->job->job, item->count);
+    if (rc == 0) {
+        return 0;
+    }
+    move_tally_problem(t, MOVE_FAILED, item->name, err->text);
+    return (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_CLOSED) &&
+                   atomic_fetch_add(&b->page->silence, 1) >= SILENCE_MAX
+               ? rc
+               : 0;
+}
+
+static int visit_all(struct batch *b, struct result *r)
+{
+    return move_job_each(b->page->job, b->count, b->page->threads, visit_item,
+                         b, &r->tally, &r->err);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct item *)a)->name,
+                  ((const struct item *)b)->name);
+}
+
+/* Makes an item of each key, in the order of their names. */
+static void group(const struct s3_versions *v, struct batch *out)
+{
+    out->items = mem_calloc(v->count + 1, sizeof *out->items);
+    for (size_t i = 0; i < v->count; i++) {
+        if (i == 0 || strcmp(v->items[i].key, v->items[i - 1].key) != 0) {
+            out->items[out->count++] =
+                (struct item){v->items[i].key, &v->items[i], 0};
+        }
+        out->items[out->count - 1].count++;
+    }
+    qsort(out->items, out->count, sizeof *out->items, by_name);
+}
+
+/* Visits the keys of one local page that are not @listed. @last is the key that
+ * was visited last, which may go on in this page. */
+static int visit_unlisted(const struct batch *listed, const struct meta_list *l,
+                          char last[META_KEY_MAX + 1], struct result *r)
+{
+    struct batch b = {.page = listed->page,
+                      .items = mem_calloc(l->count + 1, sizeof *b.items)};
+    int rc;
+
+    for (size_t i = 0; i < l->count; i++) {
+        const struct item item = {.name = l->entries[i].name};
+        if ((l->entries[i].is_replica || b.page->others == MOVE_ALL_OTHERS) &&
+            (!r->more || strcmp(item.name, r->reached) <= 0) &&
+            strcmp(item.name, last) != 0 &&
+            bsearch(&item, listed->items, listed->count, sizeof item,
+                    by_name) == NULL) {
+            b.items[b.count++] = item;
+            strcpy(last, item.name);
+        }
+    }
+    rc = visit_all(&b, r);
+    free(b.items);
+    return rc;
+}
+
+/* Visits the keys in the range of the page that only this store has. */
+static int visit_others(const struct batch *listed, struct result *r)
+{
+    char after[META_KEY_MAX + 1], last[META_KEY_MAX + 1] = "";
+    struct meta_list_query q = {.bucket = listed->page->bucket,
+                                .prefix = "",
+                                .delimiter = "",
+                                .after = strcpy(after, r->from),
+                                .max = PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list l = {0};
+        rc = meta_list_versions(listed->page->store->meta, &q, &l, &r->err);
+        if (rc == 0 && l.count > 0) {
+            strcpy(after, l.entries[l.count - 1].name);
+            q.after_version = l.entries[l.count - 1].version;
+            rc = visit_unlisted(listed, &l, last, r);
+        }
+        more = l.truncated && (!r->more || strcmp(after, r->reached) <= 0);
+        meta_list_free(&l);
+    }
+    return rc;
+}
+
+static int visit_page(struct move_page *p, struct result *r)
+{
+    struct s3_versions versions = {0};
+    struct batch b = {.page = p};
+    int rc =
+        move_source_page(&p->source, r->from, &versions, &r->more, &r->err);
+
+    if (rc != 0) {
+        return err_wrap(&r->err, rc, "%s", p->state->remote);
+    }
+    if (r->more) {
+        strcpy(r->reached, versions.items[versions.count - 1].key);
+    }
+    group(&versions, &b);
+    rc = visit_all(&b, r);
+    if (rc == 0 && p->others != MOVE_NO_OTHERS) {
+        rc = visit_others(&b, r);
+    }
+    free(b.items);
+    s3_versions_free(&versions);
+    return rc;
+}
+
+/* A link to the old store would send back what a pass brings. If that store
+ * gives its own ids, the next pass would then bring it again, without end. */
+static int judge_link(const struct move_page *p, const struct meta_bucket *b,
+                      struct err *err)
+{
+    const struct meta_config *c = &b->config[META_CONFIG_REPLICATION];
+    struct s3_replication rules = {.count = 0};
+    bool circle = !p->is_proof &&
+                  s3_replication_read(c->value, c->len, &rules) &&
+                  strcmp(rules.remote, p->state->remote) == 0 &&
+                  strcmp(rules.bucket, p->bucket) == 0;
+
+    s3_replication_free(&rules);
+    return circle ? err_set(err, ERR_BUCKET_STATE,
+                            "it is linked to the bucket that it is moved from; "
+                            "remove that link")
+                  : 0;
+}
+
+static int open_and_visit(struct move_page *p, struct result *r)
+{
+    struct meta_bucket bucket = {0};
+    struct meta_away_count away = {0};
+    int rc = meta_bucket_get(p->store->meta, p->bucket, &bucket, &r->err);
+
+    if (rc == 0) {
+        rc = judge_link(p, &bucket, &r->err);
+    }
+    if (rc == 0) {
+        p->site = replica_site(p->store->cluster_id, &bucket);
+        rc = move_job_connect(p->job, p->state->remote, &r->err);
+    }
+    if (rc == 0) {
+        p->source = (struct move_source){p->job->client, p->bucket};
+        rc = visit_page(p, r);
+        move_job_disconnect(p->job);
+    }
+    if (rc == 0 && !r->more) {
+        rc = move_away(p->store, p->bucket, &away, &r->err);
+        r->away = away.bytes;
+    }
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
+static bool save(void *arg, struct move_state *s)
+{
+    const struct result *r = arg;
+    struct move_walk *w = r->page->is_proof ? &s->proof : &s->pass;
+    uint64_t now_ms = clock_real_ms();
+
+    /* It may have begun anew, or an earlier leader may have saved this page. */
+    if (w->number != r->number || strcmp(w->reached, r->from) != 0 ||
+        w->done_ms != 0) {
+        return false;
+    }
+    strcpy(w->trouble, r->rc != 0 ? r->err.text : "");
+    if (r->rc != 0) {
+        w->due_ms = now_ms + RETRY_MS;
+        return true;
+    }
+    w->began_ms = r->began_ms;
+    strcpy(w->reached, r->reached);
+    move_tally_add(&w->tally, &r->tally);
+    if (!r->more && r->page->is_proof) {
+        w->done_ms = now_ms;
+    } else if (!r->more) {
+        move_state_passed(s, r->away, now_ms);
+    }
+    return true;
+}
+
+bool move_page_run(struct move_page *p)
+{
+    const struct move_walk *w =
+        p->is_proof ? &p->state->proof : &p->state->pass;
+    struct result r = {
+        .page = p,
+        .number = w->number,
+        .began_ms = w->began_ms != 0 ? w->began_ms : clock_real_ms(),
+        .from = w->reached};
+    char task[JOB_TASK_MAX];
+    int saved;
+
+    snprintf(task, sizeof task, "comparing %s", p->bucket);
+    job_begin(p->job->job, task, 0);
+    p->store = p->job->store;
+    r.rc = open_and_visit(p, &r);
+    if (!move_job_goes_on(p->job)) {
+        return false; /* its failures may only be due to that */
+    }
+    saved = move_job_save(p->job, p->bucket, p->state, save, &r, NULL);
+    return saved == ERR_NOT_FOUND || (saved == 0 && r.rc == 0);
+}

@@ -1,0 +1,109 @@
+/* move_page.h: walks both stores side by side, for a pass or a proof.
+ *
+ * A page has about 1,000 versions of the old store, and the keys between them
+ * that only this store has. Several threads visit one key each.
+ *
+ * Threads: a job's own, and those that it starts for the visits.
+ */
+#ifndef GODWIT_STORE_MOVE_PAGE_H
+#define GODWIT_STORE_MOVE_PAGE_H
+
+#include <stdatomic.h>
+
+#include "store/documents/version_id.h"
+#include "store/moves/move_job.h"
+#include "store/moves/move_source.h"
+
+/* What has become of a version of the old store. */
+enum move_standing {
+    MOVE_IS_ABSENT,
+    MOVE_IS_HERE,
+    MOVE_IS_STALE, /* the old store has replaced a null version since it came */
+    MOVE_IS_CHANGED, /* a client has written the null version here */
+    MOVE_IS_DELETED, /* it was deleted here */
+};
+
+struct move_pair {
+    const struct s3_version *there;
+    char id[VERSION_ID_TEXT]; /* its id here */
+    uint64_t name;            /* ... as version_id_parse gives it */
+    /* Its time, but not before that of an older version, so that this store
+     * orders them as the old one does. */
+    uint64_t time_ms;
+    enum move_standing standing;
+    const struct meta_list_entry *here; /* NULL if absent or deleted */
+};
+
+struct move_page;
+
+struct move_key {
+    const struct move_page *page;
+    const char *name;
+    struct move_pair *pairs; /* the oldest first */
+    size_t count;
+    struct meta_list here; /* all versions here, the newest first */
+    bool *paired;          /* for each of those: a pair refers to it */
+};
+
+struct move_page {
+    struct move_job *job;
+    const char *bucket;
+    const struct move_state *state;
+    bool is_proof; /* which of the state's walks this is */
+    /* Of the keys that only this store has: none are visited, those with a
+     * replica, or all. */
+    enum { MOVE_NO_OTHERS, MOVE_OTHER_REPLICAS, MOVE_ALL_OTHERS } others;
+    unsigned threads;
+    /* Counts what it finds and does. An error is counted as a failure of the
+     * key. */
+    int (*visit)(const struct move_key *k, struct move_tally *t,
+                 struct err *err);
+    /* move_page_run sets the rest. */
+    struct store *store;
+    struct move_source source;
+    uint64_t site;       /* of the bucket here: replica_name.h */
+    atomic_uint silence; /* how often a store has not answered */
+};
+
+/* Visits the next page of the walk, and saves the result.
+ * Returns true if it has got on. A page that cannot be listed, or during which
+ * a store stops answering, is tried again later. */
+bool move_page_run(struct move_page *p);
+
+/* Reads the version @e of the key, or returns ERR_NO_KEY if it is gone. */
+int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
+                  bool with_content, struct meta_object *out, struct err *err);
+
+/* ---- move_pairs.c ---- */
+
+/* Reads the versions of @name here, and pairs the @count versions at @there,
+ * the newest first, with them. Call move_key_free even after a failure. */
+int move_key_pair(const struct move_page *p, const char *name,
+                  const struct s3_version *there, size_t count,
+                  struct move_key *out, struct err *err);
+void move_key_free(struct move_key *k);
+/* Returns true if both have the same kind, size and ETag. */
+bool move_is_alike(const struct s3_version *there,
+                   const struct meta_list_entry *here);
+
+/* ---- move_take.c ---- */
+
+/* Stores the version of @pair, which @v describes, with the time @time_ms and
+ * its bytes away. @v is NULL for a delete marker. Returns ERR_EXISTS if it is
+ * here or was deleted. */
+int move_take(const struct move_key *k, const struct move_pair *pair,
+              const struct move_version *v, uint64_t time_ms, struct err *err);
+/* Gives the version here the tags, hold and retention of @there, as far as the
+ * enum move_difference bits in @differ say. What a client has set here stays.
+ */
+int move_update(const struct move_key *k, const struct move_pair *pair,
+                const struct move_facts *there, unsigned differ,
+                struct err *err);
+/* Removes the version @e, which the old store has deleted. */
+int move_remove(const struct move_key *k, const struct meta_list_entry *e,
+                struct err *err);
+/* Aborts the uploads that an interrupted move_take has left in @bucket. */
+int move_abort_uploads(struct store *store, const char *bucket,
+                       struct err *err);
+
+#endif

@@ -1,0 +1,203 @@
+/* Finds what has become of each version that the old store has of a key. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "crypto/digest.h"
+#include "meta/meta_move.h"
+#include "store/moves/move_page.h"
+#include "store/store.h"
+
+#define PAGE_FIRST 16 /* entries; most keys have fewer versions */
+#define PAGE 1000
+#define OWN_ID_LEN 16 /* of a version that a Godwit has made */
+
+static int read_here(const struct move_page *p, const char *name,
+                     struct meta_list *all, struct err *err)
+{
+    struct meta_list_query q = {.bucket = p->bucket,
+                                .prefix = name,
+                                .exact = true,
+                                .delimiter = "",
+                                .after = "",
+                                .max = PAGE_FIRST};
+
+    do {
+        struct meta_list page = {0};
+        int rc = meta_list_versions(p->store->meta, &q, &page, err);
+        if (rc != 0) {
+            return rc;
+        }
+        all->entries = mem_realloc(
+            all->entries, (all->count + page.count + 1) * sizeof *all->entries);
+        for (size_t i = 0; i < page.count; i++) {
+            all->entries[all->count++] = page.entries[i];
+            q.after_version = page.entries[i].version;
+        }
+        all->truncated = page.truncated;
+        free(page.entries);
+        q.after = name;
+        q.max = PAGE;
+    } while (all->truncated);
+    return 0;
+}
+
+/* An id that this store cannot show is replaced by its hash. */
+static void name_pair(struct move_pair *pair)
+{
+    const char *id = pair->there->version, *why;
+    uint8_t hash[DIGEST_MAX];
+
+    if (id[0] == '\0' || version_id_valid(id)) {
+        strcpy(pair->id, id[0] != '\0' ? id : "null");
+    } else {
+        text_hex(hash, digest_of(DIGEST_SHA256, id, strlen(id), hash),
+                 pair->id);
+    }
+    version_id_parse(pair->id, &pair->name, &why);
+}
+
+bool move_is_alike(const struct s3_version *there,
+                   const struct meta_list_entry *here)
+{
+    return there->is_marker == here->is_marker &&
+           (there->is_marker || (there->size == here->size_bytes &&
+                                 strcmp(there->etag, here->etag) == 0));
+}
+
+/* A copy may be dated later than its source, but never earlier. */
+static bool is_copy(const struct move_pair *pair,
+                    const struct meta_list_entry *e)
+{
+    return e->is_replica && move_is_alike(pair->there, e) &&
+           e->modified_ms >= pair->there->time_ms;
+}
+
+/* Searches from *@at towards the newer versions, where the next one usually
+ * is. */
+static const struct meta_list_entry *find_named(const struct move_key *k,
+                                                uint64_t name, size_t *at)
+{
+    for (size_t n = 0; n < k->here.count; n++) {
+        size_t i = (*at + k->here.count - 1 - n) % k->here.count;
+        if (k->here.entries[i].version == name) {
+            *at = i;
+            return &k->here.entries[i];
+        }
+    }
+    return NULL;
+}
+
+static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
+{
+    const struct meta_list_entry *e = find_named(k, pair->name, at);
+
+    if (e == NULL) {
+        return;
+    }
+    if (pair->name == META_VERSION_NULL) {
+        /* In a bucket that was in use, it may be from yet another store. */
+        bool replaced = k->page->state->mirrors ||
+                        pair->there->time_ms / 1000 >= e->modified_ms / 1000;
+        pair->standing = is_copy(pair, e)            ? MOVE_IS_HERE
+                         : e->is_replica && replaced ? MOVE_IS_STALE
+                                                     : MOVE_IS_CHANGED;
+    } else if (e->is_replica ||
+               (move_is_alike(pair->there, e) &&
+                e->modified_ms / 1000 == pair->time_ms / 1000)) {
+        pair->standing = MOVE_IS_HERE;
+    } else {
+        return; /* a version that was written here has the same id */
+    }
+    pair->here = e;
+    k->paired[*at] = true;
+}
+
+/* Two Godwit stores can give the same id. The version that came second then has
+ * a new one. */
+static void pair_renamed(struct move_key *k, struct move_pair *pair)
+{
+    for (size_t i = 0; i < k->here.count && pair->here == NULL; i++) {
+        const struct meta_list_entry *e = &k->here.entries[i];
+        if (!k->paired[i] && e->version >= META_VERSION_SHARED &&
+            e->modified_ms == pair->time_ms && is_copy(pair, e)) {
+            pair->standing = MOVE_IS_HERE;
+            pair->here = e;
+            k->paired[i] = true;
+        }
+    }
+}
+
+static int judge_absent(struct move_key *k, struct move_pair *pair,
+                        struct err *err)
+{
+    bool gone = false;
+    int rc = 0;
+
+    if (strlen(pair->id) == OWN_ID_LEN) {
+        pair_renamed(k, pair);
+    }
+    if (pair->here == NULL) {
+        rc = meta_move_is_gone(k->page->store->meta, k->page->bucket, k->name,
+                               pair->name, pair->time_ms, &gone, err);
+    }
+    if (gone) {
+        pair->standing = MOVE_IS_DELETED;
+    }
+    return rc;
+}
+
+int move_key_pair(const struct move_page *p, const char *name,
+                  const struct s3_version *there, size_t count,
+                  struct move_key *out, struct err *err)
+{
+    size_t len = strlen(name), at = 0;
+    uint64_t time_ms = 1;
+    int rc;
+
+    *out = (struct move_key){.page = p, .name = name, .count = count};
+    if (len == 0 || len > META_KEY_MAX || !text_utf8(name, len)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "a key must be 1 to %d bytes of UTF-8", META_KEY_MAX);
+    }
+    rc = read_here(p, name, &out->here, err);
+    out->pairs = mem_calloc(count + 1, sizeof *out->pairs);
+    out->paired = mem_calloc(out->here.count + 1, sizeof *out->paired);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct move_pair *pair = &out->pairs[i];
+        pair->there = &there[count - 1 - i];
+        if (pair->there->time_ms > time_ms) {
+            time_ms = pair->there->time_ms;
+        }
+        pair->time_ms = time_ms;
+        name_pair(pair);
+        pair_by_name(out, pair, &at);
+    }
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (out->pairs[i].here == NULL) {
+            rc = judge_absent(out, &out->pairs[i], err);
+        }
+    }
+    return rc;
+}
+
+void move_key_free(struct move_key *k)
+{
+    meta_list_free(&k->here);
+    free(k->pairs);
+    free(k->paired);
+}
+
+int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
+                  bool with_content, struct meta_object *out, struct err *err)
+{
+    int rc = meta_version_get(k->page->store->meta, k->page->bucket, k->name,
+                              e->version, with_content, out, err);
+
+    if (rc == 0 && out->modified_ms != e->modified_ms) {
+        meta_object_free(out); /* a null version that has been replaced */
+        rc = ERR_NO_VERSION;
+    }
+    return rc == ERR_NO_VERSION ? ERR_NO_KEY : rc;
+}

@@ -1,0 +1,343 @@
+#include "store/moves/move_source.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "client/s3_about.h"
+
+/* All versions of a key are held in memory, at about 200 bytes each. */
+#define KEY_VERSIONS_MAX 1000000
+
+const char *move_source_id(const struct s3_version *v)
+{
+    return v->version[0] != '\0' ? v->version : NULL;
+}
+
+/* ---- listing ---- */
+
+static char *unquoted(const char *etag)
+{
+    size_t len = etag != NULL ? strlen(etag) : 0;
+
+    return len >= 2 && etag[0] == '"' ? mem_strndup(etag + 1, len - 2)
+                                      : mem_strdup(len > 0 ? etag : "");
+}
+
+/* For stores without ListObjectVersions. */
+static int list_objects(const struct move_source *s, const char *after,
+                        struct s3_versions *out, bool *more, struct err *err)
+{
+    const struct s3_list l = {.bucket = s->bucket, .after = after};
+    struct s3_page page;
+    int rc = s3_client_list_objects(s->client, &l, &page, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    out->items = mem_calloc(page.object_count + 1, sizeof *out->items);
+    out->count = page.object_count;
+    for (size_t i = 0; i < page.object_count; i++) {
+        const struct s3_object *o = &page.objects[i];
+        out->items[i] = (struct s3_version){.key = mem_strdup(o->key),
+                                            .version = mem_strdup(""),
+                                            .etag = unquoted(o->etag),
+                                            .size = o->size,
+                                            .time_ms = o->time_ms,
+                                            .is_latest = true};
+    }
+    *more = page.next != NULL;
+    s3_page_free(&page);
+    return 0;
+}
+
+/* Appends the next answer to @all, whose markers say where it begins. */
+static int list_more(const struct move_source *s, struct s3_versions *all,
+                     struct err *err)
+{
+    struct s3_list_versions l = {.bucket = s->bucket,
+                                 .after_key = all->next_key,
+                                 .after_version = all->next_version,
+                                 .with_metadata = true};
+    struct s3_versions page;
+    int rc = s3_client_list_versions(s->client, &l, &page, err);
+
+    /* MinIO makes XML elements of metadata, even if the names are not valid. */
+    if (rc == ERR_CORRUPT || rc == ERR_BAD_INPUT || rc == ERR_UNSUPPORTED ||
+        rc == ERR_LIMIT) {
+        l.with_metadata = false;
+        rc = s3_client_list_versions(s->client, &l, &page, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    s3_versions_interleave(&page);
+    all->items = mem_realloc(
+        all->items, (all->count + page.count + 1) * sizeof *all->items);
+    for (size_t i = 0; i < page.count; i++) {
+        struct s3_version *v = &all->items[all->count++];
+        *v = page.items[i];
+        v->etag = unquoted(v->etag);
+        free(page.items[i].etag);
+    }
+    free(page.items);
+    free(all->next_key);
+    free(all->next_version);
+    all->next_key = page.next_key;
+    all->next_version = page.next_version;
+    return 0;
+}
+
+/* Returns how many entries precede those of the last key. */
+static size_t before_last_key(const struct s3_versions *v)
+{
+    size_t count = v->count;
+
+    while (count > 0 &&
+           strcmp(v->items[count - 1].key, v->items[v->count - 1].key) == 0) {
+        count--;
+    }
+    return count;
+}
+
+/* The last key of a truncated listing may have more versions, so it is left for
+ * the next page. That page begins after a key, which is still possible when any
+ * version has been deleted meanwhile. */
+static void drop_last_key(struct s3_versions *v)
+{
+    size_t kept = before_last_key(v);
+    struct s3_versions rest = {.count = v->count - kept};
+
+    rest.items = mem_dup(v->items + kept, rest.count * sizeof *rest.items);
+    s3_versions_free(&rest);
+    v->count = kept;
+}
+
+static int list_versions(const struct move_source *s, const char *after,
+                         struct s3_versions *out, bool *more, struct err *err)
+{
+    unsigned answers = 0;
+    int rc;
+
+    out->next_key = after != NULL ? mem_strdup(after) : NULL;
+    do {
+        rc = list_more(s, out, err);
+        if (rc == 0 && ++answers > KEY_VERSIONS_MAX / 1000) {
+            rc = err_set(err, ERR_LIMIT, "a key has over %d versions",
+                         KEY_VERSIONS_MAX);
+        }
+    } while (rc == 0 && out->next_key != NULL && before_last_key(out) == 0);
+    *more = out->next_key != NULL;
+    if (rc == 0 && *more) {
+        drop_last_key(out);
+    }
+    return rc;
+}
+
+int move_source_page(const struct move_source *s, const char *after,
+                     struct s3_versions *out, bool *more, struct err *err)
+{
+    const char *marker = after[0] != '\0' ? after : NULL;
+    struct s3_versions page = {0};
+    int rc = list_versions(s, marker, &page, more, err);
+
+    if (rc == ERR_UNSUPPORTED) {
+        s3_versions_free(&page);
+        rc = list_objects(s, marker, &page, more, err);
+    }
+    if (rc == 0 && *more &&
+        (page.count == 0 ||
+         strlen(page.items[page.count - 1].key) > META_KEY_MAX ||
+         strcmp(page.items[page.count - 1].key, after) <= 0)) {
+        rc = err_set(err, ERR_CORRUPT, "its listing does not advance");
+    }
+    if (rc != 0) {
+        s3_versions_free(&page);
+        return rc;
+    }
+    *out = page;
+    return 0;
+}
+
+/* ---- one version ---- */
+
+static int take_etag(const char *etag, struct move_version *out,
+                     struct err *err)
+{
+    char *text = unquoted(etag);
+    size_t len = strlen(text);
+    bool good = len <= META_ETAG_MAX && !text_has_control(text, len) &&
+                strchr(text, '"') == NULL;
+
+    snprintf(out->etag, sizeof out->etag, "%.*s", META_ETAG_MAX, text);
+    free(text);
+    return good ? 0 : err_set(err, ERR_BAD_INPUT, "its ETag is not valid");
+}
+
+static void take_listed(const struct s3_version *v, struct move_facts *out)
+{
+    const char *name = (const char *)v->headers.data;
+    const char *end = name + v->headers.len;
+
+    while (name < end) {
+        const char *value = name + strlen(name) + 1;
+        move_facts_add(out, name, value);
+        name = value + strlen(value) + 1;
+    }
+}
+
+/* Only some stores count an object's tags in the answer to a HEAD. */
+static bool may_have_tags(const struct http_response *r)
+{
+    const char *count = http_response_header(r, "x-amz-tagging-count");
+    const char *server = http_response_header(r, "server");
+
+    if (count != NULL) {
+        return strcmp(count, "0") != 0;
+    }
+    return server == NULL ||
+           (strcmp(server, "MinIO") != 0 && strcmp(server, "Godwit") != 0);
+}
+
+static int take_tags(const struct move_source *s, const struct s3_version *v,
+                     struct move_facts *out, struct err *err)
+{
+    struct s3_about about = {.count = 0};
+    int rc = s3_client_take_tags(s->client, s->bucket, v->key,
+                                 move_source_id(v), &about, err);
+
+    if (about.count > 0) {
+        move_facts_add(out, about.headers[0].name, about.headers[0].value);
+    }
+    s3_about_free(&about);
+    return rc == 0 || rc == ERR_UNSUPPORTED ? 0 : err_wrap(err, rc, "tags");
+}
+
+static int ask_for(const struct move_source *s, const struct s3_version *v,
+                   struct move_version *out, struct err *err)
+{
+    struct s3_info info;
+    const struct http_response *r = &info.response;
+    int rc = s3_client_head_version(s->client, s->bucket, v->key,
+                                    move_source_id(v), &info, err);
+
+    if (rc == ERR_BAD_INPUT) {
+        return err_wrap(err, rc,
+                        "cannot be read; it may be encrypted with SSE-C");
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    rc = take_etag(info.etag, out, err);
+    out->size_bytes = info.size;
+    /* A listing has the more exact time, if it is of the same object. */
+    if (strcmp(out->etag, v->etag) != 0 && info.time_ms > v->time_ms) {
+        out->modified_ms = info.time_ms;
+    }
+    for (size_t i = 0; i < r->header_count; i++) {
+        move_facts_add(&out->facts, r->headers[i].name, r->headers[i].value);
+    }
+    if (rc == 0 && may_have_tags(r)) {
+        rc = take_tags(s, v, &out->facts, err);
+    }
+    s3_info_free(&info);
+    return rc;
+}
+
+/* A version that cannot be read must not pass for deleted while it is listed.
+ */
+static int confirm_deleted(const struct move_source *s,
+                           const struct s3_version *v, struct err *err)
+{
+    const struct s3_list_versions l = {.bucket = s->bucket, .prefix = v->key};
+    struct s3_versions page;
+    bool listed = false;
+    int rc = s3_client_list_versions(s->client, &l, &page, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < page.count; i++) {
+        const struct s3_version *other = &page.items[i];
+        listed = listed || (strcmp(other->key, v->key) == 0 &&
+                            strcmp(other->version, v->version) == 0);
+    }
+    s3_versions_free(&page);
+    return listed ? ERR_EXISTS : ERR_NO_KEY;
+}
+
+int move_source_describe(const struct move_source *s,
+                         const struct s3_version *v, bool listed,
+                         struct move_version *out, struct err *err)
+{
+    int rc;
+
+    out->size_bytes = v->size;
+    out->modified_ms = v->time_ms;
+    if (listed) {
+        take_listed(v, &out->facts);
+        rc = take_etag(v->etag, out, err);
+    } else {
+        rc = ask_for(s, v, out, err);
+    }
+    if (rc == ERR_NO_KEY && confirm_deleted(s, v, err) != ERR_NO_KEY) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the old store lists it, but does not find it");
+    }
+    return rc == 0 ? move_facts_finish(&out->facts, err) : rc;
+}
+
+/* It asks for every part, because the first, the last and the total do not show
+ * whether those between are of one size. */
+static int ask_sizes(const struct move_source *s, const struct s3_version *v,
+                     uint64_t total, uint64_t *sizes, unsigned count,
+                     struct err *err)
+{
+    uint64_t sum = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; rc == 0 && i < count; i++) {
+        rc =
+            s3_client_part_size(s->client, s->bucket, v->key, move_source_id(v),
+                                i + 1, count, &sizes[i], err);
+        sum += sizes[i] <= total ? sizes[i] : total + 1;
+    }
+    return rc == 0 && sum != total ? ERR_UNSUPPORTED : rc;
+}
+
+int move_source_parts(const struct move_source *s, const struct s3_version *v,
+                      const struct move_version *now, uint64_t **sizes,
+                      unsigned *count, struct err *err)
+{
+    const char *dash = strrchr(now->etag, '-');
+    uint64_t parts;
+    int rc;
+
+    *sizes = NULL;
+    *count = 0;
+    if (dash == NULL || !text_u64(dash + 1, &parts) || parts == 0 ||
+        parts > META_PARTS_MAX || now->size_bytes == 0) {
+        return 0;
+    }
+    *sizes = mem_calloc(parts, sizeof **sizes);
+    rc = ask_sizes(s, v, now->size_bytes, *sizes, (unsigned)parts, err);
+    *count = rc == 0 ? (unsigned)parts : 0;
+    return rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT || rc == ERR_RANGE ? 0
+                                                                           : rc;
+}
+
+int move_source_lacks(const struct move_source *s, const char *key,
+                      const char *id, bool *lacks, struct err *err)
+{
+    struct s3_info info;
+    int rc = s3_client_head_version(s->client, s->bucket, key, id, &info, err);
+
+    *lacks = rc == ERR_NO_KEY;
+    if (rc == 0) {
+        s3_info_free(&info);
+    }
+    /* A delete marker that exists is answered with 405. */
+    return rc == ERR_NO_KEY || rc == ERR_BAD_INPUT ? 0 : rc;
+}

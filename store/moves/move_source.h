@@ -1,0 +1,52 @@
+/* move_source.h: reads a bucket of the old store. It never changes anything
+ * there.
+ *
+ * Threads: any may share a source; all calls block.
+ */
+#ifndef GODWIT_STORE_MOVE_SOURCE_H
+#define GODWIT_STORE_MOVE_SOURCE_H
+
+#include "client/s3_client.h"
+#include "store/moves/move_facts.h"
+
+struct move_source {
+    struct s3_client *client;
+    const char *bucket;
+};
+
+/* Lists the keys after @after, each with all its versions, the newest first.
+ * That is about 1,000 versions, or one key that has more. Sets *@more if keys
+ * follow. ETags come without quotes. A store that cannot list versions gives
+ * each the id "". Free @out with s3_versions_free. */
+int move_source_page(const struct move_source *s, const char *after,
+                     struct s3_versions *out, bool *more, struct err *err);
+
+/* A version as the old store describes it now. A null version may have been
+ * replaced since it was listed. */
+struct move_version {
+    uint64_t size_bytes, modified_ms;
+    char etag[META_ETAG_MAX + 1];
+    struct move_facts facts; /* the caller frees them, even after a failure */
+};
+/* Describes @v, which is no delete marker, in the zeroed @out. Returns
+ * ERR_NO_KEY if it has been deleted. With @listed it sends no request, and uses
+ * the headers that MinIO has listed. They have tags and locks, but lack Expires
+ * and checksums. */
+int move_source_describe(const struct move_source *s,
+                         const struct s3_version *v, bool listed,
+                         struct move_version *out, struct err *err);
+
+/* Gets the sizes of the parts of @v, which the caller frees. *@count is 0 if it
+ * has none, or if the store does not tell them. */
+int move_source_parts(const struct move_source *s, const struct s3_version *v,
+                      const struct move_version *now, uint64_t **sizes,
+                      unsigned *count, struct err *err);
+
+/* Sets *@lacks if the old store says that it has no version @id of @key. */
+int move_source_lacks(const struct move_source *s, const char *key,
+                      const char *id, bool *lacks, struct err *err);
+
+/* Returns the id by which to ask for @v, or NULL. */
+const char *move_source_id(const struct s3_version *v);
+
+#endif

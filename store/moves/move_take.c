@@ -1,0 +1,334 @@
+/* The commands by which a pass changes this store. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "meta/meta_limit.h"
+#include "store/documents/replica_name.h"
+#include "store/keys/master_keys.h"
+#include "store/moves/move_page.h"
+#include "store/objects/away.h"
+#include "store/objects/sse.h"
+#include "store/store.h"
+
+/* The id of an upload that a move has begun has these bytes after the first. */
+#define UPLOAD_MARK "\0moving"
+#define UPLOAD_MARK_LEN (sizeof UPLOAD_MARK - 1)
+#define PAGE 1000
+
+/* One version on its way into the catalogue. */
+struct taking {
+    const struct move_key *key;
+    const struct move_version *v;
+    struct store *store;
+    const char *bucket;
+    struct command_more more;
+    struct buf attrs;
+    struct meta_away away;
+};
+
+/* Adds @more, unless it is NULL, then proposes and frees @command. */
+static int propose(const struct move_key *k, struct buf *command,
+                   const struct command_more *more, struct err *err)
+{
+    int rc;
+
+    if (more != NULL) {
+        command_add_more(command, 0, more);
+    }
+    rc = meta_propose_within(k->page->store->meta, k->page->bucket, k->name,
+                             command, NULL, err);
+    buf_free(command);
+    return rc;
+}
+
+static int name_version(const struct move_key *k, const char *id,
+                        uint64_t time_ms, struct command_replica *out,
+                        struct err *err)
+{
+    if (!replica_foreign(k->page->site, id, time_ms, out)) {
+        return err_set(err, ERR_BAD_INPUT, "its time is not valid");
+    }
+    out->moved = true;
+    return 0;
+}
+
+/* What the old store has encrypted is encrypted here too, once it is fetched.
+ */
+static int make_attrs(struct taking *t, struct err *err)
+{
+    struct sse_how how = {.kind = SSE_NONE};
+    struct sse *sse = NULL;
+    int rc;
+
+    if (!sse_default(t->store, t->bucket, t->key->name, true, &how)) {
+        return err_set(err, ERR_UNAVAILABLE, "the bucket cannot be read");
+    }
+    if (how.kind == SSE_NONE && t->v->facts.encrypted) {
+        how.kind = SSE_S3;
+        strcpy(how.name, MASTER_S3);
+    }
+    rc = sse_make(t->store, &how, true, NULL, &sse, err);
+    move_facts_attrs(&t->v->facts, &t->attrs);
+    if (sse != NULL) {
+        sse_attrs(sse, &t->attrs);
+    }
+    sse_free(sse);
+    return rc;
+}
+
+static int locate(struct taking *t, const struct s3_version *there,
+                  struct err *err)
+{
+    struct meta_away *a = &t->away;
+
+    if (strlen(there->version) > META_AWAY_VERSION_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "its version id is too long");
+    }
+    move_place(t->bucket, a->place);
+    strcpy(a->remote, t->key->page->state->remote);
+    strcpy(a->bucket, t->bucket);
+    strcpy(a->key, t->key->name);
+    strcpy(a->version, there->version);
+    strcpy(a->etag, t->v->etag);
+    a->object_bytes = t->v->size_bytes;
+    a->has_md5 = !t->v->facts.etag_is_odd &&
+                 text_unhex(a->etag, strlen(a->etag), a->md5, sizeof a->md5);
+    return 0;
+}
+
+/* Describes the next @bytes of the object. @out points into @manifest. */
+static void next_content(struct taking *t, uint64_t bytes, struct buf *manifest,
+                         struct meta_content *out)
+{
+    t->away.bytes = bytes;
+    if (bytes > 0) {
+        away_plain_manifest(&t->away, manifest);
+    }
+    t->away.offset += bytes;
+    *out = (struct meta_content){.size_bytes = bytes,
+                                 .manifest = manifest->data,
+                                 .manifest_len = manifest->len};
+}
+
+static int put_whole(struct taking *t, struct err *err)
+{
+    struct buf manifest = {0}, command = {0};
+    struct meta_content content;
+
+    next_content(t, t->v->size_bytes, &manifest, &content);
+    command_object_put(&command, t->bucket, t->key->name, NULL, &content,
+                       t->v->etag, t->attrs.data, t->attrs.len,
+                       store_date_ms(t->store));
+    buf_free(&manifest);
+    return propose(t->key, &command, &t->more, err);
+}
+
+static int put_part(struct taking *t, const uint8_t *upload, uint32_t number,
+                    uint64_t bytes, struct err *err)
+{
+    struct buf manifest = {0}, command = {0};
+    struct meta_content content;
+    struct sse *sse = NULL;
+    char *check;
+    int rc = sse_make_part(t->store, t->attrs.data, t->attrs.len, NULL, true,
+                           &sse, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    check = sse != NULL ? sse_salted(sse, "") : NULL;
+    next_content(t, bytes, &manifest, &content);
+    command_part_put(&command, upload, number, &content, "", check,
+                     store_date_ms(t->store));
+    buf_free(&manifest);
+    sse_free(sse);
+    free(check);
+    return propose(t->key, &command, NULL, err);
+}
+
+static int abort_upload(struct store *store, const char *bucket,
+                        const char *key, const uint8_t *upload, struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_upload_abort(&command, bucket, key, upload, store_date_ms(store));
+    rc = meta_propose_wait(store->meta, &command, NULL, err);
+    buf_free(&command);
+    return rc == ERR_NO_UPLOAD ? 0 : rc;
+}
+
+/* The version keeps its parts, so that clients can read them by number and its
+ * bytes are fetched part by part. */
+static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
+                     struct err *err)
+{
+    struct command_part *parts = mem_calloc(count, sizeof *parts);
+    struct command_more begin = t->more;
+    const struct command_more end = {.replica = t->more.replica};
+    uint8_t upload[META_UPLOAD_ID];
+    struct buf command = {0};
+    int rc;
+
+    rng_bytes(upload, sizeof upload);
+    memcpy(upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN);
+    meta_mark_upload(t->store->meta, t->bucket, t->key->name, upload);
+    memset(&begin.replica, 0, sizeof begin.replica);
+    command_upload_create(&command, t->bucket, t->key->name, upload,
+                          t->attrs.data, t->attrs.len, store_date_ms(t->store));
+    rc = propose(t->key, &command, &begin, err);
+    for (unsigned i = 0; rc == 0 && i < count; i++) {
+        parts[i] = (struct command_part){i + 1, ""};
+        rc = move_job_goes_on(t->key->page->job)
+                 ? put_part(t, upload, i + 1, sizes[i], err)
+                 : err_set(err, ERR_CLOSED, "the job was stopped");
+    }
+    if (rc == 0) {
+        command_upload_complete(
+            &command, t->bucket, t->key->name, upload, parts, count, 0, NULL,
+            t->v->etag, t->attrs.data, t->attrs.len, store_date_ms(t->store));
+        rc = propose(t->key, &command, &end, err);
+    }
+    if (rc != 0) {
+        abort_upload(t->store, t->bucket, t->key->name, upload, NULL);
+    }
+    free(parts);
+    return rc;
+}
+
+static int take_object(struct taking *t, const struct s3_version *there,
+                       struct err *err)
+{
+    const struct move_facts *f = &t->v->facts;
+    uint64_t *sizes = NULL;
+    unsigned count = 0;
+    int rc = locate(t, there, err);
+
+    t->more.tags = f->tags.len > 0 ? f->tags.data : NULL;
+    t->more.tags_len = f->tags.len;
+    t->more.lock = f->lock;
+    t->more.retain_ms = f->retain_ms;
+    t->more.hold = f->hold;
+    if (rc == 0) {
+        rc = make_attrs(t, err);
+    }
+    if (rc == 0) {
+        rc = move_source_parts(&t->key->page->source, there, t->v, &sizes,
+                               &count, err);
+    }
+    if (rc == 0) {
+        rc = count > 0 ? put_parts(t, sizes, count, err) : put_whole(t, err);
+    }
+    buf_free(&t->attrs);
+    free(sizes);
+    return rc;
+}
+
+int move_take(const struct move_key *k, const struct move_pair *pair,
+              const struct move_version *v, uint64_t time_ms, struct err *err)
+{
+    struct taking t = {
+        .key = k, .v = v, .store = k->page->store, .bucket = k->page->bucket};
+    struct buf command = {0};
+    int rc = name_version(k, pair->id, time_ms, &t.more.replica, err);
+
+    if (rc == 0 && v != NULL) {
+        rc = take_object(&t, pair->there, err);
+    } else if (rc == 0) {
+        t.more.replica.how = REPLICA_MARKER;
+        command_object_delete(&command, t.bucket, k->name, NULL,
+                              store_date_ms(t.store));
+        rc = propose(k, &command, &t.more, err);
+    }
+    return rc == ERR_BUCKET_STATE
+               ? err_set(err, rc, "the bucket here needs versioning")
+               : rc;
+}
+
+int move_update(const struct move_key *k, const struct move_pair *pair,
+                const struct move_facts *there, unsigned differ,
+                struct err *err)
+{
+    struct {
+        unsigned difference;
+        enum command_type type;
+        struct command_more more;
+    } changes[] = {
+        {MOVE_OTHER_TAGS,
+         COMMAND_OBJECT_TAGS,
+         {.tags = there->tags.len > 0 ? there->tags.data : NULL,
+          .tags_len = there->tags.len}},
+        {MOVE_OTHER_HOLD, COMMAND_OBJECT_HOLD, {.hold = there->hold}},
+        {MOVE_WEAKER_LOCK,
+         COMMAND_OBJECT_RETAIN,
+         {.lock = there->lock, .retain_ms = there->retain_ms}}};
+    struct command_replica replica;
+    int rc = name_version(k, pair->id, pair->here->modified_ms, &replica, err);
+
+    /* A client's change has its time shifted left, so it is always higher. */
+    replica.stamp = clock_real_ms();
+    for (size_t i = 0; rc == 0 && i < sizeof changes / sizeof changes[0]; i++) {
+        struct buf command = {0};
+        if ((differ & changes[i].difference) != 0) {
+            changes[i].more.replica = replica;
+            command_object_set(&command, changes[i].type, k->page->bucket,
+                               k->name, &changes[i].more,
+                               store_date_ms(k->page->store));
+            rc = propose(k, &command, NULL, err);
+        }
+    }
+    return rc;
+}
+
+int move_remove(const struct move_key *k, const struct meta_list_entry *e,
+                struct err *err)
+{
+    struct command_more more = {.version = META_VERSION_CURRENT};
+    struct buf command = {0};
+    char id[VERSION_ID_TEXT];
+    int rc = name_version(k, version_id_shown(e->version, e->id, id),
+                          e->modified_ms, &more.replica, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    more.replica.how = REPLICA_REMOVE;
+    command_object_delete(&command, k->page->bucket, k->name, NULL,
+                          store_date_ms(k->page->store));
+    return propose(k, &command, &more, err);
+}
+
+int move_abort_uploads(struct store *store, const char *bucket, struct err *err)
+{
+    char after[META_KEY_MAX + 1] = "";
+    uint8_t last[META_UPLOAD_ID];
+    struct meta_list_query q = {.bucket = bucket,
+                                .prefix = "",
+                                .delimiter = "",
+                                .after = after,
+                                .max = PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list l = {0};
+        rc = meta_list_uploads(store->meta, &q, &l, err);
+        for (size_t i = 0; rc == 0 && i < l.count; i++) {
+            const struct meta_list_entry *e = &l.entries[i];
+            if (memcmp(e->upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN) == 0) {
+                rc = abort_upload(store, bucket, e->name, e->upload, err);
+            } else {
+                strcpy(after, e->name);
+                q.after_upload = memcpy(last, e->upload, sizeof last);
+            }
+        }
+        more = l.truncated;
+        meta_list_free(&l);
+    }
+    return rc;
+}

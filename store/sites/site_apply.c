@@ -1,0 +1,385 @@
+/* Makes a cluster have the items of its site group, by the commands that its
+ * own administrators would cause. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_user.h"
+#include "store/identity/access.h"
+#include "store/jobs/lifecycle.h"
+#include "store/keys/remote.h"
+#include "store/sites/site_state.h"
+#include "store/store.h"
+
+#define BATCH_BYTES                                           \
+    (512 << 10) /* of items in one command, and one more item \
+                 */
+#define UPLOADS_AT_ONCE 1000
+
+/* One item on its way into the catalogue. */
+struct change {
+    struct store *store;
+    const struct site_state *state;
+    struct site_fields name;
+    struct buf value;  /* with its '+' */
+    const void *bytes; /* without it */
+    size_t len;
+    bool wanted, present;
+    uint64_t now_ms;
+    struct buf command;
+    struct err *err;
+};
+
+/* Proposes and wipes the command. The audit log names the group as its actor.
+ */
+static int propose(struct store *store, struct buf *command, struct err *err)
+{
+    const struct command_actor actor = {.user = "site group"};
+    struct command decoded;
+    int rc = command_decode(command->data, command->len, &decoded, err);
+
+    if (rc == 0) {
+        command_add_actor(command, 0, &actor);
+        rc = meta_propose_wait(store->meta, command, NULL, err);
+    }
+    buf_wipe(command);
+    return rc;
+}
+
+static int run(struct change *c)
+{
+    int rc = propose(c->store, &c->command, c->err);
+
+    return !c->wanted && (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) ? 0 : rc;
+}
+
+int site_store(struct store *store, const struct site_items *items,
+               struct err *err)
+{
+    struct buf encoded = {0}, command = {0};
+    int rc = 0;
+
+    for (size_t i = 0; i < items->count && rc == 0; i++) {
+        site_item_encode(&items->list[i], &encoded);
+        if (encoded.len >= BATCH_BYTES || i + 1 == items->count) {
+            command_site_items(&command, false, &encoded);
+            rc = propose(store, &command, err);
+            buf_wipe(&encoded);
+        }
+    }
+    return rc;
+}
+
+/* ---- users, groups and keys ---- */
+
+static int apply_user(struct change *c)
+{
+    if (c->wanted) {
+        command_user_put(&c->command, c->name.at[0], !c->present, c->bytes,
+                         c->len, c->now_ms);
+    } else {
+        command_user_remove(&c->command, c->name.at[0]);
+    }
+    return run(c);
+}
+
+static int apply_group(struct change *c)
+{
+    if (c->wanted) {
+        command_group_put(&c->command, c->name.at[0], !c->present, c->bytes,
+                          c->len, c->now_ms);
+    } else {
+        command_group_remove(&c->command, c->name.at[0]);
+    }
+    return run(c);
+}
+
+static int apply_member(struct change *c)
+{
+    command_group_member(&c->command, c->name.at[0], c->name.at[1], c->wanted);
+    return run(c);
+}
+
+/* A key changes its user when that user is renamed. */
+static int move_key(struct change *c, const char *user)
+{
+    struct meta_user row = {.policy = NULL};
+    int rc = strcmp(user, META_ROOT_USER) == 0
+                 ? 0
+                 : meta_user_get(c->store->meta, user, &row, c->err);
+
+    meta_user_free(&row);
+    if (rc == 0) {
+        command_key_remove(&c->command, c->name.at[0]);
+        rc = run(c);
+    }
+    return rc;
+}
+
+static int put_key(struct change *c, const struct site_fields *value)
+{
+    const char *id = c->name.at[0], *user = value->at[0];
+    struct meta_key old = {.terms = NULL};
+    struct buf terms = {0};
+    int rc = c->present ? meta_key_get(c->store->meta, id, &old, c->err) : 0;
+    bool changes = c->present && strcmp(old.user, user) == 0;
+
+    if (rc == 0 && c->present && !changes) {
+        rc = move_key(c, user);
+    }
+    buf_str(&terms, value->at[2]);
+    if (rc == 0 && changes) {
+        command_key_change(&c->command, user, id, value->at[1], &terms,
+                           old.terms, c->now_ms);
+    } else if (rc == 0) {
+        command_key_create(&c->command, user, id, value->at[1], &terms,
+                           c->now_ms);
+    }
+    buf_free(&terms);
+    meta_key_free(&old);
+    return rc == 0 ? run(c) : rc;
+}
+
+static int apply_key(struct change *c)
+{
+    struct site_fields value;
+    int rc;
+
+    if (!c->wanted) {
+        command_key_remove(&c->command, c->name.at[0]);
+        return run(c);
+    }
+    site_split_value(&c->value, 3, &value);
+    rc = put_key(c, &value);
+    site_fields_free(&value);
+    return rc;
+}
+
+/* ---- buckets ---- */
+
+/* Reads the bucket that the item names. ERR_EXISTS if it has another owner. */
+static int read_bucket(struct change *c, struct meta_bucket *out)
+{
+    const char *owner = c->name.at[1];
+    int rc = meta_bucket_get(c->store->meta, c->name.at[0], out, c->err);
+
+    if (rc == 0 && (access_is_root(c->store, out->owner)
+                        ? strcmp(owner, META_ROOT_USER)
+                        : strcmp(owner, out->owner)) != 0) {
+        rc = err_set(c->err, ERR_EXISTS, "it has another owner at this site");
+    }
+    return rc;
+}
+
+static int create_bucket(struct change *c)
+{
+    const char *owner = c->name.at[1];
+    struct meta_user row = {.policy = NULL};
+    int rc = 0;
+
+    if (strcmp(owner, META_ROOT_USER) == 0) {
+        access_keep_root(c->store);
+        owner = access_root_name(c->store);
+    } else {
+        rc = meta_user_get(c->store->meta, owner, &row, c->err);
+        meta_user_free(&row);
+    }
+    if (rc == 0) {
+        command_bucket_create(&c->command, c->name.at[0], owner, c->now_ms);
+        rc = run(c);
+    }
+    return rc;
+}
+
+/* As with DeleteBucket, unfinished uploads do not keep an empty bucket. */
+static int abort_uploads(struct change *c)
+{
+    const struct meta_list_query q = {.bucket = c->name.at[0],
+                                      .prefix = "",
+                                      .delimiter = "",
+                                      .after = "",
+                                      .max = UPLOADS_AT_ONCE};
+    struct meta_list versions = {0}, uploads = {0};
+    int rc = meta_list_versions(c->store->meta, &q, &versions, c->err);
+
+    if (rc == 0 && versions.count > 0) {
+        rc = err_set(c->err, ERR_BUCKET_NOT_EMPTY,
+                     "it was deleted at another site, but is not empty here");
+    }
+    if (rc == 0) {
+        rc = meta_list_uploads(c->store->meta, &q, &uploads, c->err);
+    }
+    for (size_t i = 0; i < uploads.count && rc == 0; i++) {
+        command_upload_abort(&c->command, q.bucket, uploads.entries[i].name,
+                             uploads.entries[i].upload, c->now_ms);
+        rc = run(c);
+    }
+    meta_list_free(&versions);
+    meta_list_free(&uploads);
+    return rc;
+}
+
+/* The next site must first have heard of the removals that emptied it. */
+static int delete_bucket(struct change *c)
+{
+    uint64_t owed = 0, failed;
+    int rc = abort_uploads(c);
+
+    if (rc == 0) {
+        rc = site_bucket_owes(c->store, c->name.at[0], &owed, &failed, c->err);
+    }
+    if (rc == 0 && owed > 0) {
+        rc = err_set(c->err, ERR_BUSY, "it has changes to send first");
+    }
+    if (rc == 0) {
+        command_bucket_delete(&c->command, c->name.at[0]);
+        rc = run(c);
+    }
+    return rc;
+}
+
+static int apply_bucket(struct change *c)
+{
+    struct meta_bucket bucket = {0};
+    int rc = read_bucket(c, &bucket);
+
+    meta_bucket_free(&bucket);
+    if (c->wanted) {
+        return rc == ERR_NO_BUCKET ? create_bucket(c) : rc;
+    }
+    return rc == 0 ? delete_bucket(c) : rc;
+}
+
+/* A bucket keeps its policy and its other settings until it is really gone. */
+static int judge_setting(struct change *c, uint64_t *kind)
+{
+    char *name = mem_printf("bucket\n%s\n%s", c->name.at[0], c->name.at[1]);
+    const struct site_item *bucket = site_find(&c->state->stored, name);
+
+    free(name);
+    if (!text_u64(c->name.at[2], kind) || !site_shares_setting(*kind) ||
+        c->len > META_CONFIG_MAX) {
+        return err_set(c->err, ERR_UNSUPPORTED,
+                       "this version of Godwit does not know it");
+    }
+    return bucket != NULL && bucket->value.len == 0
+               ? err_set(c->err, ERR_BUSY, "its bucket is to be deleted")
+               : 0;
+}
+
+static int apply_setting(struct change *c)
+{
+    struct meta_bucket bucket = {0};
+    uint64_t kind = 0;
+    int rc = judge_setting(c, &kind);
+
+    if (rc == 0) {
+        rc = read_bucket(c, &bucket);
+    }
+    if (rc == 0 && kind == META_CONFIG_OBJECT_LOCK) {
+        rc = site_keep_versions(c->store, &bucket, c->err);
+    }
+    if (rc == 0) {
+        command_bucket_config(&c->command, bucket.name,
+                              (enum meta_config_kind)kind, c->bytes, c->len);
+        rc = run(c);
+    }
+    if (rc == 0 && kind == META_CONFIG_LIFECYCLE) {
+        lifecycle_learn(c->store->lifecycle, bucket.name, c->bytes, c->len);
+    }
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
+int site_apply(struct store *store, const struct site_state *s,
+               const struct site_item *item, struct err *err)
+{
+    static int (*const apply[SITE_SITE])(struct change * c) = {
+        [SITE_USER] = apply_user,     [SITE_GROUP] = apply_group,
+        [SITE_MEMBER] = apply_member, [SITE_KEY] = apply_key,
+        [SITE_BUCKET] = apply_bucket, [SITE_SETTING] = apply_setting};
+    struct change c = {.store = store,
+                       .state = s,
+                       .bytes = "",
+                       .wanted = item->value.len > 0,
+                       .present = site_find(&s->present, item->name) != NULL,
+                       .now_ms = store_date_ms(store),
+                       .err = err};
+    int rc;
+
+    site_split_name(item->name, &c.name);
+    site_import(store, item, &c.value);
+    if (c.wanted) {
+        c.bytes = c.value.data + 1;
+        c.len = c.value.len - 1;
+    }
+    rc = apply[site_kind_of(item->name)](&c);
+    buf_wipe(&c.value);
+    site_fields_free(&c.name);
+    return rc;
+}
+
+/* ---- the other sites ---- */
+
+int site_set_key(struct store *store, const struct site *site, bool valid,
+                 struct err *err)
+{
+    char *id = mem_printf(SITE_KEY_PREFIX "%s", site->id);
+    struct meta_key key = {.terms = NULL};
+    struct buf command = {0}, terms = {0};
+    int rc = meta_key_get(store->meta, id, &key, err);
+
+    if (rc == ERR_NOT_FOUND && valid) {
+        buf_str(&terms, "{\"description\":\"a site of the site group\"}");
+        command_key_create(&command, META_ROOT_USER, id, site->secret, &terms,
+                           store_date_ms(store));
+    } else if (rc == 0 && !valid) {
+        command_key_remove(&command, id);
+    }
+    if (command.len > 0) {
+        rc = propose(store, &command, err);
+    }
+    meta_key_free(&key);
+    buf_free(&terms);
+    free(id);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int site_set_remote(struct store *store, const struct site *own,
+                    const struct site *site, struct err *err)
+{
+    char *name = mem_printf(SITE_REMOTE_PREFIX "%s", site->id);
+    struct meta_remote remote = {.name = NULL};
+    struct buf command = {0}, sealed = {0};
+    int rc = meta_remote_get(store->meta, name, &remote, err);
+
+    if (rc == ERR_NOT_FOUND && own != NULL) {
+        char *key = mem_printf(SITE_KEY_PREFIX "%s", own->id);
+        rc = remote_seal(store, name, own->secret, &sealed, err);
+        if (rc == 0) {
+            const struct command_remote c = {.name = name,
+                                             .url = site->url,
+                                             .region = site->region,
+                                             .access_key = key,
+                                             .secret = sealed.data,
+                                             .secret_len = sealed.len,
+                                             .users = ""};
+            command_remote_put(&command, &c, store_date_ms(store));
+        }
+        free(key);
+    } else if (rc == 0 && own == NULL) {
+        command_remote_remove(&command, name);
+    }
+    if (command.len > 0) {
+        rc = propose(store, &command, err);
+    }
+    meta_remote_free(&remote);
+    buf_free(&sealed);
+    free(name);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}

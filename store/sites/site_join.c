@@ -1,0 +1,435 @@
+/* How a cluster joins a site group, on both sides (site_group.h). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "client/s3_client.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "store/identity/access.h"
+#include "store/keys/remote.h"
+#include "store/sites/site_group.h"
+#include "store/sites/site_state.h"
+#include "store/store.h"
+
+#define ASK_MS 10000
+#define JOIN_MS 30000 /* the other site asks this one meanwhile */
+
+static int open_client(struct store *store, const struct site_join *j,
+                       uint64_t answer_ms, struct s3_client **out,
+                       struct err *err)
+{
+    struct meta_remote remote = {.name = (char *)"site",
+                                 .url = (char *)j->url,
+                                 .region = (char *)j->region,
+                                 .access_key = (char *)j->access_key};
+    struct buf sealed = {0};
+    int rc = remote_seal(store, remote.name, j->secret, &sealed, err);
+
+    remote.secret = sealed.data;
+    remote.secret_len = sealed.len;
+    if (rc == 0) {
+        rc = remote_client(store, &remote, answer_ms, out, err);
+    }
+    buf_free(&sealed);
+    return rc;
+}
+
+/* Sets *@cluster, which the caller frees, to the id of the one that answers. */
+static int ask_cluster(struct s3_client *client, char **cluster,
+                       struct err *err)
+{
+    const char *const pairs[] = {"alone", "true", NULL};
+    struct buf json = {0};
+    int rc = s3_client_ask(client, "GET", SITE_PATH, pairs, &json, err);
+
+    buf_char(&json, '\0');
+    *cluster = json_text((const char *)json.data, "cluster");
+    if (rc == 0 && (strlen(*cluster) != SITE_CLUSTER_TEXT - 1 ||
+                    strchr(*cluster, '\n') != NULL)) {
+        rc = err_set(err, ERR_BAD_INPUT, "it does not answer as a Godwit does");
+    }
+    buf_free(&json);
+    return rc;
+}
+
+/* Reads the state of a cluster that may join, or be joined. */
+static int read_fit(struct store *store, struct site_state *s, struct err *err)
+{
+    int rc;
+
+    if (meta_format(store->meta) < META_FORMAT_SITES) {
+        return err_set(err, ERR_PRECONDITION,
+                       "all servers of the cluster must be upgraded first");
+    }
+    access_keep_root(store);
+    rc = site_state_read(store, true, s, err);
+    if (rc == 0 && s->next == NULL && s->stored.count > 0) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the cluster is still leaving a site group");
+    }
+    for (size_t i = 0; i < s->present.count && rc == 0; i++) {
+        if (site_kind_of(s->present.list[i].name) == SITE_BUCKET) {
+            struct site_fields name;
+            site_split_name(s->present.list[i].name, &name);
+            rc = site_judge_bucket(store, name.at[0], err);
+            site_fields_free(&name);
+        }
+    }
+    return rc;
+}
+
+/* ---- the site that is joined ---- */
+
+int site_offer(struct store *store, struct buf *out, struct err *err)
+{
+    struct site_items record = {.count = 0}, wanted = {.count = 0};
+    struct site_state s = {.own = NULL};
+    int rc = read_fit(store, &s, err);
+
+    if (rc == 0 && s.members >= SITES_MAX) {
+        rc = err_set(err, ERR_PRECONDITION, "the group has %d sites already",
+                     SITES_MAX);
+    }
+    site_compare(&s, store_date_ms(store), &record, &wanted);
+    site_sort(&record);
+    for (size_t i = 0; i < record.count && rc == 0; i++) {
+        record.list[i].local = false;
+        site_item_encode(&record.list[i], out);
+    }
+    for (size_t i = 0; i < s.stored.count && rc == 0; i++) {
+        if (site_find(&record, s.stored.list[i].name) == NULL) {
+            site_item_encode(&s.stored.list[i], out);
+        }
+    }
+    site_items_free(&record);
+    site_items_free(&wanted);
+    site_state_free(&s);
+    return rc;
+}
+
+static int reach(struct store *store, const struct site *site, struct err *err)
+{
+    char *key = mem_printf(SITE_KEY_PREFIX "%s", site->id), *cluster = NULL;
+    const struct site_join j = {.url = site->url,
+                                .region = site->region,
+                                .access_key = key,
+                                .secret = site->secret};
+    struct s3_client *client = NULL;
+    int rc = open_client(store, &j, ASK_MS, &client, err);
+
+    if (rc == 0) {
+        rc = ask_cluster(client, &cluster, err);
+    }
+    if (rc == 0 && strcmp(cluster, site->cluster) != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "another cluster answers there");
+    }
+    s3_client_free(client);
+    free(cluster);
+    free(key);
+    return rc == 0 ? 0
+                   : err_wrap(err, ERR_PRECONDITION,
+                              "cannot reach the new site at %s", site->url);
+}
+
+int site_invite(struct store *store, const void *p, size_t len, struct err *err)
+{
+    struct site_items items = {.count = 0};
+    struct site site;
+    int rc;
+
+    if (!site_items_decode(p, len, &items) || items.count != 1 ||
+        items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
+        rc = err_set(err, ERR_BAD_INPUT, "body: must be the item of one site");
+    } else {
+        rc = reach(store, &site, err);
+        rc = rc == 0 ? site_set_key(store, &site, true, err) : rc;
+        site_fields_free(&site.fields);
+    }
+    site_items_free(&items);
+    return rc;
+}
+
+/* A stamp in the future does no harm: later changes are stamped after it. */
+static int decode(const void *p, size_t len, struct site_items *out,
+                  struct err *err)
+{
+    if (!site_items_decode(p, len, out)) {
+        return err_set(err, ERR_BAD_INPUT, "body: is not a list of items");
+    }
+    for (size_t i = 0; i < out->count; i++) {
+        out->list[i].local = false;
+    }
+    return 0;
+}
+
+/* The items are stored together, so that the job never sees half a change. */
+static int store_at_once(struct store *store, const struct site_items *items,
+                         struct err *err)
+{
+    struct buf encoded = {0}, command = {0};
+    int rc;
+
+    for (size_t i = 0; i < items->count; i++) {
+        site_item_encode(&items->list[i], &encoded);
+    }
+    command_site_items(&command, false, &encoded);
+    rc = meta_propose_wait(store->meta, &command, NULL, err);
+    buf_wipe(&encoded);
+    buf_wipe(&command);
+    return rc;
+}
+
+int site_take(struct store *store, const void *p, size_t len, struct err *err)
+{
+    struct site_items items = {.count = 0};
+    int rc = decode(p, len, &items, err);
+
+    if (rc == 0) {
+        rc = store_at_once(store, &items, err);
+    }
+    site_items_free(&items);
+    return rc;
+}
+
+/* ---- the cluster that joins ---- */
+
+struct joining {
+    struct store *store;
+    const struct site_join *asked;
+    struct s3_client *client;
+    char *cluster; /* the other one's id */
+    struct site_state here;
+    struct site_items there;
+    struct site_items first; /* to be stored; the last is this cluster's site */
+};
+
+static int fetch(struct joining *j, struct err *err)
+{
+    char own[SITE_CLUSTER_TEXT];
+    struct buf body = {0};
+    int rc = open_client(j->store, j->asked, JOIN_MS, &j->client, err);
+
+    site_own_cluster(j->store, own);
+    if (rc == 0) {
+        rc = ask_cluster(j->client, &j->cluster, err);
+    }
+    if (rc == 0 && strcmp(j->cluster, own) == 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "that is this cluster");
+    }
+    if (rc == 0) {
+        rc = s3_client_ask(j->client, "GET", SITE_ITEMS_PATH, NULL, &body, err);
+    }
+    if (rc == 0) {
+        rc = decode(body.data, body.len, &j->there, err);
+        site_sort(&j->there);
+    }
+    buf_wipe(&body);
+    return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
+}
+
+static const char *setting_name(uint64_t kind)
+{
+    switch (kind) {
+#define X(name, value) \
+    case value:        \
+        return #name;
+        META_CONFIG_TABLE(X)
+#undef X
+        default:
+            return "of a later version";
+    }
+}
+
+/* Refuses a bucket or an access key that belongs to somebody else here. */
+static int judge_item(const struct joining *j, const struct site_item *item,
+                      struct err *err)
+{
+    const struct site_item *own = site_find(&j->here.present, item->name);
+    enum site_kind kind = site_kind_of(item->name);
+    struct meta_bucket bucket = {0};
+    struct site_fields name, value, own_value;
+    int rc = 0;
+
+    site_split_name(item->name, &name);
+    if (kind == SITE_BUCKET && own == NULL &&
+        meta_bucket_get(j->store->meta, name.at[0], &bucket, NULL) == 0) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "bucket %s has different owners in the two clusters",
+                     name.at[0]);
+    } else if (kind == SITE_KEY && own != NULL) {
+        site_split_value(&item->value, 3, &value);
+        site_split_value(&own->value, 3, &own_value);
+        if (strcmp(value.at[0], own_value.at[0]) != 0) {
+            rc =
+                err_set(err, ERR_PRECONDITION,
+                        "access key %s has different users in the two clusters",
+                        name.at[0]);
+        }
+        site_fields_free(&value);
+        site_fields_free(&own_value);
+    }
+    meta_bucket_free(&bucket);
+    site_fields_free(&name);
+    return rc;
+}
+
+/* A user or a key that the group has removed must not return unnoticed. */
+static int judge_deleted(const struct joining *j, const struct site_item *item,
+                         struct err *err)
+{
+    struct site_fields name;
+    int rc = 0;
+
+    if (site_kind_of(item->name) <= SITE_KEY &&
+        site_find(&j->here.present, item->name) != NULL) {
+        site_split_name(item->name, &name);
+        rc =
+            err_set(err, ERR_PRECONDITION,
+                    "the group has removed the %.*s %s%s%s; remove it here too",
+                    (int)strcspn(item->name, "\n"), item->name, name.at[1],
+                    name.at[1][0] != '\0' ? " of " : "", name.at[0]);
+        site_fields_free(&name);
+    }
+    return rc;
+}
+
+/* A bucket that both clusters have must have the same settings in both, apart
+ * from its tags. One's lifecycle rules or policy would otherwise delete or
+ * publish the other's objects. */
+static int judge_settings(const struct joining *j, const struct site_items *of,
+                          struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < of->count && rc == 0; i++) {
+        const char *setting = of->list[i].name;
+        struct site_fields name;
+        uint64_t kind = 0;
+        char *bucket;
+        if (site_kind_of(setting) != SITE_SETTING ||
+            site_digest(site_find(&j->here.present, setting)) ==
+                site_digest(site_find(&j->there, setting))) {
+            continue;
+        }
+        site_split_name(setting, &name);
+        text_u64(name.at[2], &kind);
+        bucket = mem_printf("bucket\n%s\n%s", name.at[0], name.at[1]);
+        if (kind != META_CONFIG_TAGGING &&
+            site_find(&j->here.present, bucket) != NULL &&
+            site_digest(site_find(&j->there, bucket)) != 0) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "bucket %s: its setting %s differs between the two "
+                         "clusters; make it equal first",
+                         name.at[0], setting_name(kind));
+        }
+        free(bucket);
+        site_fields_free(&name);
+    }
+    return rc;
+}
+
+/* Where both have an item, the group's value wins. A bucket that the group has
+ * deleted and this cluster has counts as new. The group sends all other items
+ * later. */
+static void take_item(struct joining *j, const struct site_item *item)
+{
+    const struct site_item *own = site_find(&j->here.present, item->name);
+    struct site_item *copy;
+
+    if (own != NULL && site_digest(own) != site_digest(item)) {
+        copy = site_copy(item, &j->first);
+        copy->local = true;
+        copy->seen = item->value.len > 0
+                         ? site_seen(site_digest(own), site_digest(own))
+                         : 0;
+    }
+}
+
+static int plan(struct joining *j, struct err *err)
+{
+    uint64_t now_ms = store_date_ms(j->store);
+    char own[SITE_CLUSTER_TEXT];
+    size_t members = 0;
+    int rc = 0;
+
+    site_own_cluster(j->store, own);
+    for (size_t i = 0; i < j->there.count && rc == 0; i++) {
+        const struct site_item *item = &j->there.list[i];
+        struct site site;
+        if (site_read(item, &site)) {
+            members += site.member;
+            if (strcmp(site.cluster, own) == 0) {
+                rc = err_set(err, ERR_PRECONDITION,
+                             "the group still lists this cluster; run godwit "
+                             "site leave %s --force there",
+                             site.id);
+            }
+            site_copy(item, &j->first);
+            site_fields_free(&site.fields);
+        } else {
+            rc = item->value.len > 0 ? judge_item(j, item, err)
+                                     : judge_deleted(j, item, err);
+            take_item(j, item);
+        }
+    }
+    rc = rc == 0 ? judge_settings(j, &j->here.present, err) : rc;
+    rc = rc == 0 ? judge_settings(j, &j->there, err) : rc;
+    if (members == 0) {
+        site_make(j->cluster, j->asked->url, j->asked->region, now_ms,
+                  &j->first);
+    }
+    site_make(own, j->asked->own_url, j->store->region, now_ms, &j->first);
+    return rc;
+}
+
+static int enter(struct joining *j, struct err *err)
+{
+    const struct site_item *item = &j->first.list[j->first.count - 1];
+    struct buf body = {0}, answer = {0};
+    struct site own;
+    int rc;
+
+    if (!site_read(item, &own)) {
+        return err_set(err, ERR_BAD_INPUT, "own_url: is not a valid URL");
+    }
+    site_item_encode(item, &body);
+    rc = site_set_key(j->store, &own, true, err);
+    if (rc == 0 && s3_client_tell(j->client, SITE_INVITE_PATH, NULL, body.data,
+                                  body.len, &answer, err) != 0) {
+        rc = err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
+        site_set_key(j->store, &own, false, NULL);
+    }
+    if (rc == 0) {
+        rc = store_at_once(j->store, &j->first, err);
+    }
+    site_fields_free(&own.fields);
+    buf_wipe(&body);
+    buf_free(&answer);
+    return rc;
+}
+
+int site_join(struct store *store, const struct site_join *asked,
+              struct err *err)
+{
+    struct joining j = {.store = store, .asked = asked};
+    int rc = read_fit(store, &j.here, err);
+
+    if (rc == 0 && j.here.own != NULL) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "this cluster is in a site group already; run the command "
+                     "on the new cluster");
+    }
+    rc = rc == 0 ? fetch(&j, err) : rc;
+    rc = rc == 0 ? plan(&j, err) : rc;
+    rc = rc == 0 ? enter(&j, err) : rc;
+    s3_client_free(j.client);
+    free(j.cluster);
+    site_state_free(&j.here);
+    site_items_free(&j.there);
+    site_items_free(&j.first);
+    return rc;
+}

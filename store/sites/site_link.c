@@ -1,0 +1,242 @@
+/* The links by which the objects of a site group's buckets go round its ring.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "policy/store_policy.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/sites/site_state.h"
+#include "store/store.h"
+
+/* A bucket and its rules, which are zeroed if it is not linked. */
+struct linked {
+    struct meta_bucket bucket;
+    struct s3_replication rules;
+};
+
+static int read_linked(struct store *store, const char *name, struct linked *l,
+                       struct err *err)
+{
+    int rc;
+
+    *l = (struct linked){.rules.count = 0};
+    rc = meta_bucket_get(store->meta, name, &l->bucket, err);
+    if (rc == 0) {
+        const struct meta_config *c =
+            &l->bucket.config[META_CONFIG_REPLICATION];
+        s3_replication_read(c->value, c->len, &l->rules);
+    }
+    return rc;
+}
+
+static void linked_free(struct linked *l)
+{
+    s3_replication_free(&l->rules);
+    meta_bucket_free(&l->bucket);
+}
+
+static bool leads_to(const struct linked *l, const struct site *next)
+{
+    return l->rules.options.group &&
+           strcmp(l->rules.remote + strlen(SITE_REMOTE_PREFIX), next->id) == 0;
+}
+
+static int judge(const struct linked *l, struct err *err)
+{
+    const struct meta_config *c = &l->bucket.config[META_CONFIG_STORE_POLICY];
+    struct store_policy *policy = NULL;
+    bool resident = c->len > 0 &&
+                    store_policy_read(c->value, c->len, &policy, NULL) == 0 &&
+                    policy->data.count > 0;
+
+    store_policy_free(policy);
+    if (resident) {
+        return err_set(err, ERR_PRECONDITION,
+                       "bucket %s: its policy restricts its residency",
+                       l->bucket.name);
+    }
+    if (l->rules.count > 0 && !l->rules.options.group) {
+        return err_set(err, ERR_PRECONDITION,
+                       "bucket %s: it is linked to %s (godwit link rm)",
+                       l->bucket.name, l->rules.remote);
+    }
+    return 0;
+}
+
+int site_judge_bucket(struct store *store, const char *bucket, struct err *err)
+{
+    struct linked l;
+    int rc = read_linked(store, bucket, &l, err);
+
+    if (rc == 0) {
+        rc = judge(&l, err);
+    }
+    linked_free(&l);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+static int set_config(struct store *store, const char *bucket,
+                      enum meta_config_kind kind, const void *value, size_t len,
+                      struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_bucket_config(&command, bucket, kind, value, len);
+    rc = meta_propose_wait(store->meta, &command, NULL, err);
+    buf_free(&command);
+    return rc;
+}
+
+int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
+                       struct err *err)
+{
+    static const uint8_t enabled = META_VERSIONING_ENABLED;
+    const struct meta_config *c = &bucket->config[META_CONFIG_VERSIONING];
+
+    return c->len > 0 && c->value[0] == enabled
+               ? 0
+               : set_config(store, bucket->name, META_CONFIG_VERSIONING,
+                            &enabled, sizeof enabled, err);
+}
+
+static int make_link(struct store *store, const struct meta_bucket *bucket,
+                     const struct site *next, struct err *err)
+{
+    char *remote = mem_printf(SITE_REMOTE_PREFIX "%s", next->id);
+    const struct s3_link_plan plan = {.remote = remote,
+                                      .bucket = bucket->name,
+                                      .prefix = "",
+                                      .removals = true,
+                                      .options = {.both = true, .group = true}};
+    struct buf document = {0}, value = {0};
+    int rc = meta_share_names(store->meta, bucket->name,
+                              replica_site(store->cluster_id, bucket), err);
+
+    if (rc == 0) {
+        rc = site_keep_versions(store, bucket, err);
+    }
+    s3_replication_write(&plan, &document);
+    if (rc == 0 && s3_replication_judge(document.data, document.len, &value,
+                                        err) != S3_OK) {
+        rc = ERR_BAD_INPUT;
+    }
+    if (rc == 0) {
+        command_link_set_since(value.data, store_date_ms(store));
+        rc = set_config(store, bucket->name, META_CONFIG_REPLICATION,
+                        value.data, value.len, err);
+    }
+    buf_free(&document);
+    buf_free(&value);
+    free(remote);
+    return rc;
+}
+
+int site_link(struct store *store, const char *bucket, const struct site *next,
+              struct err *err)
+{
+    struct linked l;
+    int rc = read_linked(store, bucket, &l, err);
+
+    if (rc == 0 && next == NULL && l.rules.options.group) {
+        rc = set_config(store, bucket, META_CONFIG_REPLICATION, "", 0, err);
+    } else if (rc == 0 && next != NULL && !leads_to(&l, next)) {
+        rc = judge(&l, err);
+        rc = rc == 0 ? make_link(store, &l.bucket, next, err) : rc;
+    }
+    linked_free(&l);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+/* ---- what is owed ---- */
+
+int site_bucket_owes(struct store *store, const char *bucket, uint64_t *owed,
+                     uint64_t *failed, struct err *err)
+{
+    int rc = 0;
+
+    *owed = *failed = 0;
+    for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
+        struct meta_link *list = NULL;
+        size_t count = 0;
+        rc = meta_links(meta_partition(store->meta, i), &list, &count, err);
+        for (size_t j = 0; j < count; j++) {
+            if (strcmp(list[j].bucket, bucket) == 0) {
+                *owed += list[j].owed;
+                *failed += list[j].failed;
+            }
+        }
+        meta_links_free(list, count);
+    }
+    return rc;
+}
+
+static int add_link(struct store *store, const struct meta_link *link,
+                    struct site_backlog *out, struct err *err)
+{
+    struct linked l;
+    int rc = read_linked(store, link->bucket, &l, err);
+
+    if (rc == 0 && l.rules.options.group) {
+        out->owed += link->owed + (link->walk != l.rules.walk || !link->walked);
+        if (link->failed > 0) {
+            snprintf(out->trouble, sizeof out->trouble, "bucket %s: %.240s",
+                     link->bucket, link->trouble);
+        }
+    }
+    linked_free(&l);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+static int add_unlinked(struct store *store, const char *item,
+                        const struct site *next, struct site_backlog *out,
+                        struct err *err)
+{
+    struct site_fields name;
+    struct err why = {{0}};
+    struct linked l;
+    int rc;
+
+    site_split_name(item, &name);
+    rc = read_linked(store, name.at[0], &l, err);
+    if (rc == 0 && !leads_to(&l, next)) {
+        out->owed++;
+        if (judge(&l, &why) != 0) {
+            snprintf(out->trouble, sizeof out->trouble, "%.300s", why.text);
+        }
+    }
+    linked_free(&l);
+    site_fields_free(&name);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+int site_backlog(struct store *store, const struct site_state *s,
+                 struct site_backlog *out, struct err *err)
+{
+    int rc = 0;
+
+    *out = (struct site_backlog){.owed = 0};
+    for (size_t i = 0; i < s->present.count && s->next != NULL && rc == 0;
+         i++) {
+        const char *name = s->present.list[i].name;
+        if (site_kind_of(name) == SITE_BUCKET) {
+            rc = add_unlinked(store, name, s->next, out, err);
+        }
+    }
+    for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
+        struct meta_link *list = NULL;
+        size_t count = 0;
+        rc = meta_links(meta_partition(store->meta, i), &list, &count, err);
+        for (size_t j = 0; j < count && rc == 0; j++) {
+            rc = add_link(store, &list[j], out, err);
+        }
+        meta_links_free(list, count);
+    }
+    return rc;
+}

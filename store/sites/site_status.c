@@ -1,0 +1,229 @@
+/* How far the sites of a group agree, and how one leaves it (site_group.h). */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/wire.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "store/keys/remote.h"
+#include "store/sites/site_group.h"
+#include "store/sites/site_state.h"
+#include "store/store.h"
+
+#define ANSWER_MS 10000
+
+/* What a site says of itself. */
+struct report {
+    bool reached;
+    uint64_t digest; /* of its stored items */
+    struct site_backlog backlog;
+};
+
+int site_client(struct store *store, const struct site *site,
+                struct s3_client **out, struct err *err)
+{
+    char *name = mem_printf(SITE_REMOTE_PREFIX "%s", site->id);
+    struct meta_remote remote = {.name = NULL};
+    int rc = meta_remote_get(store->meta, name, &remote, err);
+
+    if (rc == 0) {
+        rc = remote_client(store, &remote, ANSWER_MS, out, err);
+    }
+    meta_remote_free(&remote);
+    free(name);
+    return rc;
+}
+
+static uint64_t digest_of_items(const struct site_items *items)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < items->count; i++) {
+        uint8_t value[sizeof sum];
+        store_u64(value, site_digest(&items->list[i]));
+        sum = crc64nvme(sum, items->list[i].name, strlen(items->list[i].name));
+        sum = crc64nvme(sum, value, sizeof value);
+    }
+    return sum >> 11; /* JSON's numbers are exact up to 2^53 */
+}
+
+static void note_trouble(const struct site_item *item, struct report *out)
+{
+    struct site_fields name;
+
+    site_split_name(item->name, &name);
+    snprintf(out->backlog.trouble, sizeof out->backlog.trouble,
+             "%.*s %.128s: %.170s", (int)strcspn(item->name, "\n") % 16,
+             item->name, name.at[0], item->trouble);
+    site_fields_free(&name);
+}
+
+static int report_own(struct store *store, const struct site_state *s,
+                      struct report *out, struct err *err)
+{
+    struct site_items record = {.count = 0}, wanted = {.count = 0};
+    int rc = site_backlog(store, s, &out->backlog, err);
+
+    site_compare(s, 0, &record, &wanted);
+    out->reached = true;
+    out->digest = digest_of_items(&s->stored);
+    out->backlog.owed += record.count + wanted.count;
+    /* A bucket comes first, and its trouble explains that of its settings. */
+    for (size_t i = wanted.count; i-- > 0;) {
+        const struct site_item *item =
+            site_find(&s->stored, wanted.list[i].name);
+        if (item->trouble != NULL) {
+            note_trouble(item, out);
+        }
+    }
+    site_items_free(&record);
+    site_items_free(&wanted);
+    return rc;
+}
+
+static void report_other(struct store *store, const struct site *site,
+                         struct report *out)
+{
+    const char *const pairs[] = {"alone", "true", NULL};
+    struct s3_client *client = NULL;
+    struct err err = {{0}};
+    struct buf json = {0};
+    char *trouble;
+    int rc = site_client(store, site, &client, &err);
+
+    if (rc == 0) {
+        rc = s3_client_ask(client, "GET", SITE_PATH, pairs, &json, &err);
+    }
+    buf_char(&json, '\0');
+    trouble = json_text((const char *)json.data, "trouble");
+    *out = (struct report){
+        .reached = rc == 0,
+        .digest = json_u64((const char *)json.data, "digest"),
+        .backlog.owed = json_u64((const char *)json.data, "owed")};
+    snprintf(out->backlog.trouble, sizeof out->backlog.trouble, "%.300s",
+             rc == 0 ? trouble : err.text);
+    free(trouble);
+    buf_free(&json);
+    s3_client_free(client);
+}
+
+static const char *state_of(const struct report *r, const struct report *own)
+{
+    return !r->reached                                       ? "unreachable"
+           : r->backlog.trouble[0] != '\0'                   ? "failing"
+           : r->backlog.owed > 0 || r->digest != own->digest ? "syncing"
+                                                             : "synced";
+}
+
+static void put_backlog(struct buf *out, const struct report *r, bool last)
+{
+    put_json_u64(out, "owed", r->backlog.owed, false);
+    put_json_member(out, "trouble", r->backlog.trouble, last);
+}
+
+/* Appends the members to @out. Returns true if all are synced. */
+static bool put_sites(struct store *store, const struct site_state *s,
+                      const struct report *own, struct buf *out)
+{
+    bool synced = true, first = true;
+
+    for (size_t i = 0; i < s->site_count; i++) {
+        const struct site *site = &s->sites[i];
+        struct report r = *own;
+        if (!site->member) {
+            continue;
+        }
+        if (site != s->own) {
+            report_other(store, site, &r);
+        }
+        synced = synced && strcmp(state_of(&r, own), "synced") == 0;
+        buf_str(out, first ? "{" : ",{");
+        put_json_member(out, "id", site->id, false);
+        put_json_member(out, "url", site->url, false);
+        put_json_bool(out, "own", site == s->own, false);
+        put_json_member(out, "state", state_of(&r, own), false);
+        put_backlog(out, &r, true);
+        buf_char(out, '}');
+        first = false;
+    }
+    return synced;
+}
+
+int site_status(struct store *store, bool alone, struct buf *out,
+                struct err *err)
+{
+    struct site_state s = {.own = NULL};
+    struct report own = {.reached = true};
+    char cluster[SITE_CLUSTER_TEXT];
+    int rc = site_state_read(store, false, &s, err);
+
+    if (rc == 0 && s.stored.count > 0) {
+        rc = report_own(store, &s, &own, err);
+    }
+    site_own_cluster(store, cluster);
+    buf_char(out, '{');
+    put_json_member(out, "cluster", cluster, false);
+    put_json_u64(out, "digest", own.digest, false);
+    put_backlog(out, &own, false);
+    buf_str(out, "\"sites\":[");
+    if (rc == 0 && !alone && s.own != NULL) {
+        put_sites(store, &s, &own, out);
+    }
+    buf_str(out, "]}\n");
+    site_state_free(&s);
+    return rc;
+}
+
+/* ---- leaving ---- */
+
+static int judge_synced(struct store *store, const struct site_state *s,
+                        struct err *err)
+{
+    struct report own = {.reached = true};
+    struct buf unused = {0};
+    int rc = report_own(store, s, &own, err);
+
+    if (rc == 0 && !put_sites(store, s, &own, &unused)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "not all sites are synced (godwit site ls); with --force, "
+                     "changes that were not sent may stay where they are");
+    }
+    buf_free(&unused);
+    return rc;
+}
+
+int site_leave(struct store *store, const char *id, bool force, struct err *err)
+{
+    struct site_items gone = {.count = 0};
+    struct site_state s = {.own = NULL};
+    const struct site_item *item = NULL;
+    int rc = site_state_read(store, false, &s, err);
+
+    if (rc == 0 && s.own == NULL) {
+        rc = err_set(err, ERR_PRECONDITION, "this cluster is in no site group");
+    }
+    if (rc == 0) {
+        char *name = mem_printf("site\n%s", id != NULL ? id : s.own->id);
+        item = site_find(&s.stored, name);
+        free(name);
+        if (item == NULL || item->value.len == 0) {
+            rc = err_set(err, ERR_BAD_INPUT, "id: the group has no such site");
+        }
+    }
+    if (rc == 0 && !force) {
+        rc = judge_synced(store, &s, err);
+    }
+    if (rc == 0 && item != NULL) {
+        site_items_add(&gone, item->name)->stamp = item->stamp + 1;
+        rc = site_store(store, &gone, err);
+    }
+    site_items_free(&gone);
+    site_state_free(&s);
+    return rc;
+}

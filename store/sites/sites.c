@@ -1,0 +1,404 @@
+/* The job that keeps a cluster alike with the other sites of its group
+ * (site_state.h). Whenever a user, a bucket or an item has changed, it
+ *
+ *     1. records what was changed here,
+ *     2. applies what was changed elsewhere,
+ *     3. links the buckets to the next site, and
+ *     4. sends each other site the items that it has not been sent.
+ *
+ * Each step can be repeated, so a crash or a new leader only starts over. An
+ * idle group sends one request an hour.
+ */
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "base/rng.h"
+#include "client/s3_client.h"
+#include "meta/meta.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_user.h"
+#include "store/jobs/jobs.h"
+#include "store/sites/site_group.h"
+#include "store/sites/site_state.h"
+#include "store/store.h"
+
+#define ALONE_MS 1000 /* between looks at the catalogue's revision */
+#define LOOK_MS 200   /* the same in a group */
+#define AGAIN_MIN_MS 250
+#define AGAIN_MAX_MS 30000
+#define ALL_MS                                                    \
+    3600000 /* a site that was restored from a backup lacks items \
+             */
+#define SEND_BYTES (512 << 10)
+#define PEERS (2 * SITES_MAX) /* two joins at once can exceed the limit */
+
+/* What is known of another site, until this server stops. */
+struct peer {
+    char id[SITE_ID_TEXT];
+    uint64_t sent; /* the highest number of the items that it has taken */
+    unsigned fails;
+    uint64_t next_ms;
+};
+
+struct sites {
+    struct store *store;
+    struct job *job;
+    uint64_t revision; /* of the catalogue at the last round */
+    bool member;
+    unsigned fails;    /* rounds in a row that left something undone */
+    uint64_t again_ms; /* when to look again even if nothing changes */
+    uint64_t all_ms;   /* when to send all items again */
+    struct peer peers[PEERS];
+    struct metric *unsettled;
+
+    pthread_mutex_t mutex; /* for the rest */
+    bool stopping;
+    struct s3_client *client; /* of the request under way */
+};
+
+/* ---- sending ---- */
+
+static void set_client(struct sites *s, struct s3_client *client)
+{
+    pthread_mutex_lock(&s->mutex);
+    s->client = client;
+    if (client != NULL && s->stopping) {
+        s3_client_break(client);
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* Each request lists all sites, so that a cluster never sees half a group. */
+static int post(struct s3_client *client, const struct site_state *state,
+                struct buf *body, struct err *err)
+{
+    struct buf answer = {0};
+    int rc;
+
+    for (size_t i = 0; i < state->stored.count; i++) {
+        if (site_kind_of(state->stored.list[i].name) == SITE_SITE) {
+            site_item_encode(&state->stored.list[i], body);
+        }
+    }
+    rc = s3_client_tell(client, SITE_ITEMS_PATH, NULL, body->data, body->len,
+                        &answer, err);
+    buf_free(&answer);
+    buf_wipe(body);
+    return rc;
+}
+
+/* Sends @to the items whose numbers are above @after. */
+static int send_items(struct sites *s, const struct site_state *state,
+                      const struct site *to, uint64_t after, struct err *err)
+{
+    struct s3_client *client = NULL;
+    struct buf body = {0};
+    int rc = site_client(s->store, to, &client, err);
+
+    set_client(s, client);
+    for (size_t i = 0; i < state->stored.count && rc == 0; i++) {
+        const struct site_item *item = &state->stored.list[i];
+        if (item->number > after && site_kind_of(item->name) != SITE_SITE) {
+            site_item_encode(item, &body);
+        }
+        if (body.len >= SEND_BYTES || i + 1 == state->stored.count) {
+            rc = post(client, state, &body, err);
+        }
+    }
+    set_client(s, NULL);
+    s3_client_free(client);
+    return rc;
+}
+
+static struct peer *peer_of(struct sites *s, size_t i, const struct site *site)
+{
+    struct peer *p = &s->peers[i % PEERS];
+
+    if (strcmp(p->id, site->id) != 0) {
+        *p = (struct peer){.sent = 0};
+        memcpy(p->id, site->id, sizeof p->id);
+    }
+    return p;
+}
+
+/* Returns how many sites have not taken all items. */
+static size_t send_all(struct sites *s, const struct site_state *state)
+{
+    uint64_t newest = 0;
+    size_t behind = 0, n = 0;
+
+    for (size_t i = 0; i < state->stored.count; i++) {
+        uint64_t number = state->stored.list[i].number;
+        newest = number > newest ? number : newest;
+    }
+    for (size_t i = 0; i < state->site_count && job_goes_on(s->job); i++) {
+        const struct site *site = &state->sites[i];
+        struct err err = {{0}};
+        struct peer *p;
+        if (!site->member || site == state->own) {
+            continue;
+        }
+        p = peer_of(s, n++, site);
+        if (p->sent < newest && clock_mono_ms() >= p->next_ms) {
+            if (send_items(s, state, site, p->sent, &err) == 0) {
+                p->sent = newest;
+                p->fails = 0;
+            } else {
+                log_errf(LOG_WARN, "a site does not take changes", "%s: %s",
+                         site->url, err.text);
+                p->next_ms =
+                    clock_mono_ms() +
+                    rng_pause_ms(p->fails++, AGAIN_MIN_MS, AGAIN_MAX_MS);
+            }
+        }
+        behind += p->sent < newest;
+    }
+    return behind;
+}
+
+/* ---- applying ---- */
+
+/* Returns true if it has failed. */
+static bool apply_one(struct sites *s, const struct site_state *state,
+                      const struct site_item *item)
+{
+    const char *before = site_find(&state->stored, item->name)->trouble;
+    struct site_items result = {.count = 0};
+    struct site_item *copy = site_copy(item, &result);
+    struct err err = {{0}};
+    int rc = site_apply(s->store, state, item, &err);
+
+    copy->local = true;
+    copy->seen =
+        rc == 0 ? site_seen(site_digest(item), site_digest(item)) : item->seen;
+    if (rc != 0) {
+        copy->trouble =
+            mem_printf("%.*s", META_OWED_TROUBLE_MAX,
+                       err.text[0] != '\0' ? err.text : err_text(rc));
+    }
+    if (rc == 0 || before == NULL || strcmp(before, copy->trouble) != 0) {
+        site_store(s->store, &result, NULL); /* or the next round does */
+    }
+    site_items_free(&result);
+    return rc != 0;
+}
+
+/* Creates things before what needs them, and deletes them in the opposite
+ * order. Returns how many items could not be applied. */
+static size_t apply_all(struct sites *s, const struct site_state *state,
+                        const struct site_items *wanted)
+{
+    size_t failed = 0;
+
+    for (int pass = 0; pass < 2 * SITE_SITE; pass++) {
+        bool creates = pass < SITE_SITE;
+        int kind = creates ? pass : 2 * SITE_SITE - 1 - pass;
+        for (size_t n = 0; n < wanted->count && job_goes_on(s->job); n++) {
+            const struct site_item *item =
+                &wanted->list[creates ? n : wanted->count - 1 - n];
+            if ((int)site_kind_of(item->name) == kind &&
+                (item->value.len > 0) == creates) {
+                failed += apply_one(s, state, item);
+            }
+        }
+    }
+    return failed;
+}
+
+/* Links all buckets to @next, or unlinks them. Returns how many have failed. */
+static size_t link_all(struct sites *s, const struct site_state *state,
+                       const struct site *next)
+{
+    size_t failed = 0;
+
+    for (size_t i = 0; i < state->present.count; i++) {
+        struct site_fields name;
+        struct err err = {{0}};
+        if (site_kind_of(state->present.list[i].name) == SITE_BUCKET) {
+            site_split_name(state->present.list[i].name, &name);
+            failed += !job_goes_on(s->job) ||
+                      site_link(s->store, name.at[0], next, &err) != 0;
+            site_fields_free(&name);
+        }
+    }
+    return failed;
+}
+
+/* ---- joining and leaving ---- */
+
+static int admit_members(struct sites *s, const struct site_state *state,
+                         struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < state->site_count && rc == 0; i++) {
+        const struct site *site = &state->sites[i];
+        rc = site_set_key(s->store, site, site->member, err);
+        if (rc == 0 && site->member && site != state->own) {
+            rc = site_set_remote(s->store, state->own, site, err);
+        }
+    }
+    return rc;
+}
+
+/* Removes the keys and remotes of the sites that have left, or with @all of
+ * every site. Each is told once if it can be reached. */
+static int part(struct sites *s, const struct site_state *state, bool all,
+                struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < state->site_count && rc == 0; i++) {
+        const struct site *site = &state->sites[i];
+        if (all || !site->member) {
+            send_items(s, state, site, UINT64_MAX, err);
+            rc = site_set_key(s->store, site, false, err);
+            rc = rc == 0 ? site_set_remote(s->store, NULL, site, err) : rc;
+        }
+    }
+    return rc;
+}
+
+/* This cluster has left, or all others have. It keeps all that it has. */
+static int dissolve(struct sites *s, const struct site_state *state,
+                    struct err *err)
+{
+    const struct buf none = {0};
+    struct buf command = {0};
+    int rc = link_all(s, state, NULL) == 0
+                 ? part(s, state, true, err)
+                 : err_set(err, ERR_BUSY, "a bucket is still linked");
+
+    if (rc == 0) {
+        command_site_items(&command, true, &none);
+        rc = meta_propose_wait(s->store->meta, &command, NULL, err);
+    }
+    buf_free(&command);
+    return rc;
+}
+
+/* ---- a round ---- */
+
+/* Sets *@left to the number of things that must be tried again. */
+static int settle(struct sites *s, const struct site_state *state, size_t *left,
+                  struct err *err)
+{
+    struct site_items record = {.count = 0}, wanted = {.count = 0};
+    int rc = admit_members(s, state, err);
+
+    site_compare(state, store_date_ms(s->store), &record, &wanted);
+    if (rc == 0) {
+        rc = site_store(s->store, &record, err);
+    }
+    if (rc == 0) {
+        *left = apply_all(s, state, &wanted);
+        *left += link_all(s, state, state->next);
+        *left += send_all(s, state);
+        rc = part(s, state, false, err);
+    }
+    site_items_free(&record);
+    site_items_free(&wanted);
+    return rc;
+}
+
+static void look(struct sites *s)
+{
+    struct site_state state = {.own = NULL};
+    struct err err = {{0}};
+    size_t left = 0;
+    int rc = site_state_read(s->store, false, &state, &err);
+
+    s->member = state.next != NULL;
+    if (rc == 0 && s->member) {
+        rc = settle(s, &state, &left, &err);
+    } else if (rc == 0 && state.stored.count > 0) {
+        rc = dissolve(s, &state, &err);
+    }
+    if (rc != 0 && state.stored.count > 0) {
+        log_errf(LOG_WARN, "the site group is not up to date", "%s", err.text);
+    }
+    left += rc != 0;
+    metric_set(s->unsettled, state.stored.count > 0 ? (int64_t)left : 0);
+    s->fails = left > 0 ? s->fails + 1 : 0;
+    s->again_ms =
+        left > 0 ? clock_mono_ms() +
+                       rng_pause_ms(s->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
+                 : s->all_ms;
+    site_state_free(&state);
+}
+
+static uint64_t sites_round(void *state)
+{
+    struct sites *s = state;
+    uint64_t revision = meta_access_revision(s->store->meta);
+    uint64_t now_ms = clock_mono_ms();
+
+    if (now_ms >= s->all_ms) {
+        memset(s->peers, 0, sizeof s->peers);
+        s->all_ms = now_ms + ALL_MS;
+    }
+    if (revision != s->revision) {
+        s->fails = 0;
+    }
+    if (revision != s->revision || now_ms >= s->again_ms) {
+        s->revision = revision;
+        look(s);
+    }
+    if (!s->member) {
+        return ALONE_MS;
+    }
+    return meta_access_revision(s->store->meta) != revision ? 1 : LOOK_MS;
+}
+
+/* ---- life ---- */
+
+static void *sites_open(void *store, struct job *job)
+{
+    struct sites *s = mem_alloc(sizeof *s);
+
+    s->store = store;
+    s->job = job;
+    s->unsettled =
+        metric_gauge("godwit_site_unsettled", NULL,
+                     "Shared items that cannot be applied, plus sites "
+                     "that take none; reported by the leader.");
+    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+    return s;
+}
+
+static void sites_leave(void *state)
+{
+    struct sites *s = state;
+
+    pthread_mutex_lock(&s->mutex);
+    s->stopping = true;
+    if (s->client != NULL) {
+        s3_client_break(s->client);
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+static void sites_close(void *state)
+{
+    struct sites *s = state;
+
+    pthread_mutex_destroy(&s->mutex);
+    free(s);
+}
+
+const struct job_kind sites_job = {
+    JOB_NAME("sites"),
+    .purpose = "keeps users, buckets and settings alike in a site group",
+    .place = JOB_LEADER,
+    .open = sites_open,
+    .round = sites_round,
+    .leave = sites_leave,
+    .close = sites_close,
+};
