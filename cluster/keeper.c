@@ -213,11 +213,15 @@ static struct peer *peer_of(struct cluster *c, uint32_t id)
     return p;
 }
 
+/* @heard may be later than @now. */
+static bool is_recent(uint64_t heard, uint64_t now)
+{
+    return heard > 0 && now < heard + HEARD_MS;
+}
+
 static bool is_heard(const struct peer *p, uint64_t now)
 {
-    uint64_t heard = atomic_load(&p->heard_ms); /* may be later than @now */
-
-    return heard > 0 && now < heard + HEARD_MS;
+    return is_recent(atomic_load(&p->heard_ms), now);
 }
 
 /* While nobody leads, the others may be starting, too: after a power cut all
@@ -248,12 +252,20 @@ bool cluster_hears(struct cluster *c, uint32_t server)
     return heard;
 }
 
-static bool is_awaited(const struct cluster *c, const struct peer *p,
-                       uint64_t now)
-{
-    bool is_new = atomic_load(&p->heard_ms) == 0 && now < p->met_ms + HEARD_MS;
+enum standing { HEARD, AWAITED, SILENT };
 
-    return !is_heard(p, now) && (is_new || cluster_is_starting(c));
+/* Reads the time of the last answer only once, because an answer can arrive at
+ * any moment. */
+static enum standing standing_of(const struct cluster *c, const struct peer *p,
+                                 uint64_t now)
+{
+    uint64_t heard = atomic_load(&p->heard_ms);
+    bool is_new = heard == 0 && now < p->met_ms + HEARD_MS;
+
+    if (is_recent(heard, now)) {
+        return HEARD;
+    }
+    return is_new || cluster_is_starting(c) ? AWAITED : SILENT;
 }
 
 bool cluster_awaits(struct cluster *c, uint32_t server)
@@ -263,7 +275,7 @@ bool cluster_awaits(struct cluster *c, uint32_t server)
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
         if (p->id == server) {
-            awaited = is_awaited(c, p, clock_mono_ms());
+            awaited = standing_of(c, p, clock_mono_ms()) == AWAITED;
         }
     }
     pthread_mutex_unlock(&c->mutex);
@@ -292,7 +304,7 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent)
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
         *servers += !p->removed;
-        *silent += !p->removed && !is_heard(p, now) && !is_awaited(c, p, now);
+        *silent += !p->removed && standing_of(c, p, now) == SILENT;
     }
     pthread_mutex_unlock(&c->mutex);
 }

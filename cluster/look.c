@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
@@ -106,13 +107,21 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
 static void look_now(struct cluster *c, const struct meta_registry *r,
                      struct plan_drives *now)
 {
+    bool *awaited = mem_calloc(UINT16_MAX + 1, sizeof *awaited); /* by id */
+
+    /* This comes first, because a drive may answer in between. It would then
+     * seem to be neither reached nor awaited. */
+    for (size_t i = 0; i < r->drive_count; i++) {
+        const struct meta_drive *d = &r->drives[i];
+        awaited[d->id] = is_awaited(c, d->server, d->id);
+    }
     plan_drives_look(now, r, c->drive_peers, 0, clock_mono_ms());
     for (size_t i = 0; i < now->count; i++) {
-        struct map_drive *d = &now->list[i];
-        if (is_awaited(c, d->node, d->id)) {
-            d->state = MAP_DRIVE_UP;
+        if (awaited[now->list[i].id]) {
+            now->list[i].state = MAP_DRIVE_UP;
         }
     }
+    free(awaited);
 }
 
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,

@@ -5,11 +5,13 @@
  * process, over real TLS on loopback.
  */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -172,23 +174,63 @@ static void who_starts_does_not_judge_others(void **state)
     assert_false(cluster_start_lasts(begun, begun + 29000, begun + 30000));
 }
 
-/* Nor is who has just joined silent to those who have not asked it yet. */
+static struct peer newcomer = {.id = 2, .met_ms = INT64_MAX};
+static atomic_int interruptions;
+
+/* By turns the newcomer has never answered, and has just answered. */
+static void toggle_first_answer(int signal_number)
+{
+    (void)signal_number;
+    atomic_store(&newcomer.heard_ms, ++interruptions % 2 ? INT64_MAX : 0);
+}
+
+/* A new server is awaited before its first answer and heard after it, so it is
+ * not silent if the answer arrives while somebody counts. A timer interrupts
+ * the counting at any instruction, also on a busy machine. */
+static void a_first_answer_does_not_make_a_server_silent(void **state)
+{
+    const struct itimerval often = {{0, 200}, {0, 200}}, never = {{0}, {0}};
+    const struct sigaction toggle = {.sa_handler = toggle_first_answer};
+    struct cluster *c = mem_alloc(sizeof *c);
+    size_t servers, silent = 0;
+
+    (void)state;
+    pthread_mutex_init(&c->mutex, NULL);
+    c->peers = &newcomer;
+    atomic_store(&c->start_ms, 1); /* long ago */
+    atomic_store(&c->leader_ms, 1);
+    assert_int_equal(sigaction(SIGALRM, &toggle, NULL), 0);
+    assert_int_equal(setitimer(ITIMER_REAL, &often, NULL), 0);
+    while (interruptions < 2000 && silent == 0) {
+        cluster_count(c, &servers, &silent);
+    }
+    assert_int_equal(setitimer(ITIMER_REAL, &never, NULL), 0);
+    pthread_mutex_destroy(&c->mutex);
+    free(c);
+    assert_int_equal(silent, 0);
+}
+
+/* A server that has just joined is not silent to those that have not asked it
+ * yet. It has five seconds to answer. */
 static void who_has_just_joined_is_awaited(void **state)
 {
     struct world *w = *state;
     struct cluster *c;
     size_t servers = 0, silent = 0;
+    uint64_t patience_ends;
 
     found(w);
     c = w->sites[1].cluster;
     atomic_store(&c->start_ms, 1); /* long ago */
     atomic_store(&c->leader_ms, 1);
     assert_false(cluster_is_starting(c));
+    patience_ends = clock_mono_ms() + 5000;
     join(w, 2, 2, 1);
     for (uint64_t end = clock_mono_ms() + WAIT_MS; !cluster_hears(c, 2);) {
         assert_true(clock_mono_ms() < end);
         cluster_count(c, &servers, &silent);
-        assert_int_equal(silent, 0);
+        assert_true(silent == 0 || clock_mono_ms() >= patience_ends);
+        usleep(100);
     }
     assert_false(cluster_awaits(c, 2));
     cluster_count(c, &servers, &silent);
@@ -710,6 +752,7 @@ static void a_damaged_list_of_drives_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_first_answer_does_not_make_a_server_silent),
         TEST(founding_makes_server_1_and_its_row),
         TEST(a_server_joins_by_a_token_with_its_drives),
         TEST(three_servers_become_three_voters),
