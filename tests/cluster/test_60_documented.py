@@ -10,24 +10,13 @@ import shutil
 import pytest
 
 import netlab
-from documented import BARE, ROOT, Documents, Machine
+from documented import BARE, NOT_RUN, ROOT, Documents, Machine
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
 
 docs = Documents()
 ran = set()
-
-# What is not run here, and why.
-ELSEWHERE = {
-    "make": "CI, and tests/package.sh",
-    "sudo": "tests/package.sh installs the package in a fresh Debian",
-    "sudoedit": "opens an editor",
-    "podman": "needs an image of Debian",
-    "kubectl": "needs a Kubernetes; test_28_kubernetes reads its manifest",
-    "s3fs": "tests/e2e/test_29_mounts.py",
-    "rclone": "tests/e2e/test_29_mounts.py",
-}
 
 
 @pytest.fixture
@@ -150,14 +139,10 @@ def test_edge(machines, tmp_path):
                      "godwit-edge run --listen")
     m.run("EDGE.md", "godwit-edge put reading.json sensors")
     m.run("EDGE.md", "godwit-edge put reading.json")
-    usage = docs.take("EDGE.md", "godwit-edge ls sensors/dev42/ |")
-    words = [w.strip() for w in usage.removeprefix("godwit-edge ").split("|")]
-    for word in words:
-        if word == "status [--json]":
-            assert "objects" in m.sh("godwit-edge status")
-            json.loads(m.sh("godwit-edge status --json"))
-        elif word not in ("get", "verify"):  # --local-read; when it stands
-            m.sh(f"godwit-edge {word}")
+    m.run("EDGE.md", "godwit-edge ls")
+    m.run("EDGE.md", "godwit-edge flush")
+    assert "objects" in m.sh("godwit-edge status")
+    json.loads(m.sh("godwit-edge status --json"))
     m.until("godwit cat --identity owner.key "
             "s3://sensors/dev42/reading.json | grep reading")
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
@@ -191,15 +176,12 @@ def test_edge(machines, tmp_path):
     # Another store: here it is ours, which speaks S3.
     os.rename(os.path.join(m.folder, "E"), os.path.join(m.folder, "E-old"))
     keys = secrets(m, "S/credentials")
-    with open(os.path.join(m.folder, "keys"), "w") as f:
-        f.write(f"{keys['aws_access_key_id']}\n"
-                f"{keys['aws_secret_access_key']}\n")
+    m.here["/etc/godwit/edge.keys"] = "keys"
+    m.run("EDGE.md", "printf", {"ACCESSKEY": keys["aws_access_key_id"],
+                                "SECRETKEY": keys["aws_secret_access_key"]})
     os.chmod(os.path.join(m.folder, "keys"), 0o600)
     command = m.text("EDGE.md", "godwit-edge run --recipient",
-                     {"age1...": recipient, "[": "", "]": "",
-                      "eu-central-1": "us-east-1", "dev42/": '""'})
-    command = re.sub(r"--access-key-file \S+", "--access-key-file keys",
-                     command)
+                     {"age1...": recipient, "dev42/": '""'})
     m.host.spawn(["bash", "-c", f"exec {command} --listen 127.0.0.1:9081 "
                   "--s3-ca S/identity/ca.crt"],
                  os.path.join(m.folder, "log-s3"), m.env, m.folder)
@@ -614,7 +596,7 @@ def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")
     left = [(document, command) for document, command in docs.left()
-            if command.split()[0] not in ELSEWHERE
+            if command not in NOT_RUN
             and not command.startswith("aws_")
             and document != "SIGNIN.md"]  # tests/e2e/test_67_*.py run these
     assert not left, "\n".join(f"{d}: {c}" for d, c in left)

@@ -2,16 +2,20 @@
 run as printed, name things that exist. Method: their files, names and ports are
 compared with packaging/, and what they run inside a container is run here.
 """
+import base64
 import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 
+import pytest
 import yaml
 
-from documented import ROOT, Documents
-from server import Server, free_port, run_godwit
+from documented import NOT_RUN, ROOT, Documents
+from server import GODWIT, Server, environment, free_port, run_godwit
+from util import eventually
 
 docs = Documents()
 
@@ -27,6 +31,24 @@ def words(start: str) -> list[str]:
 
 def after(command: list[str], word: str) -> str:
     return command[command.index(word) + 1]
+
+
+def shell(command: str, folder, **variables) -> str:
+    return subprocess.run(["bash", "-eo", "pipefail", "-c", command], cwd=folder,
+                          env=environment(**variables), stdout=subprocess.PIPE, text=True,
+                          timeout=120, check=True).stdout
+
+
+def test_the_list_of_commands_that_are_not_run_is_exact():
+    programs = {command.split()[0] for command in NOT_RUN}
+    assert set(NOT_RUN) == {command for commands in docs.commands.values()
+                            for command in commands if command.split()[0] in programs}
+
+
+def test_make_has_the_targets():
+    makefile = read("Makefile")
+    targets = {command.split()[1] for command in NOT_RUN if command.startswith("make ")}
+    assert targets <= set(re.findall(r"^([\w-]+):", makefile, re.M))
 
 
 def test_the_service_reads_the_file_that_is_edited():
@@ -47,6 +69,9 @@ def test_podman_commands_match_the_image():
     assert inside[2] == after(run, "--name")
     server = Server()
     try:
+        health = json.loads(re.search(r"^HEALTHCHECK.*\n +CMD (.*)", image, re.M)[1])
+        eventually(lambda: run_godwit(*[word.replace(data, server.data)
+                                        for word in health[1:]]).returncode == 0, timeout=120)
         shown = subprocess.run([word.replace(data, server.data) for word in inside[3:]],
                                capture_output=True, text=True, timeout=60, check=True)
         assert server.credentials[1] in shown.stdout
@@ -69,11 +94,23 @@ def test_kubectl_commands_match_the_manifest():
     file = after(inside, ">")
     assert f"--from-file={file}" in secret
     assert variables["TOKEN"] == f"{mount['mountPath']}/{file}"
+
+
+def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
+    inside = docs.take("OPERATE.md", "kubectl exec").split(" -- godwit ")[1]
     server = Server(flags=["--cluster", f"127.0.0.1:{free_port()}"])
     try:
-        command = inside[inside.index("--") + 2:inside.index("|")]
-        made = run_godwit(*[word.replace(variables["DATA"], server.data) for word in command])
-        assert made.returncode == 0, made.stderr
-        assert made.stdout.splitlines()[-1].startswith("gwj1.")
+        shell(f"{shlex.quote(os.path.abspath(GODWIT))} " +
+              inside.replace("/var/lib/godwit", server.data), tmp_path)
+        token = (tmp_path / "token").read_bytes()
+        assert re.fullmatch(rb"gwj1\.\S+\n", token)
+        if not shutil.which("kubectl"):
+            pytest.skip("kubectl is not installed")
+        # Some builds of kubectl ask a server for its version even in a dry run.
+        create = docs.take("OPERATE.md", "kubectl create").replace(
+            " && ", f" --dry-run=client -o json --server {server.endpoint} && ")
+        secret = json.loads(shell(create, tmp_path, KUBECONFIG=os.devnull, HOME=str(tmp_path)))
     finally:
         server.close()
+    assert base64.b64decode(secret["data"]["token"]) == token
+    assert not (tmp_path / "token").exists()
