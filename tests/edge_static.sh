@@ -21,5 +21,6 @@ chmod +x "$dir/godwit-edge"
 # How much is taken between two kills depends on the processor.
 cd "$(dirname "$0")"
 GODWIT_EDGE=$dir/godwit-edge ./run.py e2e/test_18_edge.py \
-    e2e/test_25_edge_sync.py e2e/test_39_edge_policy.py e2e/test_41_edge_s3.py \
+    e2e/test_25_edge_enroll.py e2e/test_25_edge_sync.py \
+    e2e/test_39_edge_policy.py e2e/test_41_edge_s3.py \
     ${qemu:+-- -k "not kill_9_under_load and not kills_lose_nothing"}

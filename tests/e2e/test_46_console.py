@@ -11,7 +11,6 @@ import json
 import os
 import re
 import tarfile
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -25,16 +24,10 @@ from selenium.webdriver.common.keys import Keys
 
 import browser as browser_module
 from edge_device import AGE, Device, tls_server
-from s3http import S3
 from server import Server, free_port
-from signin import PATIENT
+from test_46_console_served import get
 from util import eventually
 
-from issuer import Issuer
-from slapd import Slapd, person, person_dn
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-FILES = os.path.join(HERE, "../../console")
 FILM = (  # WebM: one black frame of 16 by 16 pixels
     "GkXfo59ChoEBQveBAULygQRC84EIQoKEd2VibUKHgQRChYECGFOAZwEAAAAAAAFFEU2bdLlNu4tTq4QVSalm"
     "U6yBbk27i1OrhBZUrmtTrIGTTbuLU6uEH0O2dVOsgdRNu4xTq4QcU7trU6yCATPsrgAAAAAAAAAAAAAAAAAA"
@@ -76,14 +69,6 @@ def page(browser, store):
     assert browser.complaints() == []
 
 
-def get(store, path, **headers):
-    request = urllib.request.Request(store.endpoint + path, headers=headers)
-    try:
-        return urllib.request.urlopen(request)
-    except urllib.error.HTTPError as error:
-        return error
-
-
 def put_many(s3, bucket, keys):
     """Store empty objects with one request."""
     tar = io.BytesIO()
@@ -103,57 +88,6 @@ def type_document(page, text):
     """The field is hidden, because drawing megabytes of text takes seconds."""
     page.run("Object.assign(arguments[0], {hidden: true, value: arguments[1]})",
              page.find("dialog textarea"), text)
-
-
-# ---- the files ----
-
-def test_every_file_is_served_packed_and_small(store):
-    total = 0
-    for name in os.listdir(FILES):
-        reply = get(store, f"/-/console/{name}")
-        assert reply.status == 200, name
-        assert reply.headers["Content-Encoding"] == "gzip"
-        with open(os.path.join(FILES, name), "rb") as file:
-            content = file.read()
-        assert gzip.decompress(reply.read()) == content
-        total += len(content)
-        again = get(store, f"/-/console/{name}",
-                    **{"If-None-Match": reply.headers["ETag"]})
-        assert again.status == 304
-    assert total <= 250_000
-    for path in "/-/console/../control", "/-/console/x", "/-/consoles":
-        assert get(store, path).status == 404
-
-
-def test_the_page_allows_nothing_from_elsewhere(store):
-    headers = get(store, "/-/console").headers
-    policy = headers["Content-Security-Policy"]
-    assert "default-src 'none'" in policy
-    assert "frame-ancestors 'none'" in policy
-    assert "unsafe" not in policy and "http" not in policy
-    assert headers["X-Content-Type-Options"] == "nosniff"
-
-
-# ---- signing in ----
-
-def test_a_wrong_secret_is_told_and_nothing_is_kept(store, browser):
-    access, secret = store.credentials
-    browser.sign_in(access, secret[::-1])
-    browser.sees("The secret key is wrong.", "form")
-    browser.fill(access="GWNOBODY", secret=secret)
-    browser.press("Sign in")
-    browser.sees("This access key does not exist.", "form")
-    assert browser.run("return sessionStorage.length") == 0
-    browser.heard_refusal(403)
-
-
-def test_only_keys_that_end_are_kept(store, browser):
-    access, secret = store.credentials
-    browser.sign_in(access, secret)
-    browser.find("nav#menu")
-    kept = browser.run("return JSON.stringify([{...sessionStorage}, "
-                       "{...localStorage}, document.cookie])")
-    assert secret not in kept and "until" in kept
 
 
 # ---- pages ----
@@ -972,143 +906,3 @@ def test_a_stored_page_has_an_origin_of_its_own(page, store):
     page.driver.get(f"{store.endpoint}/-/console")
     page.find("nav#menu")
     assert "Content-Security-Policy" not in urllib.request.urlopen(link).headers
-
-
-# ---- who asks too often, and from where ----
-
-def test_who_types_the_address_finds_it(store):
-    reply = get(store, "/", Accept="text/html,*/*")
-    assert reply.url == f"{store.endpoint}/-/console"
-    assert get(store, "/").status == 403
-
-
-def test_who_guesses_waits_and_nobody_else(store):
-    """What is held back comes a second late; unit tests have the counting."""
-    bad = S3("127.0.0.1", store.port, store.credentials[0], "wrong")
-    late = False
-    for _ in range(1000):
-        begun = time.monotonic()
-        assert bad.request("GET", path="/").status == 403
-        late = time.monotonic() - begun >= 1
-        if late:
-            break
-    assert late
-    assert store.raw().request("GET", path="/").status == 200
-
-
-def test_the_console_may_have_a_listener_of_its_own(make_server):
-    port = free_port()
-    s = make_server("--admin-listen", f"127.0.0.1:{port}")
-    for path, status in (("console", 404), ("metrics", 404), ("status", 404),
-                         ("live", 200), ("ready", 200)):
-        assert get(s, f"/-/{path}").status == status, path
-    other = f"http://127.0.0.1:{port}"
-    assert urllib.request.urlopen(f"{other}/-/console").status == 200
-    assert b"godwit_ready 1" in urllib.request.urlopen(f"{other}/-/metrics").read()
-    s.client(endpoint=other).create_bucket(Bucket="either")
-    assert [b["Name"] for b in s.client().list_buckets()["Buckets"]] == ["either"]
-    assert b"Catalogue" in s.cli("status", "--data", s.data,
-                                 env={"GODWIT_ENDPOINT": ""}).stdout
-
-
-# ---- identity providers; these come last, because they change the sign-in page ----
-
-@pytest.fixture(scope="module")
-def issuer(store):
-    """The provider "corp" and the directory "office", with a rule each."""
-    corp, office = Issuer(algorithm="ES256"), Slapd(free_port(), free_port())
-    office.add(person("jörg"))
-    # After a restart, the server refuses providers until it knows its cluster's format.
-    eventually(lambda: store.raw().request("POST", path="/-/providers", body=b"{}").status == 400,
-               120)
-    for words in (
-            ["add", "corp", "--oidc", corp.url, "--client-id", "godwit", *PATIENT],
-            ["map", "corp", "--claim", "groups=admins", "--attach", "consoleAdmin"],
-            ["add", "programs", "--oidc", corp.url + "/2", "--client-id", "x", "--no-console"],
-            ["add", "office", *office.flags(), *PATIENT],
-            ["map", "office", "--user", person_dn("jörg"), "--attach", "readonly"]):
-        store.cli("provider", *words)
-    store.client().create_bucket(Bucket="a-shared")
-    yield corp
-    office.close()
-    corp.stop()
-
-
-def open_console(browser, rest=""):
-    browser.run("try { sessionStorage.clear() } catch {}")
-    browser.driver.get("about:blank")
-    browser.driver.get(f"{browser.base}/-/console{rest}")
-    browser.sees("Sign in with corp")
-
-
-def test_the_sign_in_page_offers_every_way_and_fits(store, browser, issuer):
-    open_console(browser)
-    assert browser.run("return [...document.querySelectorAll('button')].map((b) => b.innerText)"
-                       ) == ["Sign in with corp", "Sign in with office", "Sign in"]
-    for size in "phone", "desktop":
-        browser.resize(size)
-        browser.picture(f"{size}-sign-in-providers")
-        assert browser.too_wide() == []
-
-
-def test_a_provider_signs_in_and_signing_out_ends_the_session(store, browser, issuer):
-    issuer.person = {"groups": ["admins"], "sub": "1234", "preferred_username": "ann"}
-    open_console(browser, "#/buckets")
-    browser.press("Sign in with corp")
-    browser.sees("a-shared", "main")
-    assert browser.text(".me .name") == "ann"
-    assert browser.driver.current_url == f"{store.endpoint}/-/console#/buckets"
-    kept = json.loads(browser.run("return sessionStorage.getItem('godwit-session')"))
-
-    def read():
-        return S3("127.0.0.1", store.port, kept["access"], kept["secret"]).request(
-            "GET", "a-shared", headers=[("x-amz-security-token", kept["token"])])
-    assert read().status == 200
-    browser.press("Sign out")
-    browser.sees("Sign in with corp")
-    assert browser.run("return sessionStorage.length") == 0
-    eventually(lambda: read().code == "InvalidAccessKeyId", 120)
-
-
-def test_a_refused_sign_in_is_explained(store, browser, issuer):
-    open_console(browser, "?code=x&state=y")
-    browser.sees("This sign-in was not started in this tab.")
-    for issuer.person, words in ((None, "corp refused the sign-in: access_denied"),
-                                 ({"groups": ["guests"]}, "no rule of the provider corp")):
-        browser.press("Sign in with corp")
-        browser.sees(words)
-    assert browser.run("return sessionStorage.length") == 0
-
-
-def test_the_directory_signs_in_and_an_ended_session_shows_the_page(store, browser, issuer):
-    open_console(browser)
-    browser.fill(user="Jörg", password="wrong")
-    browser.press("Sign in with office")
-    browser.sees("The user name or password is wrong.")
-    browser.fill(password="jörg-password")
-    browser.press("Sign in with office")
-    browser.sees("a-shared", "main")
-    assert (browser.text(".me .name"), browser.text("nav#menu")) == ("jörg", "Buckets")
-    assert "password" not in browser.run("return JSON.stringify({...sessionStorage})")
-    store.cli("provider", "unmap", "office", "--user", person_dn("jörg"))
-    browser.driver.refresh()
-    browser.sees("Your session has expired or was ended.")
-    browser.sees("Sign in with office")
-
-
-def test_a_person_makes_and_deletes_a_key(store, browser, issuer):
-    store.cli("provider", "map", "corp", "--claim", "sub=keeper", "--attach", "readonly")
-    store.cli("provider", "set", "corp", "--keys")
-    issuer.person = {"sub": "keeper"}
-    open_console(browser, "#/keys")
-    browser.press("Sign in with corp")
-    browser.press("Create a key for yourself")
-    browser.press("Create")
-    browser.sees("Copy the secret key now.")
-    key, = (k["access_key"] for k in json.loads(store.cli("key", "ls", "--json").stdout)["keys"]
-            if k["user"] == "/person:corp:keeper")
-    browser.driver.refresh()
-    browser.press(f"Delete {key}")
-    browser.press("Delete")
-    eventually(lambda: key.encode() not in store.cli("key", "ls").stdout, 120)
-    store.cli("provider", "set", "corp", "--no-keys")
