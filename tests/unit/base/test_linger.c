@@ -87,8 +87,10 @@ static void send_all(int fd, size_t len)
 {
     char *p = calloc(1, MIB);
 
-    for (size_t at = 0; at < len; at += MIB) {
-        assert_int_equal(send(fd, p, MIB, MSG_NOSIGNAL), MIB);
+    while (len > 0) { /* a signal can cut a send short */
+        ssize_t n = send(fd, p, len < MIB ? len : MIB, MSG_NOSIGNAL);
+        assert_true(n > 0);
+        len -= (size_t)n;
     }
     free(p);
 }

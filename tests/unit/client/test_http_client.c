@@ -24,6 +24,7 @@
 #include "tests/lib/canned_server.h"
 
 #define NAME_MS 10000
+#define SLOW_SINK_MS 3000 /* longer than a busy machine holds up a thread */
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 #define OK "HTTP/1.1 200 OK\r\n"
 #define HELLO OK "Content-Length: 5\r\n\r\nhello"
@@ -530,7 +531,11 @@ static void a_silent_server_times_out(void **state)
 static int take_slowly(void *arg, const struct http_response *r, const void *p,
                        size_t len, struct err *err)
 {
-    clock_sleep_ms(200);
+    const struct sink *sink = arg;
+
+    if (sink->got.len == 0) {
+        clock_sleep_ms(SLOW_SINK_MS + 100);
+    }
     return take(arg, r, p, len, err);
 }
 
@@ -539,7 +544,7 @@ static void a_slow_sink_is_no_silent_server(void **state)
     const struct canned_reply replies[] = {{.text = HELLO, .bytewise = true}};
     struct canned_server *s = canned_start(replies, COUNT(replies));
     struct http_client_options o = {.endpoint = canned_endpoint(s),
-                                    .stall_timeout_ms = 100};
+                                    .stall_timeout_ms = SLOW_SINK_MS};
     struct http_client *c;
     struct sink sink = {{0}, 0};
     struct http_request q = {.method = "GET",

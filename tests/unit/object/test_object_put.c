@@ -477,7 +477,7 @@ static void an_abort_deletes_also_what_comes_late(void **state)
     struct world *w = *state;
     struct object_put *p;
 
-    w->options.put_timeout_ms = 300;
+    w->options.put_timeout_ms = 3000; /* healthy drives must stay below it */
     world_open(w, 0);
     fake_disk_hang(w->disks[1], true);
     assert_int_equal(world_begin(w, 1, 2 * MIB, MIB, &p, NULL), 0);
