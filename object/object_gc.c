@@ -178,6 +178,30 @@ int object_delete(struct object_store *s, const void *manifest, size_t len,
     return 0;
 }
 
+static bool is_short(const struct shard_store_stats *d, uint64_t reserve_bytes)
+{
+    return d->state == DRIVE_FULL ||
+           (d->state == DRIVE_UP && d->size_bytes > 0 &&
+            d->free_bytes < reserve_bytes + d->used_bytes / 10);
+}
+
+bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes)
+{
+    struct peers *peers = s->options.peers;
+    size_t room = peers_all(peers, NULL, 0);
+    struct peer_info *all = mem_calloc(room + 1, sizeof *all);
+    size_t count = peers_all(peers, all, room);
+    bool any = false;
+
+    for (size_t i = 0; i < count && i < room && !any; i++) {
+        struct shard_store_stats stats;
+        any = peers_stats(peers, all[i].drive, &stats) &&
+              is_short(&stats, reserve_bytes);
+    }
+    free(all);
+    return any;
+}
+
 /* ---- orphans ---- */
 
 struct orphan_walk {

@@ -42,6 +42,11 @@ struct object_store;
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
 
+/* Returns true if any drive of the cluster is full, or can take less than a
+ * tenth of what it holds before only @reserve_bytes are free. It does not
+ * block. */
+bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes);
+
 /* Returns true if this server is still writing the run. It does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 

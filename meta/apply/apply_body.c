@@ -101,7 +101,8 @@ int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
     q = meta_db_stmt(s->db, STMT_RUN_INSERT);
     bind_u64(q, 1, r.hi);
     bind_u64(q, 2, r.lo);
-    return step_run(s, STMT_RUN_INSERT, q);
+    rc = step_run(s, STMT_RUN_INSERT, q);
+    return rc == 0 ? bundle_begin(s, manifest, len) : rc;
 }
 
 int apply_content_keep(struct step *s)
@@ -247,7 +248,7 @@ static int content_release(struct step *s, uint64_t body)
     meta_db_done(s->db, STMT_BODY_GET);
     rc = apply_manifest_release(s, manifest, len);
     if (rc == 0) {
-        rc = bundle_leave(s, body, manifest, len);
+        rc = bundle_end(s, body, manifest, len);
     }
     mem_wipe(manifest, len);
     free(manifest);

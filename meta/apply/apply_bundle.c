@@ -19,29 +19,137 @@ static bool is_slice(const uint8_t *manifest, size_t len)
     return command_is_slice(&m);
 }
 
-static void bind_run(sqlite3_stmt *q, const uint8_t *manifest)
+struct run_id {
+    uint64_t hi, lo;
+};
+
+static struct run_id run_of(const uint8_t *manifest)
 {
-    bind_u64(q, 1, load_u64(manifest + 8));
-    bind_u64(q, 2, load_u64(manifest + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS);
+    return (struct run_id){
+        load_u64(manifest + 8),
+        load_u64(manifest + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS};
+}
+
+/* Returns the statement @name with @run as its first two parameters. */
+static sqlite3_stmt *of_run(struct step *s, enum meta_statement name,
+                            struct run_id run)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_u64(q, 1, run.hi);
+    bind_u64(q, 2, run.lo);
+    return q;
+}
+
+/* Runs the statement @name, whose third parameter is @number. */
+static int change(struct step *s, enum meta_statement name, struct run_id run,
+                  uint64_t number)
+{
+    sqlite3_stmt *q = of_run(s, name, run);
+
+    bind_u64(q, 3, number);
+    return step_run(s, name, q);
+}
+
+int bundle_begin(struct step *s, const uint8_t *manifest, size_t len)
+{
+    /* A server without a cluster could otherwise go back to a program that
+     * cannot read a slice. */
+    return is_slice(manifest, len)
+               ? meta_db_require_format(s->db, META_FORMAT_BUNDLES, s->err)
+               : 0;
 }
 
 int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
                 size_t len)
 {
-    sqlite3_stmt *q;
-
-    if (!is_slice(manifest, len)) {
-        return 0;
-    }
-    q = meta_db_stmt(s->db, STMT_BUNDLED_PUT);
-    bind_run(q, manifest);
-    bind_u64(q, 3, body);
-    return step_run(s, STMT_BUNDLED_PUT, q);
+    return is_slice(manifest, len)
+               ? change(s, STMT_BUNDLED_PUT, run_of(manifest), body)
+               : 0;
 }
 
-/* The slice is nobody's. Nothing to note when the whole chunk is garbage. */
+/* ---- chunks that bodies have left ---- */
+
+/* INVARIANT (kept). A backup of the catalogue names the chunk that a body had
+ * when the backup was made. So a garbage chunk is marked as kept exactly while
+ * a body that BUNDLE_MOVE took out of it is still stored unchanged, and nothing
+ * in the chunk was erased. The janitor deletes kept chunks much later.
+ *
+ * Table bundle_left has a row for each chunk that still holds old bytes of a
+ * living body, so that erasing the body reaches these chunks, too. */
+
+#define ERASED_MARK 0 /* in place of a body: the chunk holds erased bytes */
+
+static int note_left(struct step *s, struct run_id run, uint64_t body,
+                     bool needed)
+{
+    sqlite3_stmt *q = of_run(s, STMT_LEFT_PUT, run);
+
+    bind_u64(q, 3, body);
+    bind_u64(q, 4, needed);
+    return step_run(s, STMT_LEFT_PUT, q);
+}
+
+/* Restores the invariant. Does nothing unless the chunk is garbage. */
+static int judge_kept(struct step *s, struct run_id run)
+{
+    return step_run(s, STMT_KEPT_SET, of_run(s, STMT_KEPT_SET, run));
+}
+
+/* The chunk is rewritten at once if it is in use, and is never kept. */
+static int note_erased(struct step *s, struct run_id run)
+{
+    int rc = note_left(s, run, ERASED_MARK, false);
+
+    if (rc == 0) {
+        rc = change(s, STMT_HOLLOW_ERASED, run, META_HOLLOW_ERASED);
+    }
+    return rc == 0 ? judge_kept(s, run) : rc;
+}
+
+/* Finds a chunk that @body has left; with @needed, one that is kept for it. */
+static int find_left(struct step *s, uint64_t body, bool needed,
+                     struct run_id *run, bool *found)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LEFT_OF_BODY);
+    int rc;
+
+    bind_u64(q, 1, body);
+    bind_u64(q, 2, needed);
+    rc = step_find(s, q, found);
+    if (rc == 0 && *found) {
+        *run = (struct run_id){column_u64(q, 0), column_u64(q, 1)};
+    }
+    meta_db_done(s->db, STMT_LEFT_OF_BODY);
+    return rc;
+}
+
+/* No chunk is kept for @body any more. @ends: the body is deleted. */
+static int release_left(struct step *s, uint64_t body, bool ends)
+{
+    struct run_id run = {0, 0};
+    bool found;
+    int rc;
+
+    while ((rc = find_left(s, body, !ends, &run, &found)) == 0 && found) {
+        rc = ends ? change(s, STMT_LEFT_REMOVE, run, body)
+                  : note_left(s, run, body, false);
+        if (rc == 0) {
+            rc = s->erases ? note_erased(s, run) : judge_kept(s, run);
+        }
+        if (rc != 0) {
+            break;
+        }
+    }
+    return rc;
+}
+
+/* ---- dead space ---- */
+
+/* Counts the slice as dead space, unless the whole chunk is garbage. */
 static int note_hole(struct step *s, const uint8_t *manifest)
 {
+    struct run_id run = run_of(manifest);
     struct run_row r;
     sqlite3_stmt *q;
     int rc = apply_run_read(s, manifest, &r);
@@ -50,32 +158,56 @@ static int note_hole(struct step *s, const uint8_t *manifest)
         return rc;
     }
     if (r.refs == 0) {
-        q = meta_db_stmt(s->db, STMT_HOLLOW_REMOVE);
-        bind_run(q, manifest);
-        return step_run(s, STMT_HOLLOW_REMOVE, q);
+        rc =
+            step_run(s, STMT_HOLLOW_REMOVE, of_run(s, STMT_HOLLOW_REMOVE, run));
+        return rc == 0 ? judge_kept(s, run) : rc;
     }
-    q = meta_db_stmt(s->db, STMT_HOLLOW_ADD);
-    bind_run(q, manifest);
+    q = of_run(s, STMT_HOLLOW_ADD, run);
     bind_u64(q, 3, command_slice_get(manifest).bytes);
     bind_u64(q, 4, command_slice_of(manifest));
-    bind_u64(q, 5, s->erases ? META_HOLLOW_ERASED : 0);
     return step_run(s, STMT_HOLLOW_ADD, q);
 }
 
+static int give_up_slice(struct step *s, uint64_t body, const uint8_t *manifest)
+{
+    int rc = change(s, STMT_BUNDLED_REMOVE, run_of(manifest), body);
+
+    return rc == 0 ? note_hole(s, manifest) : rc;
+}
+
+/* The body lives on elsewhere. @needed: keep this chunk for it. */
+static int leave_slice(struct step *s, uint64_t body, const uint8_t *manifest,
+                       bool needed)
+{
+    int rc = note_left(s, run_of(manifest), body, needed);
+
+    return rc == 0 ? give_up_slice(s, body, manifest) : rc;
+}
+
+/* Nothing is kept for a body that was stored anew: its old chunks may be
+ * outside the zones that it must now stay in. */
 int bundle_leave(struct step *s, uint64_t body, const uint8_t *manifest,
                  size_t len)
 {
-    sqlite3_stmt *q;
     int rc;
 
     if (!is_slice(manifest, len)) {
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_BUNDLED_REMOVE);
-    bind_run(q, manifest);
-    bind_u64(q, 3, body);
-    rc = step_run(s, STMT_BUNDLED_REMOVE, q);
-    return rc == 0 ? note_hole(s, manifest) : rc;
+    rc = leave_slice(s, body, manifest, false);
+    return rc == 0 ? release_left(s, body, false) : rc;
+}
+
+int bundle_end(struct step *s, uint64_t body, const uint8_t *manifest,
+               size_t len)
+{
+    int rc = release_left(s, body, true);
+
+    if (rc != 0 || !is_slice(manifest, len)) {
+        return rc;
+    }
+    rc = give_up_slice(s, body, manifest);
+    return rc == 0 && s->erases ? note_erased(s, run_of(manifest)) : rc;
 }
 
 /* ---- what is forgotten ---- */
@@ -108,13 +240,19 @@ int bundle_judge_first(struct step *s, const struct command_bytes *manifest)
 int bundle_forget(struct step *s, const uint8_t *manifest, size_t len)
 {
     sqlite3_stmt *q;
+    int rc;
 
     if (!is_slice(manifest, len)) {
         return 0;
     }
     q = meta_db_stmt(s->db, STMT_FORGOTTEN_SET);
     bind_u64(q, 1, load_u64(manifest + 8));
-    return step_run(s, STMT_FORGOTTEN_SET, q);
+    rc = step_run(s, STMT_FORGOTTEN_SET, q);
+    if (rc != 0) {
+        return rc;
+    }
+    q = of_run(s, STMT_LEFT_FORGET, run_of(manifest));
+    return step_run(s, STMT_LEFT_FORGET, q);
 }
 
 int apply_bundle_hole(struct step *s)
@@ -173,13 +311,38 @@ static int move_body(struct step *s, uint64_t body, const uint8_t *to,
     if (rc == 0) {
         rc = apply_manifest_release(s, from, from_len);
     }
-    return rc == 0 ? bundle_leave(s, body, from, from_len) : rc;
+    return rc == 0 && is_slice(from, from_len)
+               ? leave_slice(s, body, from, true)
+               : rc;
 }
 
-/* Move those that have the run that they had; *@left are the bytes of those
- * that have not. */
-static int move_all(struct step *s, uint8_t *to, uint32_t *moved,
-                    uint32_t *left)
+/* What became of the bodies of a BUNDLE_MOVE. */
+struct outcome {
+    uint32_t moved;
+    uint32_t skipped_bytes; /* of the bodies that changed meanwhile */
+    bool must_go;           /* these bytes must not stay in the new chunk */
+};
+
+/* The new chunk has the bytes of a body that no longer has its old run. They
+ * may stay as dead space only if the body is known to be simply deleted. */
+static int skip_body(struct step *s, const struct command_bundled *b,
+                     struct outcome *o)
+{
+    sqlite3_stmt *q =
+        of_run(s, STMT_LEFT_DOUBTFUL, (struct run_id){b->run_hi, b->run_lo});
+    bool doubtful = false;
+    int rc;
+
+    bind_u64(q, 3, b->body);
+    rc = step_find(s, q, &doubtful);
+    meta_db_done(s->db, STMT_LEFT_DOUBTFUL);
+    o->skipped_bytes += b->slice.bytes;
+    o->must_go = o->must_go || doubtful;
+    return rc;
+}
+
+/* Moves the bodies that still have the run that the command names. */
+static int move_all(struct step *s, uint8_t *to, struct outcome *o)
 {
     int rc = 0;
 
@@ -190,12 +353,12 @@ static int move_all(struct step *s, uint8_t *to, uint32_t *moved,
         command_bundled_at(s->c, i, &b);
         rc = find_body(s, &b, &from, &len);
         if (from == NULL) {
-            *left += b.slice.bytes;
+            rc = rc == 0 ? skip_body(s, &b, o) : rc;
             continue;
         }
         command_slice_set(to, &b.slice);
         rc = move_body(s, b.body, to, from, len);
-        ++*moved;
+        o->moved++;
         free(from);
     }
     return rc;
@@ -203,7 +366,7 @@ static int move_all(struct step *s, uint8_t *to, uint32_t *moved,
 
 int apply_bundle_move(struct step *s)
 {
-    uint32_t moved = 0, left = 0;
+    struct outcome o = {.moved = 0};
     uint8_t *to;
     int rc = apply_content_check(s);
 
@@ -211,12 +374,14 @@ int apply_bundle_move(struct step *s)
         return rc;
     }
     to = mem_dup(s->c->content.p, s->c->content.len);
-    rc = move_all(s, to, &moved, &left);
-    if (rc == 0 && moved == 0) {
+    rc = move_all(s, to, &o);
+    if (rc == 0 && o.moved == 0) {
         s->status = ERR_PRECONDITION;
-    } else if (rc == 0 && left > 0) {
-        command_slice_set(to, &(struct command_slice){.bytes = left});
+    } else if (rc == 0 && o.skipped_bytes > 0) {
+        command_slice_set(to,
+                          &(struct command_slice){.bytes = o.skipped_bytes});
         rc = note_hole(s, to);
+        rc = rc == 0 && o.must_go ? note_erased(s, run_of(to)) : rc;
     }
     free(to);
     return rc;

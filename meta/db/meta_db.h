@@ -40,6 +40,8 @@ struct err;
 #define META_FORMAT_AWAY_TABLES 12
 /* The first format whose programs keep the names of versions. */
 #define META_FORMAT_NAMES 12
+/* The first format whose programs keep every table of the shared chunks. */
+#define META_FORMAT_BUNDLES 12
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -138,6 +140,14 @@ struct err;
     X(HOLLOW_ADD)             \
     X(HOLLOW_REMOVE)          \
     X(HOLLOW_LIST)            \
+    X(HOLLOW_ERASED)          \
+    X(LEFT_PUT)               \
+    X(LEFT_OF_BODY)           \
+    X(LEFT_REMOVE)            \
+    X(LEFT_FORGET)            \
+    X(LEFT_DOUBTFUL)          \
+    X(KEPT_SET)               \
+    X(KEPT_LIST)              \
     X(FORGOTTEN_GET)          \
     X(FORGOTTEN_SET)          \
     X(AWAY_GET)               \

@@ -401,6 +401,15 @@ static const char *const moves =
     " time INTEGER NOT NULL, PRIMARY KEY (bucket, key, version))"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 12. Shared chunks that still hold the bytes of a body which has gone
+ * elsewhere (apply_bundle.c). */
+static const char *const bundles_left =
+    "CREATE TABLE bundle_left ("
+    " hi INTEGER NOT NULL, lo INTEGER NOT NULL, body INTEGER NOT NULL,"
+    " needed INTEGER NOT NULL,"
+    " PRIMARY KEY (hi, lo, body)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX bundle_left_by_body ON bundle_left (body);";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -414,7 +423,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&usage},
     {&fleets, &replicas},
     {&key_terms},
-    {&classes, &version_names, &site_items, &moves}};
+    {&classes, &version_names, &site_items, &moves, &bundles_left}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -308,13 +308,37 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT b.id, b.content FROM bundled JOIN body b ON b.id = body"
         " WHERE hi = ?1 AND lo = ?2",
     [STMT_HOLLOW_ADD] =
-        "INSERT INTO hollow VALUES (?1, ?2, ?3, max(?3 * 100 / ?4, ?5))"
+        "INSERT INTO hollow VALUES (?1, ?2, ?3, ?3 * 100 / ?4)"
         " ON CONFLICT DO UPDATE SET dead = dead + ?3,"
-        " share = max(share, (dead + ?3) * 100 / ?4, ?5)",
+        " share = max(share, (dead + ?3) * 100 / ?4)",
     [STMT_HOLLOW_REMOVE] = "DELETE FROM hollow WHERE hi = ?1 AND lo = ?2",
     [STMT_HOLLOW_LIST] =
         "SELECT hi, lo, share FROM hollow WHERE share >= ?1"
         " ORDER BY share DESC LIMIT ?2",
+    [STMT_HOLLOW_ERASED] =
+        "UPDATE hollow SET share = max(share, ?3) WHERE hi = ?1 AND lo = ?2",
+    [STMT_LEFT_PUT] =
+        "INSERT OR REPLACE INTO bundle_left VALUES (?1, ?2, ?3, ?4)",
+    [STMT_LEFT_OF_BODY] =
+        "SELECT hi, lo FROM bundle_left WHERE body = ?1 AND needed >= ?2",
+    [STMT_LEFT_REMOVE] =
+        "DELETE FROM bundle_left WHERE hi = ?1 AND lo = ?2 AND body = ?3",
+    [STMT_LEFT_FORGET] = "DELETE FROM bundle_left WHERE hi = ?1 AND lo = ?2",
+    [STMT_LEFT_DOUBTFUL] =
+        "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM run WHERE hi = ?1 AND lo = "
+        "?2)"
+        " OR EXISTS (SELECT 1 FROM bundle_left"
+        " WHERE hi = ?1 AND lo = ?2 AND body IN (0, ?3))",
+    [STMT_KEPT_SET] =
+        "UPDATE garbage SET since = since % " META_SQL_KEPT " + " META_SQL_KEPT
+        " * (EXISTS (SELECT 1 FROM bundle_left"
+        "  WHERE hi = ?1 AND lo = ?2 AND needed)"
+        " AND NOT EXISTS (SELECT 1 FROM bundle_left"
+        "  WHERE hi = ?1 AND lo = ?2 AND body = 0))"
+        " WHERE id = (SELECT garbage FROM run WHERE hi = ?1 AND lo = ?2)",
+    [STMT_KEPT_LIST] =
+        "SELECT id, manifest FROM garbage WHERE since >= " META_SQL_KEPT
+        " AND since < " META_SQL_KEPT " + ?1 ORDER BY since, id LIMIT ?2",
     [STMT_FORGOTTEN_GET] = "SELECT hi FROM bundle_forgotten",
     [STMT_FORGOTTEN_SET] =
         "INSERT INTO bundle_forgotten VALUES (1, ?1)"
@@ -363,7 +387,10 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_GARBAGE_INSERT] =
         "INSERT INTO garbage (since, manifest)"
         " VALUES (?1, ?2)",
-    [STMT_GARBAGE_SET_BACK] = "UPDATE garbage SET since = ?1 WHERE since > ?1",
+    [STMT_GARBAGE_SET_BACK] =
+        "UPDATE garbage SET since = ?1 + (since & " META_SQL_KEPT
+        ")"
+        " WHERE since > ?1 AND since % " META_SQL_KEPT " > ?1",
     [STMT_UPLOAD_SET_BACK] =
         "UPDATE upload SET created = ?1 WHERE created > ?1",
     [STMT_TOKEN_SET_BACK] =

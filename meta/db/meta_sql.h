@@ -17,4 +17,9 @@ const char *meta_sql_step(int format, int n);
 #define META_SQL_IS_AWAY \
     "(substr(content, 1, 1) = x'04' AND substr(content, 5, 4) = x'ffffffff')"
 
+/* Added to the time of a garbage row while its chunk is kept for backups
+ * (apply_bundle.c), so that ordinary garbage is listed without reading it. */
+#define META_GARBAGE_KEPT ((uint64_t)1 << 62)
+#define META_SQL_KEPT "(1 << 62)"
+
 #endif

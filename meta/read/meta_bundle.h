@@ -10,6 +10,7 @@
 
 struct err;
 struct meta;
+struct meta_garbage;
 
 struct meta_hollow {
     uint64_t hi, lo; /* the run */
@@ -33,5 +34,10 @@ int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count,
                       struct err *err);
 void meta_bundled_free(struct meta_bundled *list, size_t count);
+
+/* Like meta_garbage_list, but lists the rewritten chunks that are kept for
+ * backups of the catalogue, which that function leaves out. */
+int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
+                   struct meta_garbage **out, size_t *count, struct err *err);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/command/partition.h"
+#include "meta/read/meta_bundle.h"
 #include "meta/read/meta_internal.h"
 #include "meta/read/meta_user.h"
 
@@ -780,11 +781,13 @@ static void free_garbage(void *row)
     meta_garbage_free(row);
 }
 
-int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
-                      struct meta_garbage **out, size_t *count, struct err *err)
+static int list_garbage(struct meta *m, enum meta_statement statement,
+                        uint64_t before_ms, size_t max,
+                        struct meta_garbage **out, size_t *count,
+                        struct err *err)
 {
     struct growing g;
-    int rc = list_older(m, STMT_GARBAGE_LIST, before_ms, max, sizeof **out,
+    int rc = list_older(m, statement, before_ms, max, sizeof **out,
                         read_garbage, free_garbage, &g, err);
 
     if (rc == 0) {
@@ -792,6 +795,18 @@ int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
         *count = g.count;
     }
     return rc;
+}
+
+int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
+                      struct meta_garbage **out, size_t *count, struct err *err)
+{
+    return list_garbage(m, STMT_GARBAGE_LIST, before_ms, max, out, count, err);
+}
+
+int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
+                   struct meta_garbage **out, size_t *count, struct err *err)
+{
+    return list_garbage(m, STMT_KEPT_LIST, before_ms, max, out, count, err);
 }
 
 void meta_garbage_free(struct meta_garbage *g)

@@ -273,6 +273,7 @@ static const char *const dumps[] = {
     "SELECT 'run', * FROM run ORDER BY hi, lo",
     "SELECT 'bundled', * FROM bundled ORDER BY hi, lo, body",
     "SELECT 'hollow', * FROM hollow ORDER BY hi, lo",
+    "SELECT 'bundle_left', * FROM bundle_left ORDER BY hi, lo, body",
     "SELECT 'bundle_forgotten', * FROM bundle_forgotten",
     "SELECT 'garbage', * FROM garbage ORDER BY id",
     "SELECT 'class', * FROM class ORDER BY name",
@@ -606,6 +607,10 @@ static const struct {
     {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
+    {"former place of an object whose chunk or body does not exist:",
+     "SELECT hi, lo, body FROM bundle_left l WHERE NOT EXISTS"
+     " (SELECT 1 FROM run r WHERE r.hi = l.hi AND r.lo = l.lo)"
+     " OR body <> 0 AND body NOT IN (SELECT id FROM body)"},
     {"garbage entry that does not match its run of chunks:",
      "SELECT g.id AS garbage FROM garbage g LEFT JOIN run r"
      " ON r.hi = run_hi(g.manifest) AND r.lo = run_lo(g.manifest)"

@@ -6,6 +6,8 @@
  * Garbage: runs that the catalogue no longer names since gc_delay_ms are
  * deleted from the drives first and forgotten by the catalogue after; a crash
  * between leaves rows whose shards are gone, and deleting again is no error.
+ * A shared chunk that was rewritten stays for BUNDLE_KEEP_MS, because backups
+ * of the catalogue still name it, unless a drive is short of space.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,11 +19,13 @@
 #include "base/pool.h"
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "meta/read/meta_bundle.h"
 #include "object/object_gc.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
+#include "store/objects/bundle_fill.h"
 #include "store/store.h"
 
 #define BATCH 1000
@@ -46,8 +50,9 @@ static void complain(const char *what, int rc, const struct err *err)
     }
 }
 
-/* One batch; gives how many runs were collected. */
-static size_t collect_batch(struct janitor *j)
+/* Collects a batch of the garbage that is older than @delay_ms: of the @kept
+ * chunks, or of the rest. Returns how many runs were collected. */
+static size_t collect_batch(struct janitor *j, bool kept, uint64_t delay_ms)
 {
     struct store *store = j->store;
     struct meta_garbage *rows = NULL;
@@ -56,11 +61,9 @@ static size_t collect_batch(struct janitor *j)
     struct buf command = {0};
     struct err err = {{0}};
     uint64_t now = timekeeper_now_ms(store);
-    uint64_t before = now > store->options->gc_delay_ms
-                          ? now - store->options->gc_delay_ms
-                          : 0;
-
-    int rc = meta_garbage_list(store->meta, before, BATCH, &rows, &count, &err);
+    uint64_t before = now > delay_ms ? now - delay_ms : 0;
+    int rc = (kept ? meta_kept_list : meta_garbage_list)(
+        store->meta, before, BATCH, &rows, &count, &err);
 
     if (rc != 0) {
         complain("garbage", rc, &err);
@@ -86,6 +89,30 @@ static size_t collect_batch(struct janitor *j)
         metric_add(j->garbage_runs, done);
     }
     return done;
+}
+
+static void collect_garbage(struct janitor *j)
+{
+    uint64_t delay_ms = j->store->options->gc_delay_ms;
+    size_t early = 0;
+
+    while (job_goes_on(j->job) && collect_batch(j, false, delay_ms) == BATCH) {
+    }
+    while (job_goes_on(j->job) &&
+           collect_batch(j, true, BUNDLE_KEEP_MS) == BATCH) {
+    }
+    /* Only the oldest batch in each round, because that may be enough. */
+    if (job_goes_on(j->job) &&
+        object_space_is_short(j->store->objects,
+                              j->store->options->reserve_bytes)) {
+        early = collect_batch(j, true, delay_ms);
+    }
+    if (early > 0) {
+        log_errf(LOG_WARN, "garbage",
+                 "a drive is short of space, so %zu shared chunks that backups "
+                 "of the catalogue may need were deleted: make a new backup",
+                 early);
+    }
 }
 
 static void abort_old_uploads(struct janitor *j)
@@ -140,8 +167,7 @@ static void round_of(struct janitor *j)
     bool leader = store_leads(j->store);
 
     if (leader && now >= j->garbage_at_ms) {
-        while (job_goes_on(j->job) && collect_batch(j) == BATCH) {
-        }
+        collect_garbage(j);
         j->garbage_at_ms = now + o->gc_interval_ms;
     }
     if (leader && job_goes_on(j->job)) {

@@ -9,13 +9,17 @@ import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from together import put_together
+import pytest
+
+from server import run_godwit
+from together import GROUP, put_together
 from util import blob, etag, eventually
 
 THREADS = 24
 SIZES = (512, 700, 4096, 5000, 20000, 65536, 70000, 262144)
 FLAGS = ("--bundle", "256KiB", "--gc-interval", "300ms", "--gc-delay", "500ms",
          "--orphan-age", "3s")
+GARBAGE = "godwit_catalogue_garbage"
 SEALED = {"x-amz-server-side-encryption": "AES256"}
 
 
@@ -37,7 +41,10 @@ def check_all(s, bodies):
 
 
 def explain(s, key):
-    return json.loads(s.cli("explain", f"s3://bkt/{key}", "--json").stdout)
+    reply = s.raw().request("GET", path="/-/explain",
+                            query={"bucket": "bkt", "key": key})
+    assert reply.status == 200, reply
+    return json.loads(reply.body)
 
 
 def some(prefix, count, sizes=SIZES):
@@ -57,6 +64,46 @@ def shared(s, bodies):
 
 def metric(s, name):
     return sum(v for k, v in s.metrics().items() if k.startswith(name))
+
+
+def chunk_of(s, key):
+    return explain(s, key)["chunks"][0]["id"]
+
+
+def one_shared_chunk(s):
+    """Puts objects of one size until some share a chunk. Returns the chunk and
+    its objects, and deletes the others."""
+    bodies, chunks = some("k", GROUP, (20000,)), {}
+
+    def share():
+        put_all(s, bodies)
+        chunks.update(shared(s, bodies))
+        return chunks
+
+    eventually(share, timeout=120, what="objects share a chunk")
+    chunk, keys = max(chunks.items(), key=lambda c: len(c[1]))
+    for key in set(bodies) - set(keys):
+        assert s.raw().delete("bkt", key).status == 204
+    return chunk, {key: bodies[key] for key in keys}
+
+
+def leave_one(s, chunk, bodies):
+    """Deletes all but one object, and returns its key once it has moved."""
+    key, *others = bodies
+    for other in others:
+        assert s.raw().delete("bkt", other).status == 204
+    eventually(lambda: chunk_of(s, key) != chunk, timeout=120,
+               what="the chunk is rewritten")
+    return key
+
+
+def collect_garbage(s):
+    """Garbage is deleted in the order of its age. So all that may go has gone
+    once the shards of an object that is deleted now have."""
+    assert s.raw().put("bkt", "last", blob(2 << 20, 1)).status == 200
+    assert s.raw().delete("bkt", "last").status == 204
+    eventually(lambda: metric(s, "godwit_drive_live_bytes") < 3 << 20,
+               timeout=120, what="garbage is collected")
 
 
 def test_all_that_can_be_done_with_an_object(make_server):
@@ -139,6 +186,41 @@ def test_hollow_chunks_are_emptied(make_server):
     check_all(s, left)
     s.restart(kill=True)
     check_all(s, left)
+    s.stop()
+    s.verify()
+
+
+def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path):
+    s = make_server(*FLAGS)
+    s3 = s.raw()
+    assert s3.request("PUT", "bkt").status == 200
+    chunk, bodies = one_shared_chunk(s)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    key = leave_one(s, chunk, bodies)
+    collect_garbage(s)
+    s.stop()
+    restored = run_godwit("catalogue", "restore", "--data", s.data, "--from",
+                          str(tmp_path / "backup"), "--force")
+    assert restored.returncode == 0, restored
+    s.start()
+    assert chunk_of(s, key) == chunk
+    check_all(s, {key: bodies[key]})
+
+
+@pytest.mark.parametrize("why", ("deleted", "erased", "room"))
+def test_a_chunk_is_kept_for_backups_no_longer_than_needed(make_server, why):
+    s = make_server(*FLAGS)
+    assert s.raw().request("PUT", "bkt").status == 200
+    key = leave_one(s, *one_shared_chunk(s))
+    if why == "deleted":
+        assert s.raw().delete("bkt", key).status == 204
+    elif why == "erased":
+        s.cli("erase", f"s3://bkt/{key}", "--reason", "asked")
+    else:
+        s.flags += ["--reserve", "1024GiB"]
+        s.restart()
+    eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
+               what="the old chunk is deleted")
     s.stop()
     s.verify()
 

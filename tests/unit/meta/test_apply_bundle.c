@@ -3,8 +3,9 @@
  * Goal: a chunk is garbage when nobody has a slice of it, and not before; what
  * of it is nobody's is counted, also what was refused; moving takes exactly the
  * bodies that are as they were; something erased makes a chunk the first to be
- * looked at. Method: commands applied to a database in memory; meta_verify
- * after each test.
+ * looked at; a rewritten chunk is kept for backups exactly while a moved body
+ * needs it and nothing in it was erased. Method: commands applied to a database
+ * in memory; meta_verify after each test.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,6 +17,7 @@
 
 #include "base/wire.h"
 #include "meta/command/command_bundle.h"
+#include "meta/db/meta_sql.h"
 #include "meta/format.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/apply_base.h"
@@ -223,7 +225,7 @@ static void erase(struct base *b, uint64_t request, const char *key,
     assert_int_equal(go(b), 0);
 }
 
-static void what_was_erased_comes_first(void **state)
+static uint64_t begin_erasure(struct base *b)
 {
     const struct command_erase e = {.bucket = "b",
                                     .selector = META_ERASE_PREFIX,
@@ -232,6 +234,14 @@ static void what_was_erased_comes_first(void **state)
                                     .value = "",
                                     .reason = "",
                                     .by = ""};
+
+    command_erase_begin(&b->command, &e, 8);
+    assert_int_equal(go(b), 0);
+    return b->body;
+}
+
+static void what_was_erased_comes_first(void **state)
+{
     struct base b;
     uint64_t request;
 
@@ -241,9 +251,7 @@ static void what_was_erased_comes_first(void **state)
     put(&b, "b", CHUNK, 1);
     put(&b, "c", CHUNK, 2);
     put(&b, "d", CHUNK, 3);
-    command_erase_begin(&b.command, &e, 8);
-    assert_int_equal(go(&b), 0);
-    request = b.body;
+    request = begin_erasure(&b);
     erase(&b, request, "a", META_ERASED_KEY); /* its bytes can stay */
     assert_int_equal(number(&b, SHARE), 10);
     erase(&b, request, "b", META_ERASED_BYTES);
@@ -251,6 +259,180 @@ static void what_was_erased_comes_first(void **state)
     assert_int_equal(drop(&b, "c"), 0);
     assert_int_equal(number(&b, SHARE), META_HOLLOW_ERASED);
     assert_int_equal(number(&b, DEAD), 300);
+    base_close(&b);
+}
+
+#define KEPT "SELECT count(*) FROM garbage WHERE since >= " META_SQL_KEPT
+
+/* Puts "a" and "b" into CHUNK, and moves both to the next run. */
+static void put_and_move_two(struct base *b, struct command_bundled bodies[2])
+{
+    begin(b);
+    bodies[0] = item(put(b, "a", CHUNK, 0), CHUNK, 0);
+    bodies[1] = item(put(b, "b", CHUNK, 1), CHUNK, 1);
+    assert_int_equal(move(b, bodies, 2, CHUNK + 1), 0);
+    assert_int_equal(number(b, KEPT), 1);
+}
+
+static void a_chunk_is_kept_while_a_moved_body_lives(void **state)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+
+    (void)state;
+    put_and_move_two(&b, bodies);
+    assert_int_equal(drop(&b, "a"), 0);
+    assert_int_equal(number(&b, KEPT), 1);
+    assert_int_equal(drop(&b, "b"), 0);
+    assert_int_equal(number(&b, KEPT), 0);
+    assert_int_equal(number(&b, "SELECT since FROM garbage ORDER BY id"), 5);
+    assert_int_equal(number(&b, "SELECT count(*) FROM bundle_left"), 0);
+    base_close(&b);
+}
+
+static void a_chunk_is_kept_though_a_delete_ends_it(void **state)
+{
+    struct command_bundled body;
+    struct base b;
+    uint64_t id;
+
+    (void)state;
+    begin(&b);
+    body = item(put(&b, "a", CHUNK, 0), CHUNK, 0);
+    put(&b, "b", CHUNK, 1);
+    assert_int_equal(move(&b, &body, 1, CHUNK + 1), 0);
+    assert_int_equal(drop(&b, "b"), 0);
+    assert_int_equal(number(&b, KEPT), 1);
+    id = number(&b, "SELECT id FROM garbage");
+    command_garbage_done(&b.command, &id, 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM bundle_left"), 0);
+    base_close(&b);
+}
+
+static void a_chunk_stays_kept_when_the_time_goes_back(void **state)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+    sqlite3_stmt *q;
+
+    (void)state;
+    put_and_move_two(&b, bodies);
+    q = meta_db_stmt(&b.db, STMT_GARBAGE_SET_BACK);
+    bind_u64(q, 1, 4);
+    assert_int_equal(sqlite3_step(q), SQLITE_DONE);
+    meta_db_done(&b.db, STMT_GARBAGE_SET_BACK);
+    assert_int_equal(number(&b, "SELECT since FROM garbage"),
+                     META_GARBAGE_KEPT + 4);
+    base_close(&b);
+}
+
+static void no_chunk_is_kept_that_holds_erased_bytes(void **state)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+    uint64_t request;
+
+    (void)state;
+    put_and_move_two(&b, bodies);
+    for (uint32_t i = 0; i < 2; i++) {
+        bodies[i] = item(bodies[i].body, CHUNK + 1, i);
+    }
+    assert_int_equal(move(&b, bodies, 2, CHUNK + 2), 0);
+    assert_int_equal(number(&b, KEPT), 2);
+    request = begin_erasure(&b);
+    erase(&b, request, "a", META_ERASED_BYTES);
+    assert_int_equal(number(&b, KEPT), 0);
+    bodies[1] = item(bodies[1].body, CHUNK + 2, 0);
+    assert_int_equal(move(&b, bodies + 1, 1, CHUNK + 3), 0);
+    assert_int_equal(number(&b, GARBAGE), 3);
+    assert_int_equal(number(&b, KEPT), 0);
+    base_close(&b);
+}
+
+static void a_destroyed_key_leaves_a_chunk_kept(void **state)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+
+    (void)state;
+    put_and_move_two(&b, bodies);
+    erase(&b, begin_erasure(&b), "a", META_ERASED_KEY);
+    assert_int_equal(number(&b, KEPT), 1);
+    base_close(&b);
+}
+
+/* The new chunk was written before the erasure, so it has the bytes, too. */
+static void what_is_erased_during_a_move_goes_from_the_new_chunk(void **state)
+{
+    (void)state;
+    for (uint64_t from = CHUNK; from <= CHUNK + 1; from++) {
+        struct command_bundled bodies[2];
+        struct base b;
+        begin(&b);
+        bodies[0] = item(put(&b, "a", CHUNK, 0), CHUNK, 0);
+        bodies[1] = item(put(&b, "b", from, 1), from, 1);
+        erase(&b, begin_erasure(&b), "b", META_ERASED_BYTES);
+        assert_int_equal(move(&b, bodies, 2, CHUNK + 2), 0);
+        assert_int_equal(number(&b, SHARE), META_HOLLOW_ERASED);
+        base_close(&b);
+    }
+}
+
+static void recode(struct base *b, const struct command_bundled *body)
+{
+    uint8_t manifest[RANDOM_SLICE_SIZE];
+    struct meta_content c = slice(CHUNK + 9, 0, manifest);
+
+    manifest[0] = 1; /* a chunk of its own */
+    command_body_recode(&b->command, body->body, 0, body->run_hi, body->run_lo,
+                        &c, 6);
+    assert_int_equal(go(b), 0);
+}
+
+static void what_is_erased_after_recoding_goes_from_its_old_chunk(void **state)
+{
+    struct command_bundled body;
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    body = item(put(&b, "a", CHUNK, 0), CHUNK, 0);
+    put(&b, "b", CHUNK, 1);
+    recode(&b, &body);
+    assert_int_equal(number(&b, SHARE), 10);
+    erase(&b, begin_erasure(&b), "a", META_ERASED_BYTES);
+    assert_int_equal(number(&b, SHARE), META_HOLLOW_ERASED);
+    base_close(&b);
+}
+
+/* Its old chunks may be outside the zones that it must now stay in. */
+static void no_chunk_is_kept_for_a_recoded_body(void **state)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+
+    (void)state;
+    put_and_move_two(&b, bodies);
+    assert_int_equal(drop(&b, "b"), 0);
+    bodies[0] = item(bodies[0].body, CHUNK + 1, 0);
+    recode(&b, &bodies[0]);
+    assert_int_equal(number(&b, GARBAGE), 2);
+    assert_int_equal(number(&b, KEPT), 0);
+    base_close(&b);
+}
+
+static void the_first_slice_locks_out_older_programs(void **state)
+{
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
+                     META_FORMAT_SINCE);
+    put(&b, "a", CHUNK, 0);
+    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
+                     META_FORMAT_BUNDLES);
     base_close(&b);
 }
 
@@ -308,6 +490,15 @@ int main(void)
         cmocka_unit_test(bodies_move_if_they_are_as_they_were),
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(what_was_erased_comes_first),
+        cmocka_unit_test(a_chunk_is_kept_while_a_moved_body_lives),
+        cmocka_unit_test(a_chunk_is_kept_though_a_delete_ends_it),
+        cmocka_unit_test(a_chunk_stays_kept_when_the_time_goes_back),
+        cmocka_unit_test(no_chunk_is_kept_that_holds_erased_bytes),
+        cmocka_unit_test(a_destroyed_key_leaves_a_chunk_kept),
+        cmocka_unit_test(what_is_erased_during_a_move_goes_from_the_new_chunk),
+        cmocka_unit_test(what_is_erased_after_recoding_goes_from_its_old_chunk),
+        cmocka_unit_test(no_chunk_is_kept_for_a_recoded_body),
+        cmocka_unit_test(the_first_slice_locks_out_older_programs),
         cmocka_unit_test(slices_wait_for_all_servers),
         cmocka_unit_test(a_chunk_that_is_gone_is_named_by_nobody),
     };
