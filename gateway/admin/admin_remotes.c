@@ -197,12 +197,11 @@ void admin_remote_remove(struct request *r)
 
 /* One bucket, with what all partitions owe for it. */
 struct row {
-    struct meta_link sum;
+    struct meta_queue sum;
     bool walking;
 };
 
-static void add_up(struct row *row, const struct meta_link *l,
-                   const struct s3_replication *rules)
+static void add_up(struct row *row, const struct meta_queue *l, uint64_t walk)
 {
     row->sum.owed += l->owed;
     row->sum.bytes += l->bytes;
@@ -214,14 +213,14 @@ static void add_up(struct row *row, const struct meta_link *l,
     if (row->sum.trouble == NULL && l->failed > 0) {
         row->sum.trouble = mem_strdup(l->trouble);
     }
-    row->walking = row->walking ||
-                   (rules->walk != 0 && (l->walk != rules->walk || !l->walked));
+    row->walking =
+        row->walking || (walk != 0 && (l->walk != walk || !l->walked));
 }
 
 static void show_link(struct buf *b, const char *bucket, const struct row *row,
                       const struct s3_replication *rules)
 {
-    const struct meta_link *l = &row->sum;
+    const struct meta_queue *l = &row->sum;
 
     buf_char(b, '{');
     put_json_member(b, "bucket", bucket, false);
@@ -255,7 +254,9 @@ static int add_partition(struct request *r, unsigned i, const char *bucket,
 
     for (size_t j = 0; j < count; j++) {
         if (strcmp(list[j].bucket, bucket) == 0) {
-            add_up(row, &list[j], rules);
+            for (unsigned n = 0; n < META_QUEUES; n++) {
+                add_up(row, &list[j].queues[n], s3_replication_walk(rules, n));
+            }
         }
     }
     meta_links_free(list, count);

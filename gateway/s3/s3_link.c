@@ -307,8 +307,8 @@ bool s3_link_may_delete(struct request *r)
         reply_err(r, rc, &err);
     } else if (owed > 0) {
         reply_error(r, S3_BucketNotEmpty,
-                    "the bucket's last deletions have not reached the next "
-                    "site yet; try again later");
+                    "the bucket's last deletions have not reached the other "
+                    "sites yet; try again later");
     }
     return rc == 0 && owed == 0;
 }

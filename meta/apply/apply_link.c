@@ -8,7 +8,8 @@
  * sent at, and the others are BEHIND. So of a key one change is under way at a
  * time, the oldest first, and a change that is refused delays only its own key.
  * Every row is of a version that is there, or of a removal (META_OWED_REMOVAL);
- * table link has how many there are.
+ * table link has how many there are. All this holds for each of a bucket's
+ * queues by itself; functions that work on one take its id as @bucket.
  */
 #include <string.h>
 
@@ -122,13 +123,13 @@ static int remove_row(struct step *s, uint64_t bucket,
 
 static int add_row(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, uint64_t version,
-                   uint64_t what, uint64_t size_bytes)
+                   uint64_t what, uint64_t size_bytes, uint64_t first)
 {
-    uint64_t first, next;
     sqlite3_stmt *q;
-    int rc = first_of(s, bucket, key, &first, &next);
+    uint64_t next;
+    int rc = 0;
 
-    if (rc == 0 && first > version) {
+    if (first > version) {
         rc = set_next(s, bucket, key, first, BEHIND);
     }
     if (rc != 0) {
@@ -150,13 +151,18 @@ static int add_row(struct step *s, uint64_t bucket,
 static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
                uint64_t version, uint64_t what, uint64_t size_bytes)
 {
-    struct owed_row r;
+    struct owed_row r = {.there = false};
+    uint64_t first, next;
     sqlite3_stmt *q;
-    int rc = read_row(s, bucket, key, version, &r);
+    int rc = first_of(s, bucket, key, &first, &next);
 
+    if (rc == 0 && first != 0) {
+        rc = read_row(s, bucket, key, version, &r);
+    }
     if (rc != 0 || !r.there) {
-        return rc == 0 ? add_row(s, bucket, key, version, what, size_bytes)
-                       : rc;
+        return rc == 0
+                   ? add_row(s, bucket, key, version, what, size_bytes, first)
+                   : rc;
     }
     if ((what & META_OWED_WALK) != 0 && (r.what & META_OWED_NEW) != 0) {
         what &= ~(uint64_t)META_OWED_OLDER; /* it is queued in its turn */
@@ -180,14 +186,35 @@ static bool is_lifecycle(const struct step *s)
     return s->c->type == COMMAND_EXPIRE;
 }
 
+/* Sets *@queues to the number of the bucket's queues that get its changes. */
+static int count_queues(struct step *s, uint64_t bucket, unsigned *queues)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_WALKED);
+    bool found;
+    int rc;
+
+    bind_u64(q, 1, META_QUEUE_ID(bucket, META_QUEUE_SECOND));
+    rc = step_find(s, q, &found);
+    *queues = rc == 0 && found && column_u64(q, 0) != 0 ? META_QUEUES : 1;
+    meta_db_done(s->db, STMT_LINK_WALKED);
+    return rc;
+}
+
 int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
               uint64_t version, unsigned what, uint64_t size_bytes)
 {
+    unsigned queues;
+    int rc;
+
     if ((s->bucket_flags & BUCKET_LINKED) == 0 ||
         (is_ordered(s) && is_lifecycle(s))) {
         return 0;
     }
-    return owe(s, bucket, key, version, what, size_bytes);
+    rc = count_queues(s, bucket, &queues);
+    for (unsigned i = 0; i < queues && rc == 0; i++) {
+        rc = owe(s, META_QUEUE_ID(bucket, i), key, version, what, size_bytes);
+    }
+    return rc;
 }
 
 static uint64_t what_of_removal(const struct step *s,
@@ -205,18 +232,14 @@ static uint64_t what_of_removal(const struct step *s,
            ((v->flags & VERSION_IS_REPLICA) != 0 ? META_OWED_REPLICA : 0);
 }
 
-int link_note_removed(struct step *s, uint64_t bucket,
-                      const struct command_bytes *key,
-                      const struct version_row *v)
+static int owe_removal(struct step *s, uint64_t bucket,
+                       const struct command_bytes *key,
+                       const struct version_row *v)
 {
     uint64_t version = version_number_of(v);
     struct owed_row r;
-    int rc;
+    int rc = read_row(s, bucket, key, version, &r);
 
-    if ((s->bucket_flags & BUCKET_LINKED) == 0) {
-        return 0;
-    }
-    rc = read_row(s, bucket, key, version, &r);
     if (rc == 0 && r.there) {
         rc = remove_row(s, bucket, key, version, &r);
     }
@@ -226,7 +249,32 @@ int link_note_removed(struct step *s, uint64_t bucket,
                : rc;
 }
 
+int link_note_removed(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key,
+                      const struct version_row *v)
+{
+    unsigned queues;
+    int rc;
+
+    if ((s->bucket_flags & BUCKET_LINKED) == 0) {
+        return 0;
+    }
+    rc = count_queues(s, bucket, &queues);
+    for (unsigned i = 0; i < queues && rc == 0; i++) {
+        rc = owe_removal(s, META_QUEUE_ID(bucket, i), key, v);
+    }
+    return rc;
+}
+
 /* ---- linking ---- */
+
+static int make_queue(struct step *s, uint64_t queue)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_MAKE);
+
+    bind_u64(q, 1, queue);
+    return step_run(s, STMT_LINK_MAKE, q);
+}
 
 static int set_walk(struct step *s, uint64_t bucket, uint64_t id,
                     const struct command_bytes *reached, bool walked)
@@ -245,18 +293,20 @@ int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
     static const struct command_bytes none = {(const uint8_t *)"", 0};
     bool was = (s->bucket_flags & BUCKET_LINKED) != 0;
     bool is = (flags & BUCKET_LINKED) != 0;
-    sqlite3_stmt *q;
+    int rc = 0;
 
     if (was == is) {
         return 0;
     }
     s->a->owed++;
-    if (!is) { /* what it owes is let go of by who sends */
-        return set_walk(s, bucket, 0, &none, false);
+    if (is) {
+        return make_queue(s, bucket);
     }
-    q = meta_db_stmt(s->db, STMT_LINK_MAKE);
-    bind_u64(q, 1, bucket);
-    return step_run(s, STMT_LINK_MAKE, q);
+    /* The sender discards the rows that are left. */
+    for (unsigned i = 0; i < META_QUEUES && rc == 0; i++) {
+        rc = set_walk(s, META_QUEUE_ID(bucket, i), 0, &none, false);
+    }
+    return rc;
 }
 
 int link_remove(struct step *s, uint64_t bucket)
@@ -266,9 +316,11 @@ int link_remove(struct step *s, uint64_t bucket)
     int rc = 0;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0] && rc == 0; i++) {
-        sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
-        bind_u64(q, 1, bucket);
-        rc = step_run(s, names[i], q);
+        for (unsigned n = 0; n < META_QUEUES && rc == 0; n++) {
+            sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
+            bind_u64(q, 1, META_QUEUE_ID(bucket, n));
+            rc = step_run(s, names[i], q);
+        }
     }
     return rc;
 }
@@ -402,13 +454,20 @@ int apply_remote_remove(struct step *s)
 
 /* ---- what was sent, and what is to be ---- */
 
+/* Returns the id of the queue that a command's version or walk names. */
+static uint64_t queue_of(uint64_t bucket, uint64_t named)
+{
+    return META_QUEUE_ID(bucket, (named & META_OWED_SECOND) != 0);
+}
+
 /* The change that was confirmed was not the last: the rest stays owed. */
-static int keep_rest(struct step *s, uint64_t bucket, const struct owed_row *r)
+static int keep_rest(struct step *s, uint64_t bucket, uint64_t version,
+                     const struct owed_row *r)
 {
     const unsigned sent = META_OWED_NEW | META_OWED_WALK;
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
 
-    bind_row(q, bucket, &s->c->key, s->c->version);
+    bind_row(q, bucket, &s->c->key, version);
     bind_u64(q, 5, r->what & ~(uint64_t)sent);
     bind_u64(q, 6, r->next == BEHIND ? BEHIND : s->a->state.clock_ms);
     bind_u64(q, 7, 0);
@@ -420,25 +479,26 @@ static int keep_rest(struct step *s, uint64_t bucket, const struct owed_row *r)
 int apply_owed_told(struct step *s)
 {
     const struct command *c = s->c;
+    uint64_t bucket, version = c->version & ~META_OWED_SECOND;
     struct owed_row r;
     sqlite3_stmt *q;
-    uint64_t bucket;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = read_row(s, bucket, &c->key, c->version, &r);
+    bucket = queue_of(bucket, c->version);
+    rc = read_row(s, bucket, &c->key, version, &r);
     if (rc != 0 || !r.there) {
         return rc;
     }
     if (c->after == 0) {
         return r.number == c->revision
-                   ? remove_row(s, bucket, &c->key, c->version, &r)
-                   : keep_rest(s, bucket, &r);
+                   ? remove_row(s, bucket, &c->key, version, &r)
+                   : keep_rest(s, bucket, version, &r);
     }
     q = meta_db_stmt(s->db, STMT_OWED_SET);
-    bind_row(q, bucket, &c->key, c->version);
+    bind_row(q, bucket, &c->key, version);
     /* While it was sent, something may have been said of an older version. */
     bind_u64(q, 6, r.next == BEHIND ? BEHIND : c->after);
     bind_u64(q, 7, c->number);
@@ -464,7 +524,8 @@ static int owe_walked(struct step *s, uint64_t bucket,
         (v.flags & VERSION_IS_EXPIRY) != 0) {
         return 0;
     }
-    return owe(s, bucket, &item->key, version_number_of(&v),
+    return owe(s, queue_of(bucket, s->c->revision), &item->key,
+               version_number_of(&v),
                META_OWED_NEW | META_OWED_WALK | (older ? META_OWED_OLDER : 0),
                v.size_bytes);
 }
@@ -472,7 +533,7 @@ static int owe_walked(struct step *s, uint64_t bucket,
 int apply_owed_walk(struct step *s)
 {
     const struct command *c = s->c;
-    uint64_t bucket;
+    uint64_t bucket, queue;
     size_t at = 0;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
@@ -482,10 +543,14 @@ int apply_owed_walk(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
+    queue = queue_of(bucket, c->revision);
+    rc = queue != bucket ? make_queue(s, queue) : 0;
     for (uint32_t i = 0; i < c->count && rc == 0; i++) {
         struct command_item item;
         command_item(c, &at, &item);
         rc = owe_walked(s, bucket, &item);
     }
-    return rc == 0 ? set_walk(s, bucket, c->revision, &c->value, c->end) : rc;
+    return rc == 0 ? set_walk(s, queue, c->revision & ~META_OWED_SECOND,
+                              &c->value, c->end)
+                   : rc;
 }

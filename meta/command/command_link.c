@@ -97,7 +97,7 @@ static void decode_told(struct decoder *d, struct command *c)
     c->revision = get_u64(&d->r);
     decode_note(d, "again");
     c->after = get_u64(&d->r);
-    if (c->version > INT64_MAX || c->after >= INT64_MAX) {
+    if (c->after >= INT64_MAX) {
         wire_fail(&d->r);
     }
     c->number = get_u32(&d->r);
@@ -111,9 +111,6 @@ static void decode_walk(struct decoder *d, struct command *c)
     c->value = decode_text(d, "reached", 0, META_KEY_MAX, false);
     decode_note(d, "end");
     c->end = get_u8(&d->r) != 0;
-    if (c->revision > INT64_MAX) {
-        wire_fail(&d->r);
-    }
     decode_time(d, c);
     decode_items(d, c, META_DELETE_MAX);
 }

@@ -6,6 +6,9 @@
  * which stays until the remote has confirmed the change (docs/DISK.md). A
  * *walk* scans the bucket for versions that are older than the link.
  *
+ * In a group of three sites a bucket has a second *queue* of such rows, so that
+ * each of the two other sites confirms a change by itself.
+ *
  * If the remote is a Godwit, its commands carry a struct command_replica:
  *
  * - OBJECT_PUT and UPLOAD_COMPLETE insert the version where its time belongs
@@ -73,6 +76,14 @@ enum meta_owed_what {
 /* In the row of a removal, the bits above the flags hold the version's time. */
 #define META_OWED_TIME_SHIFT 8
 
+enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
+/* In the tables link and owed, a bucket's second queue has the bucket's id with
+ * this bit. */
+#define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
+/* Commands for the second queue have this bit in the version or the walk's id.
+ * They need format 8. */
+#define META_OWED_SECOND ((uint64_t)1 << 63)
+
 enum command_replica_how {
     REPLICA_MARKER = 1, /* insert a delete marker */
     REPLICA_REMOVE,     /* remove the version */
@@ -104,11 +115,11 @@ void command_remote_remove(struct buf *out, const char *name);
 /* The result of trying to replicate one queued change. @number is the number
  * that its row had when it was read; a later change stays queued. @again_ms is
  * 0 if the remote confirmed the change. Otherwise it is the time of the next
- * attempt, and @trouble says why this one failed. The command can fail with
- * ERR_NO_BUCKET. */
+ * attempt, and @trouble says why this one failed; it is "" if the change was
+ * only postponed. The command can fail with ERR_NO_BUCKET. */
 struct command_owed {
     const char *key;
-    uint64_t version; /* a number or META_VERSION_NULL */
+    uint64_t version; /* as in the row, and META_OWED_SECOND */
     uint64_t number;
     uint64_t again_ms;
     uint32_t fails; /* consecutive failures */
@@ -121,7 +132,10 @@ void command_owed_told(struct buf *out, const char *bucket,
  * are still current. It also records that walk @id has reached the key
  * @reached, or the last key if @end is set. All keys must be in one partition.
  * With @history, which needs format 8, noncurrent versions are marked too.
- * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked. */
+ * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked.
+ *
+ * A walk with META_OWED_SECOND opens the second queue, which gets all changes
+ * from then on. If @id has no other bit, it closes that queue. */
 struct command_walked {
     const char *key;
     uint64_t version;

@@ -776,7 +776,7 @@ const char *const meta_sql[STMT_COUNT] = {
         " FROM replica INDEXED BY replica_removed"
         " WHERE bucket = ?1 AND removed > 0 AND removed < ?2"
         " AND NOT EXISTS (SELECT 1 FROM owed INDEXED BY owed_failed"
-        " WHERE bucket = ?1 AND trouble <> '')"
+        " WHERE bucket IN (?1, ?1 + (1 << 62)) AND trouble <> '')"
         " ORDER BY removed, key, modified, site, origin LIMIT 2)",
     [STMT_REPLICA_CLEAR] = "DELETE FROM replica WHERE bucket = ?1",
     /* The second condition is version_name_shared. */
@@ -820,10 +820,9 @@ const char *const meta_sql[STMT_COUNT] = {
         " WHERE bucket = ?1",
     [STMT_LINK_REMOVE] = "DELETE FROM link WHERE bucket = ?1",
     [STMT_LINK_WALKED] =
-        "SELECT walk FROM link WHERE bucket = ?1 AND walked <> 0",
+        "SELECT walk, walked, owed, bytes, reached FROM link WHERE bucket = ?1",
     [STMT_LINK_LIST] =
-        "SELECT l.bucket, b.name, b.flags & 64 <> 0, l.owed, l.bytes, l.walk,"
-        " l.reached, l.walked FROM link l"
+        "SELECT l.bucket, b.name, b.flags & 64 <> 0 FROM link l"
         " CROSS JOIN bucket b ON b.id = l.bucket ORDER BY b.name",
 
     [STMT_BUCKET_OWNER] = "UPDATE bucket SET owner = ?2 WHERE id = ?1",

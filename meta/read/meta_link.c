@@ -101,19 +101,16 @@ static void link_row(sqlite3_stmt *s, void *row)
     memcpy(l->bucket, sqlite3_column_text(s, 1),
            len < sizeof l->bucket ? len : sizeof l->bucket - 1);
     l->linked = sqlite3_column_int(s, 2) != 0;
-    l->owed = column_u64(s, 3);
-    l->bytes = column_u64(s, 4);
-    l->walk = column_u64(s, 5);
-    l->reached = meta_column_text(s, 6);
-    l->walked = sqlite3_column_int(s, 7) != 0;
 }
 
 static void link_drop(void *row)
 {
     struct meta_link *l = row;
 
-    free(l->reached);
-    free(l->trouble);
+    for (unsigned i = 0; i < META_QUEUES; i++) {
+        free(l->queues[i].reached);
+        free(l->queues[i].trouble);
+    }
 }
 
 void meta_links_free(struct meta_link *list, size_t count)
@@ -125,18 +122,19 @@ void meta_links_free(struct meta_link *list, size_t count)
 }
 
 /* How old the oldest is, and what failed. */
-static int read_ages(struct meta_db *db, struct meta_link *l, struct err *err)
+static int read_ages(struct meta_db *db, uint64_t id, struct meta_queue *l,
+                     struct err *err)
 {
     sqlite3_stmt *s = meta_db_stmt(db, STMT_OWED_OLDEST);
     int rc = 0;
 
-    bind_u64(s, 1, l->id);
+    bind_u64(s, 1, id);
     if (meta_read_step(db, s, &rc, err) == 1) {
         l->oldest_ms = column_u64(s, 0);
     }
     meta_db_done(db, STMT_OWED_OLDEST);
     s = meta_db_stmt(db, STMT_OWED_FAILED);
-    bind_u64(s, 1, l->id);
+    bind_u64(s, 1, id);
     if (rc == 0 && meta_read_step(db, s, &rc, err) == 1) {
         uint64_t since = column_u64(s, 1);
         l->failed = column_u64(s, 0);
@@ -147,6 +145,24 @@ static int read_ages(struct meta_db *db, struct meta_link *l, struct err *err)
     }
     meta_db_done(db, STMT_OWED_FAILED);
     return rc;
+}
+
+static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *q,
+                      struct err *err)
+{
+    sqlite3_stmt *s = meta_db_stmt(db, STMT_LINK_WALKED);
+    int rc = 0;
+
+    bind_u64(s, 1, id);
+    if (meta_read_step(db, s, &rc, err) == 1) {
+        q->walk = column_u64(s, 0);
+        q->walked = column_u64(s, 1) != 0;
+        q->owed = column_u64(s, 2);
+        q->bytes = column_u64(s, 3);
+        q->reached = meta_column_text(s, 4);
+    }
+    meta_db_done(db, STMT_LINK_WALKED);
+    return rc == 0 && q->owed > 0 ? read_ages(db, id, q, err) : rc;
 }
 
 int meta_links(struct meta *one, struct meta_link **out, size_t *count,
@@ -165,7 +181,10 @@ int meta_links(struct meta *one, struct meta_link **out, size_t *count,
                         sizeof **out, link_row, link_drop, &rows, count, err);
     *out = rows;
     for (size_t i = 0; rc == 0 && i < *count; i++) {
-        rc = read_ages(db, &(*out)[i], err);
+        struct meta_link *l = &(*out)[i];
+        for (unsigned n = 0; rc == 0 && n < META_QUEUES; n++) {
+            rc = read_queue(db, META_QUEUE_ID(l->id, n), &l->queues[n], err);
+        }
     }
     meta_read_end(one, db);
     if (rc != 0) {
@@ -230,18 +249,20 @@ static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
     if (rc != 0) {
         return state;
     }
-    s = meta_db_stmt(db, STMT_OWED_GET);
-    bind_u64(s, 1, id);
-    bind_bytes(s, 2, key, strlen(key));
-    bind_u64(s, 3, version);
-    if (meta_read_step(db, s, &rc, NULL) == 1) {
-        state = sqlite3_column_bytes(s, 4) > 0 ? META_OWED_FAILED
-                                               : META_OWED_PENDING;
+    for (unsigned i = 0; i < META_QUEUES && state != META_OWED_FAILED; i++) {
+        s = meta_db_stmt(db, STMT_OWED_GET);
+        bind_u64(s, 1, META_QUEUE_ID(id, i));
+        bind_bytes(s, 2, key, strlen(key));
+        bind_u64(s, 3, version);
+        if (meta_read_step(db, s, &rc, NULL) == 1) {
+            state = sqlite3_column_bytes(s, 4) > 0 ? META_OWED_FAILED
+                                                   : META_OWED_PENDING;
+        }
+        meta_db_done(db, STMT_OWED_GET);
     }
-    meta_db_done(db, STMT_OWED_GET);
     s = meta_db_stmt(db, STMT_LINK_WALKED);
     bind_u64(s, 1, id);
-    if (meta_read_step(db, s, &rc, NULL) == 1) {
+    if (meta_read_step(db, s, &rc, NULL) == 1 && column_u64(s, 1) != 0) {
         *walked = column_u64(s, 0);
     }
     meta_db_done(db, STMT_LINK_WALKED);
@@ -275,9 +296,9 @@ static int partition_owes_erasure(struct meta *one, const char *bucket,
         return rc;
     }
     rc = meta_read_bucket(db, bucket, &id, err);
-    if (rc == 0) {
+    for (unsigned i = 0; i < META_QUEUES && rc == 0 && !*owes; i++) {
         sqlite3_stmt *s = meta_db_stmt(db, STMT_OWED_ERASED);
-        bind_u64(s, 1, id);
+        bind_u64(s, 1, META_QUEUE_ID(id, i));
         *owes = meta_read_step(db, s, &rc, err) == 1;
         meta_db_done(db, STMT_OWED_ERASED);
     }

@@ -33,19 +33,23 @@ int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
                     struct err *err);
 void meta_remote_free(struct meta_remote *r); /* accepts a zeroed struct */
 
-struct meta_link {
-    uint64_t id; /* the bucket's id in the partition that was read */
-    char bucket[META_BUCKET_MAX + 1];
-    bool linked;     /* false if unlinked; its backlog is to be dropped */
+/* The backlog for one remote. A queue that was never opened is zeroed. */
+struct meta_queue {
     uint64_t owed;   /* changes not yet replicated */
     uint64_t bytes;  /* bytes of new versions not yet replicated */
     uint64_t failed; /* changes whose replication failed */
     /* Time of the oldest change not yet replicated; 0 if none. */
     uint64_t oldest_ms;
-    char *trouble; /* the reason for one failure; "" if none */
+    char *trouble; /* the reason for one failure, if any has failed */
     uint64_t walk; /* id of the last scan of existing objects; 0 if none */
-    char *reached; /* the last key that this scan reached */
+    char *reached; /* the last key that this scan reached, if there was one */
     bool walked;   /* the walk is complete */
+};
+struct meta_link {
+    uint64_t id; /* the bucket's id in the partition that was read */
+    char bucket[META_BUCKET_MAX + 1];
+    bool linked; /* false if unlinked; its backlog is to be dropped */
+    struct meta_queue queues[META_QUEUES];
 };
 /* Lists the links of partition @one (meta_partition) in name order. Free them
  * with meta_links_free. */
@@ -65,14 +69,15 @@ struct meta_owed {
     uint64_t since_ms;
     uint32_t fails;
 };
-/* Lists up to @max changes that bucket @id of partition @one may send now,
- * oldest first and at most one per key. The caller frees each key and
- * the array. */
+/* Lists up to @max changes that may be sent now from the queue @id
+ * (META_QUEUE_ID) of partition @one, oldest first and at most one per key. The
+ * caller frees each key and the array. */
 int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
-/* Returns whether a change of version number @version is still owed. Sets
+/* Returns whether a change of version number @version is still owed, in
+ * any queue. Sets
  * *@walked to the id of the walk that has finished scanning the key's
  * partition, or to 0. It reads the local copy and does not wait for other
  * servers. */

@@ -234,20 +234,29 @@ bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms)
 static enum s3_error take_options(const struct s3_node *n,
                                   struct s3_link_options *o, struct err *err)
 {
-    static const char *const names[] = {"Both", "Group", "Rate", "Hours", NULL};
+    static const char *const names[] = {"Both", "Group", "Previous",
+                                        "Rate", "Hours", NULL};
     const struct s3_node *both = s3_node_child(n, "Both");
     const struct s3_node *group = s3_node_child(n, "Group");
     const struct s3_node *rate = s3_node_child(n, "Rate");
     const struct s3_node *hours = s3_node_child(n, "Hours");
-    const char *text = NULL;
+    const struct s3_node *previous = s3_node_child(n, "Previous");
+    const char *text = NULL, *remote = "";
 
     if (s3_node_check(n, names, err) != 0 ||
+        (previous != NULL && s3_node_text(previous, &remote, err) != 0) ||
         (both != NULL && s3_node_bool(both, &o->both, err) != 0) ||
         (group != NULL && s3_node_bool(group, &o->group, err) != 0) ||
         (rate != NULL && s3_node_u64(rate, &o->rate, err) != 0) ||
         (hours != NULL && s3_node_text(hours, &text, err) != 0)) {
         return s3_config_malformed(err);
     }
+    if (previous != NULL &&
+        (!o->group || strlen(remote) >= sizeof o->previous)) {
+        return refuse(err, S3_InvalidArgument,
+                      "Previous: only a site group names a second remote");
+    }
+    snprintf(o->previous, sizeof o->previous, "%s", remote);
     if (rate != NULL && o->rate < S3_REPLICATION_RATE_MIN) {
         return refuse(err, S3_InvalidArgument,
                       "Rate: must be at least 1024 bytes a second");
@@ -424,6 +433,13 @@ bool s3_replication_read(const void *value, size_t len,
     return true;
 }
 
+uint64_t s3_replication_walk(const struct s3_replication *r,
+                             enum meta_queue_kind queue)
+{
+    return queue == META_QUEUE_FIRST || r->options.previous[0] != '\0' ? r->walk
+                                                                       : 0;
+}
+
 /* ---- writing ---- */
 
 static void write_enabled(struct buf *out, const char *name)
@@ -452,6 +468,9 @@ static void write_options(const struct s3_link_options *o, struct buf *out)
     }
     if (o->group) {
         xml_bool(out, "Group", true);
+    }
+    if (o->previous[0] != '\0') {
+        xml_text(out, "Previous", o->previous);
     }
     if (o->rate != 0) {
         xml_u64(out, "Rate", o->rate);

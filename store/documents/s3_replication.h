@@ -50,6 +50,9 @@ struct s3_link_options {
      * replicates back to this bucket. */
     bool both;
     bool group; /* a site group manages this link (store/sites/site_state.h) */
+    /* In a group of three sites, the remote that leads to the previous site of
+     * the ring. It gets the second queue. Otherwise "". */
+    char previous[META_REMOTE_NAME_MAX + 1];
     uint64_t rate; /* bytes a second; 0: no limit */
     /* The link sends only from the start of @from_hour to the start of
      * @to_hour, in UTC. If the two are equal, it sends at all times. */
@@ -77,6 +80,10 @@ s3_config_judge s3_replication_judge;
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
+
+/* Returns the id of the walk that the @queue needs, or 0 if it needs none. */
+uint64_t s3_replication_walk(const struct s3_replication *r,
+                             enum meta_queue_kind queue);
 
 /* A link with one rule, which covers existing objects and delete markers. */
 struct s3_link_plan {

@@ -8,10 +8,10 @@
  * now and then, at least every minute.
  *
  *     looker     reads what may be sent, and hands it to
- *     lanes      one for each linked bucket and partition, with some workers
+ *     lanes      one for each queue of a linked bucket and each partition,
+ *                with some workers
  *
- * What was there before the link is found by a walk, which lets it be owed a
- * page at a time and goes on at the key that it has reached.
+ * What was there before the link is found by a walk (link_walk.h).
  *
  * Threads: one looks, workers send.
  */
@@ -39,10 +39,14 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/links/link_ring.h"
 #include "store/links/link_transfer.h"
+#include "store/links/link_walk.h"
 #include "store/store.h"
 
-#define SENDERS 64     /* threads; a store that hangs holds up some of them */
+/* Threads for each kind of queue, so that a site that hangs takes none from
+ * the other site. */
+#define SENDERS 64
 #define TRANSFERS 16   /* of one bucket, over all partitions */
 #define ROWS_MAX 256   /* read at a time */
 #define LOOK_MS 1000   /* who leads may have changed */
@@ -51,20 +55,27 @@
 #define AGAIN_MAX_MS 3600000
 #define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
 #define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
-#define WALK_PAGE 1000
-#define WALK_OWED_MAX 2000 /* a walk waits until less is owed */
+#define WALK_OWED_MAX 2000          /* a walk waits until less is owed */
+/* The pause of a change that waits for another site to pass it on. */
+#define LATER_MIN_MS 250
+#define LATER_MAX_MS 4000
+#define LATERS_MAX 2000 /* over an hour; that site may not be able to send it \
+                         */
+#define ONE_LATER (1u << 16) /* a row's count of failures holds these, too */
 
-/* What one partition owes for one bucket. */
+/* What one partition owes in one queue of a bucket. */
 struct lane {
     struct lane *next;
     struct link_sender *sender;
     struct meta *part;
-    uint64_t id; /* of the bucket there */
+    uint64_t id; /* of the queue there: META_QUEUE_ID */
+    enum meta_queue_kind queue;
     char bucket[META_BUCKET_MAX + 1];
     bool seen; /* by the round at hand */
 
     /* The looker's while nobody runs, else read by all. */
-    struct s3_client *client; /* NULL: what is owed is let go of */
+    struct s3_client *client;    /* NULL: what is owed is let go of */
+    struct s3_client *next_site; /* struct link_transfer */
     struct s3_replication rules;
     uint64_t digest;      /* of the rules and the remote: read_target */
     uint64_t revision;    /* of the catalogue when that was read */
@@ -85,7 +96,8 @@ struct link_sender {
     struct job *job;
     pthread_mutex_t mutex;
     bool stopping;
-    struct workers *workers; /* NULL: nothing was ever sent */
+    struct workers *workers[META_QUEUES]; /* NULL: nothing was ever sent */
+    struct link_claims claims;
     struct lane *lanes;
     unsigned width; /* transfers of a lane */
     struct metric *sent;
@@ -120,6 +132,7 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
                  const struct err *err)
 {
     struct link_sender *s = l->sender;
+    uint32_t fails = row->fails % ONE_LATER, laters = row->fails / ONE_LATER;
     uint64_t max_ms = is_of_store(rc) ? STORE_AGAIN_MAX_MS : AGAIN_MAX_MS;
     struct command_owed told = {.key = row->key,
                                 .version = row->version,
@@ -128,13 +141,18 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
     char trouble[META_OWED_TROUBLE_MAX + 1];
     struct buf command = {0};
 
-    if (rc != 0) {
+    told.version |= l->queue == META_QUEUE_SECOND ? META_OWED_SECOND : 0;
+    if (rc == LINK_LATER) {
+        told.fails = row->fails + (laters < LATERS_MAX ? ONE_LATER : 0);
+        told.again_ms =
+            clock_real_ms() + rng_pause_ms(laters, LATER_MIN_MS, LATER_MAX_MS);
+    } else if (rc != 0) {
         snprintf(trouble, sizeof trouble, "%.*s", META_OWED_TROUBLE_MAX,
                  err->text[0] != '\0' ? err->text : err_text(rc));
         told.trouble = trouble;
         told.fails = row->fails + 1;
         told.again_ms =
-            clock_real_ms() + rng_pause_ms(row->fails, AGAIN_MIN_MS, max_ms);
+            clock_real_ms() + rng_pause_ms(fails, AGAIN_MIN_MS, max_ms);
     }
     command_owed_told(&command, l->bucket, &told);
     if (meta_propose_wait(l->part, &command, NULL, NULL) != 0) {
@@ -156,6 +174,10 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
                               .owed = row,
                               .tried = tried};
 
+    if (l->queue == META_QUEUE_SECOND || l->rules.options.previous[0] != '\0') {
+        t.claims = &l->sender->claims;
+        t.next_site = row->fails / ONE_LATER < LATERS_MAX ? l->next_site : NULL;
+    }
     return l->client != NULL ? link_transfer(&t, err) : 0;
 }
 
@@ -207,6 +229,9 @@ static void note_result(struct lane *l, unsigned slot, int rc)
     if (is_of_store(rc) && clock_mono_ms() >= l->next_ms) {
         l->next_ms = clock_mono_ms() +
                      rng_pause_ms(l->fails++, AGAIN_MIN_MS, STORE_AGAIN_MAX_MS);
+    } else if (rc == LINK_LATER && l->queue == META_QUEUE_SECOND) {
+        /* The next site has probably not passed on the later rows either. */
+        l->next_ms = clock_mono_ms() + LATER_MIN_MS;
     } else if (rc == 0) {
         l->fails = 0;
         l->next_ms = 0;
@@ -233,7 +258,7 @@ static void run_lane(struct work *w)
         if (rc == 0 || !is_stopping(s)) {
             tell(l, &row, rc, &err);
         }
-        if (rc != 0) {
+        if (rc != 0 && rc != LINK_LATER) {
             log_errf(LOG_WARN, "the other store refused a change", "%s/%s: %s",
                      l->bucket, row.key, err.text);
         }
@@ -267,15 +292,28 @@ static void drop_rows(struct lane *l)
 /* Nobody runs. */
 static void close_target(struct lane *l)
 {
-    struct s3_client *c;
+    struct s3_client *client, *next_site;
 
     pthread_mutex_lock(&l->sender->mutex);
-    c = l->client;
-    l->client = NULL;
+    client = l->client;
+    next_site = l->next_site;
+    l->client = l->next_site = NULL;
     pthread_mutex_unlock(&l->sender->mutex);
-    s3_client_free(c);
+    s3_client_free(client);
+    s3_client_free(next_site);
     link_shared_reset(&l->shared);
     s3_replication_free(&l->rules);
+}
+
+/* Ends the lane's requests. The caller holds the mutex. */
+static void break_target(struct lane *l)
+{
+    if (l->client != NULL) {
+        s3_client_break(l->client);
+    }
+    if (l->next_site != NULL) {
+        s3_client_break(l->next_site);
+    }
 }
 
 static void lane_free(struct lane *l)
@@ -292,11 +330,15 @@ static void lane_free(struct lane *l)
 struct target {
     struct s3_replication rules;
     struct meta_remote remote;
+    struct meta_remote
+        next_site; /* zeroed unless @remote is the previous one */
     uint64_t own_site;
     char header[META_USER_MAX + 1];
     uint64_t digest; /* changes with the rules or the remote */
 };
 
+/* When a group loses its third site, the rest of the second queue goes to the
+ * site that remains. */
 static int read_target(const struct lane *l, struct target *t, struct err *err)
 {
     struct store *store = l->sender->store;
@@ -312,9 +354,20 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
     if (rc == 0) {
         rc = meta_remote_get(store->meta, t->rules.remote, &t->remote, err);
     }
+    if (rc == 0 && l->queue == META_QUEUE_SECOND &&
+        t->rules.options.previous[0] != '\0') {
+        t->next_site = t->remote;
+        t->remote = (struct meta_remote){.name = NULL};
+        rc = meta_remote_get(store->meta, t->rules.options.previous, &t->remote,
+                             err);
+    }
     if (rc == 0) { /* every remote add seals the secret with a new nonce */
         t->digest = crc64nvme(crc64nvme(0, c->value, c->len), t->remote.secret,
                               t->remote.secret_len);
+        if (t->next_site.name != NULL) {
+            t->digest = crc64nvme(t->digest, t->next_site.secret,
+                                  t->next_site.secret_len);
+        }
         t->own_site = replica_site(store->cluster_id, &bucket);
         snprintf(t->header, sizeof t->header, "%s",
                  link_header_value(store, &bucket, &t->rules));
@@ -327,11 +380,16 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
 static int open_target(struct lane *l, struct target *t, struct err *err)
 {
     struct link_sender *s = l->sender;
-    struct s3_client *client = NULL;
+    struct s3_client *client = NULL, *next_site = NULL;
     int rc = remote_client(s->store, &t->remote, STALL_MS, &client, err);
 
+    if (rc == 0 && t->next_site.name != NULL) {
+        rc = remote_client(s->store, &t->next_site, LINK_RING_ANSWER_MS,
+                           &next_site, err);
+    }
     close_target(l);
     if (rc != 0) {
+        s3_client_free(client);
         return rc;
     }
     l->rules = t->rules;
@@ -344,8 +402,9 @@ static int open_target(struct lane *l, struct target *t, struct err *err)
     l->digest = t->digest;
     pthread_mutex_lock(&s->mutex);
     l->client = client;
+    l->next_site = next_site;
     if (s->stopping) {
-        s3_client_break(client);
+        break_target(l);
     }
     pthread_mutex_unlock(&s->mutex);
     return 0;
@@ -378,88 +437,37 @@ static int follow_target(struct lane *l, bool linked, bool running,
     }
     s3_replication_free(&t.rules);
     meta_remote_free(&t.remote);
+    meta_remote_free(&t.next_site);
     return rc;
 }
 
 /* ---- what was there before ---- */
 
-/* Queues the versions of @page, and records that the walk is past @reached. */
-static int owe_page(struct lane *l, const struct meta_list *page,
-                    const char *reached, bool end, struct err *err)
+static bool is_walking(const struct lane *l, const struct meta_queue *q)
 {
-    bool history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS;
-    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
-    struct buf command = {0};
-    size_t n = 0;
-    int rc;
+    uint64_t id = s3_replication_walk(&l->rules, l->queue);
 
-    for (size_t i = 0; i < page->count; i++) {
-        const struct meta_list_entry *e = &page->entries[i];
-        if (history || (e->is_latest && !e->is_marker)) {
-            items[n++] = (struct command_walked){e->name, e->version};
-        }
-    }
-    command_owed_walk(&command, l->bucket, l->rules.walk, reached, end, history,
-                      items, n, clock_real_ms());
-    rc = meta_propose_wait(l->part, &command, NULL, err);
-    buf_free(&command);
-    free(items);
-    return rc;
+    return id != 0 && (q->walk != id || !q->walked);
 }
 
-/* Queues the versions of the key of @last that are older than it. */
-static int walk_key(struct lane *l, const struct meta_list_entry *last,
-                    const char *reached, struct err *err)
+static int walk(const struct lane *l, const struct meta_queue *q,
+                struct err *err)
 {
-    struct meta_list_query q = {.bucket = l->bucket,
-                                .prefix = last->name,
-                                .exact = true,
-                                .delimiter = "",
-                                .after = last->name,
-                                .after_version = last->version,
-                                .max = WALK_PAGE};
-    bool more = true;
-    int rc = 0;
+    const struct link_walk w = {
+        .part = l->part,
+        .bucket = l->bucket,
+        .id = s3_replication_walk(&l->rules, l->queue),
+        .second = l->queue == META_QUEUE_SECOND,
+        .history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS};
 
-    while (rc == 0 && more) {
-        struct meta_list page = {0};
-        rc = meta_list_versions(l->part, &q, &page, err);
-        if (rc == 0 && page.count > 0) {
-            q.after_version = page.entries[page.count - 1].version;
-            rc = owe_page(l, &page, reached, false, err);
-        }
-        more = page.truncated;
-        meta_list_free(&page);
+    if (w.second && w.id == 0 && q->walk != 0) {
+        return link_walk_close(&w, err);
     }
-    return rc;
-}
-
-/* A walk goes on at a key, so a page that ends within one is extended. */
-static int walk_page(struct lane *l, const char *reached, struct err *err)
-{
-    struct meta_list_query q = {.bucket = l->bucket,
-                                .prefix = "",
-                                .delimiter = "",
-                                .after = reached,
-                                .max = WALK_PAGE};
-    struct meta_list page = {0};
-    int rc = meta_list_versions(l->part, &q, &page, err);
-
-    if (rc == 0 && page.truncated) {
-        rc = walk_key(l, &page.entries[page.count - 1], reached, err);
-    }
-    if (rc == 0) {
-        rc = owe_page(l, &page,
-                      page.count > 0 ? page.entries[page.count - 1].name : "",
-                      !page.truncated, err);
-    }
-    meta_list_free(&page);
-    return rc;
-}
-
-static bool is_walking(const struct lane *l, const struct meta_link *link)
-{
-    return l->rules.walk != 0 && (link->walk != l->rules.walk || !link->walked);
+    /* The first page opens a second queue, so it cannot wait. */
+    return is_walking(l, q) &&
+                   (q->owed < WALK_OWED_MAX || (w.second && q->walk == 0))
+               ? link_walk_page(&w, q->walk == w.id ? q->reached : "", err)
+               : 0;
 }
 
 /* ---- looking ---- */
@@ -475,16 +483,18 @@ static bool leads(const struct link_sender *s, struct meta *part,
 }
 
 static struct lane *lane_of(struct link_sender *s, struct meta *part,
-                            const struct meta_link *link)
+                            const struct meta_link *link,
+                            enum meta_queue_kind queue)
 {
+    uint64_t id = META_QUEUE_ID(link->id, queue);
     struct lane *l = s->lanes;
 
-    while (l != NULL && (l->part != part || l->id != link->id)) {
+    while (l != NULL && (l->part != part || l->id != id)) {
         l = l->next;
     }
     if (l == NULL) {
         l = mem_alloc(sizeof *l);
-        *l = (struct lane){.sender = s, .part = part, .id = link->id};
+        *l = (struct lane){.sender = s, .part = part, .id = id, .queue = queue};
         link_shared_init(&l->shared);
         memcpy(l->bucket, link->bucket, sizeof l->bucket);
         pthread_mutex_lock(&s->mutex);
@@ -565,8 +575,8 @@ static void start_workers(struct lane *l)
 {
     struct link_sender *s = l->sender;
 
-    if (s->workers == NULL) {
-        s->workers = workers_new("links", SENDERS, SIZE_MAX / 2);
+    if (s->workers[l->queue] == NULL) {
+        s->workers[l->queue] = workers_new("links", SENDERS, SIZE_MAX / 2);
     }
     pthread_mutex_lock(&s->mutex);
     while (l->running < width_of(l) && is_open(l) &&
@@ -574,7 +584,7 @@ static void start_workers(struct lane *l)
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
         l->running++;
-        CHECK(workers_run(s->workers, &w->work));
+        CHECK(workers_run(s->workers[l->queue], &w->work));
     }
     pthread_mutex_unlock(&s->mutex);
 }
@@ -616,9 +626,7 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
         }
         return;
     }
-    if (link->linked && is_walking(l, link) && link->owed < WALK_OWED_MAX &&
-        walk_page(l, link->walk == l->rules.walk ? link->reached : "", &err) !=
-            0) {
+    if (link->linked && walk(l, &link->queues[l->queue], &err) != 0) {
         log_errf(LOG_WARN, "the scan of existing objects is stuck", "%s: %s",
                  l->bucket, err.text);
     }
@@ -633,6 +641,20 @@ struct seen {
     uint64_t owed, bytes, failed, oldest_ms;
 };
 
+static void add_seen(struct seen *seen, const struct lane *l,
+                     const struct meta_link *link)
+{
+    const struct meta_queue *q = &link->queues[l->queue];
+
+    seen->owed += q->owed + (link->linked && is_walking(l, q));
+    seen->bytes += q->bytes;
+    seen->failed += q->failed;
+    if (q->owed > 0 &&
+        (seen->oldest_ms == 0 || q->oldest_ms < seen->oldest_ms)) {
+        seen->oldest_ms = q->oldest_ms;
+    }
+}
+
 static void look_at(struct link_sender *s, struct meta *part, struct seen *seen)
 {
     struct meta_link *list = NULL;
@@ -644,18 +666,16 @@ static void look_at(struct link_sender *s, struct meta *part, struct seen *seen)
     }
     for (size_t i = 0; i < count && job_goes_on(s->job); i++) {
         const struct meta_link *link = &list[i];
-        struct lane *l;
-        if (!link->linked && link->owed == 0) {
-            continue;
-        }
-        l = lane_of(s, part, link);
-        look_at_link(l, link, term);
-        seen->owed += link->owed + (link->linked && is_walking(l, link));
-        seen->bytes += link->bytes;
-        seen->failed += link->failed;
-        if (link->owed > 0 &&
-            (seen->oldest_ms == 0 || link->oldest_ms < seen->oldest_ms)) {
-            seen->oldest_ms = link->oldest_ms;
+        bool wanted = link->linked;
+        for (unsigned n = 0; n < META_QUEUES; n++) {
+            const struct meta_queue *q = &link->queues[n];
+            if (wanted || q->owed > 0 || q->walk != 0) {
+                struct lane *l = lane_of(s, part, link, n);
+                look_at_link(l, link, term);
+                add_seen(seen, l, link);
+                /* The rules say whether there is a second queue. */
+                wanted = link->linked && l->rules.options.previous[0] != '\0';
+            }
         }
     }
     meta_links_free(list, count);
@@ -732,6 +752,7 @@ static void *sender_open(void *arg, struct job *job)
                              "Waiting changes whose replication has failed; "
                              "reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&s->claims.mutex, NULL) == 0);
     meta_on_owed(store->meta, wake, job);
     return s;
 }
@@ -745,9 +766,7 @@ static void sender_leave(void *state)
     s->stopping = true;
     for (struct lane *l = s->lanes; l != NULL; l = l->next) {
         atomic_store(&l->shared.ended, true);
-        if (l->client != NULL) {
-            s3_client_break(l->client);
-        }
+        break_target(l);
     }
     pthread_mutex_unlock(&s->mutex);
 }
@@ -757,14 +776,17 @@ static void sender_close(void *state)
     struct link_sender *s = state;
 
     meta_on_owed(s->store->meta, NULL, NULL);
-    if (s->workers != NULL) {
-        workers_free(s->workers);
+    for (unsigned i = 0; i < META_QUEUES; i++) {
+        if (s->workers[i] != NULL) {
+            workers_free(s->workers[i]);
+        }
     }
     while (s->lanes != NULL) {
         struct lane *l = s->lanes;
         s->lanes = l->next;
         lane_free(l);
     }
+    pthread_mutex_destroy(&s->claims.mutex);
     pthread_mutex_destroy(&s->mutex);
     free(s);
 }

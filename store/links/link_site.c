@@ -12,6 +12,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_ring.h"
 #include "store/store.h"
 
 #define NUMBER_TEXT 24
@@ -19,6 +20,7 @@
 /* One version, as all sites name it. */
 struct named {
     const struct link_transfer *transfer;
+    struct s3_client *client;
     struct meta_replica replica;
     char text[REPLICA_NAME_MAX];
     char id[VERSION_ID_TEXT];
@@ -44,6 +46,7 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
     name.site = n->replica.site != 0 ? n->replica.site : t->shared->own_site;
     name.origin = n->replica.origin;
     n->transfer = t;
+    n->client = t->client;
     n->naming = (struct link_naming){
         .headers = {{REPLICA_HEADER, replica_name_text(&name, n->text)},
                     {REPLICA_ID_HEADER, id}},
@@ -76,7 +79,7 @@ static int post(const struct named *n, const char *const *pairs,
     if (tags != NULL && tags->tags_len > 0) {
         p.body = (struct s3_body){.data = tags->tags, .size = tags->tags_len};
     }
-    rc = s3_client_post(t->client, &p, pairs, &answer, err);
+    rc = s3_client_post(n->client, &p, pairs, &answer, err);
     if (known != NULL) {
         *known = answer.len == strlen(REPLICA_KNOWN) &&
                  memcmp(answer.data, REPLICA_KNOWN, answer.len) == 0;
@@ -95,21 +98,39 @@ static int tell(const struct named *n, const char *change, bool *known,
 
 /* ---- a new version ---- */
 
+static int ask_another_site(const void *named, struct s3_client *client,
+                            bool *known)
+{
+    struct named n = *(const struct named *)named;
+    struct err err = {{0}};
+
+    n.client = client;
+    return tell(&n, "ask", known, &err);
+}
+
 static int send_object(const struct named *n, const struct meta_object *o,
                        struct err *err)
 {
     const struct link_transfer *t = n->transfer;
+    struct link_claim claim;
     bool known = false;
     int rc = 0;
 
-    if (t->tried || (t->owed->what & META_OWED_WALK) != 0 ||
+    if (t->tried || t->claims != NULL ||
+        (t->owed->what & META_OWED_WALK) != 0 ||
         n->replica.site == REPLICA_SITE_FOREIGN) {
         rc = tell(n, "ask", &known, err); /* cheaper than sending the bytes */
     }
     if (rc != 0 || known) {
         return rc;
     }
+    if (t->claims != NULL && !link_ring_begin(t, ask_another_site, n, &claim)) {
+        return LINK_LATER;
+    }
     rc = link_send_object(t, o, &n->naming, err);
+    if (t->claims != NULL) {
+        link_ring_end(&claim);
+    }
     /* The site names the header if it has the version already. */
     return rc == ERR_PRECONDITION && strstr(err->text, REPLICA_HEADER) != NULL
                ? 0

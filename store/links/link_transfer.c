@@ -22,6 +22,7 @@ void link_shared_init(struct link_shared *s)
 void link_shared_reset(struct link_shared *s)
 {
     atomic_store(&s->site, LINK_SITE_UNKNOWN);
+    atomic_store(&s->silent_until_ms, 0);
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);
         s->uploads[i].id = NULL;
@@ -166,7 +167,8 @@ int link_transfer(const struct link_transfer *t, struct err *err)
 
     if (rc == 0) { /* one may be left whose completion was not answered */
         link_abort_upload(t);
-    } else { /* the remote may have been upgraded or replaced */
+    } else if (rc !=
+               LINK_LATER) { /* the remote may have been upgraded or replaced */
         atomic_store(&t->shared->site, LINK_SITE_UNKNOWN);
     }
     return rc;

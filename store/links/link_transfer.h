@@ -19,6 +19,7 @@
 #include "object/pace.h"
 
 struct err;
+struct link_claims;
 struct meta_bucket;
 struct meta_owed;
 struct s3_client;
@@ -35,7 +36,8 @@ struct link_shared {
     /* The remote bucket's site (replica_name.h), or LINK_SITE_*. */
     atomic_ullong site;
     atomic_bool ended; /* transfers that wait for the rate limit must end */
-    uint64_t own_site; /* the site id of the local bucket */
+    atomic_ullong silent_until_ms;  /* the ring's next site is not asked */
+    uint64_t own_site;              /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
     uint64_t rate;                  /* bytes a second; 0: no limit */
 
@@ -66,11 +68,21 @@ struct link_transfer {
     struct link_shared *shared;
     const struct meta_owed *owed;
     bool tried; /* the change may have been sent before */
+
+    /* In a group of three sites (link_ring.h); otherwise NULL. */
+    struct link_claims *claims;
+    /* If @client leads to the previous site, this leads to the next one. It is
+     * NULL if the change has waited too long for that site to pass it on. */
+    struct s3_client *next_site;
 };
+
+/* Not an error: another transfer is expected first, so try again shortly. */
+#define LINK_LATER (-1)
 
 /* Returns 0 if the remote has the change, or the rules exclude it. The errors
  * ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED and ERR_FULL mean that the remote
- * accepts nothing now; other errors concern only this change. */
+ * accepts nothing now; other errors concern only this change. It can also
+ * return LINK_LATER. */
 int link_transfer(const struct link_transfer *t, struct err *err);
 
 #endif

@@ -1,11 +1,9 @@
 /* The links by which the objects of a site group's buckets go round its ring.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "policy/store_policy.h"
@@ -41,10 +39,26 @@ static void linked_free(struct linked *l)
     meta_bucket_free(&l->bucket);
 }
 
-static bool leads_to(const struct linked *l, const struct site *next)
+/* Returns the name of the remote that leads to @site, or "" if that is NULL. */
+static const char *remote_of(const struct site *site,
+                             char out[META_REMOTE_NAME_MAX + 1])
 {
+    out[0] = '\0';
+    if (site != NULL) {
+        snprintf(out, META_REMOTE_NAME_MAX + 1, SITE_REMOTE_PREFIX "%s",
+                 site->id);
+    }
+    return out;
+}
+
+static bool leads_to(const struct linked *l, const struct site_state *group)
+{
+    char name[META_REMOTE_NAME_MAX + 1];
+
     return l->rules.options.group &&
-           strcmp(l->rules.remote + strlen(SITE_REMOTE_PREFIX), next->id) == 0;
+           strcmp(l->rules.remote, remote_of(group->next, name)) == 0 &&
+           strcmp(l->rules.options.previous,
+                  remote_of(group->previous, name)) == 0;
 }
 
 static int judge(const struct linked *l, struct err *err)
@@ -107,14 +121,14 @@ int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
 }
 
 static int make_link(struct store *store, const struct meta_bucket *bucket,
-                     const struct site *next, struct err *err)
+                     const struct site_state *group, struct err *err)
 {
-    char *remote = mem_printf(SITE_REMOTE_PREFIX "%s", next->id);
-    const struct s3_link_plan plan = {.remote = remote,
-                                      .bucket = bucket->name,
-                                      .prefix = "",
-                                      .removals = true,
-                                      .options = {.both = true, .group = true}};
+    char next[META_REMOTE_NAME_MAX + 1];
+    struct s3_link_plan plan = {.remote = remote_of(group->next, next),
+                                .bucket = bucket->name,
+                                .prefix = "",
+                                .removals = true,
+                                .options = {.both = true, .group = true}};
     struct buf document = {0}, value = {0};
     int rc = meta_share_names(store->meta, bucket->name,
                               replica_site(store->cluster_id, bucket), err);
@@ -122,6 +136,7 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
     if (rc == 0) {
         rc = site_keep_versions(store, bucket, err);
     }
+    remote_of(group->previous, plan.options.previous);
     s3_replication_write(&plan, &document);
     if (rc == 0 && s3_replication_judge(document.data, document.len, &value,
                                         err) != S3_OK) {
@@ -134,21 +149,20 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
     }
     buf_free(&document);
     buf_free(&value);
-    free(remote);
     return rc;
 }
 
-int site_link(struct store *store, const char *bucket, const struct site *next,
-              struct err *err)
+int site_link(struct store *store, const char *bucket,
+              const struct site_state *group, struct err *err)
 {
     struct linked l;
     int rc = read_linked(store, bucket, &l, err);
 
-    if (rc == 0 && next == NULL && l.rules.options.group) {
+    if (rc == 0 && group == NULL && l.rules.options.group) {
         rc = set_config(store, bucket, META_CONFIG_REPLICATION, "", 0, err);
-    } else if (rc == 0 && next != NULL && !leads_to(&l, next)) {
+    } else if (rc == 0 && group != NULL && !leads_to(&l, group)) {
         rc = judge(&l, err);
-        rc = rc == 0 ? make_link(store, &l.bucket, next, err) : rc;
+        rc = rc == 0 ? make_link(store, &l.bucket, group, err) : rc;
     }
     linked_free(&l);
     return rc == ERR_NO_BUCKET ? 0 : rc;
@@ -168,8 +182,10 @@ int site_bucket_owes(struct store *store, const char *bucket, uint64_t *owed,
         rc = meta_links(meta_partition(store->meta, i), &list, &count, err);
         for (size_t j = 0; j < count; j++) {
             if (strcmp(list[j].bucket, bucket) == 0) {
-                *owed += list[j].owed;
-                *failed += list[j].failed;
+                for (unsigned n = 0; n < META_QUEUES; n++) {
+                    *owed += list[j].queues[n].owed;
+                    *failed += list[j].queues[n].failed;
+                }
             }
         }
         meta_links_free(list, count);
@@ -183,11 +199,13 @@ static int add_link(struct store *store, const struct meta_link *link,
     struct linked l;
     int rc = read_linked(store, link->bucket, &l, err);
 
-    if (rc == 0 && l.rules.options.group) {
-        out->owed += link->owed + (link->walk != l.rules.walk || !link->walked);
-        if (link->failed > 0) {
+    for (unsigned i = 0; i < META_QUEUES && l.rules.options.group; i++) {
+        const struct meta_queue *q = &link->queues[i];
+        uint64_t walk = s3_replication_walk(&l.rules, i);
+        out->owed += q->owed + (walk != 0 && (q->walk != walk || !q->walked));
+        if (q->failed > 0) {
             snprintf(out->trouble, sizeof out->trouble, "bucket %s: %.240s",
-                     link->bucket, link->trouble);
+                     link->bucket, q->trouble);
         }
     }
     linked_free(&l);
@@ -195,8 +213,8 @@ static int add_link(struct store *store, const struct meta_link *link,
 }
 
 static int add_unlinked(struct store *store, const char *item,
-                        const struct site *next, struct site_backlog *out,
-                        struct err *err)
+                        const struct site_state *group,
+                        struct site_backlog *out, struct err *err)
 {
     struct site_fields name;
     struct err why = {{0}};
@@ -205,7 +223,7 @@ static int add_unlinked(struct store *store, const char *item,
 
     site_split_name(item, &name);
     rc = read_linked(store, name.at[0], &l, err);
-    if (rc == 0 && !leads_to(&l, next)) {
+    if (rc == 0 && !leads_to(&l, group)) {
         out->owed++;
         if (judge(&l, &why) != 0) {
             snprintf(out->trouble, sizeof out->trouble, "%.300s", why.text);
@@ -226,7 +244,7 @@ int site_backlog(struct store *store, const struct site_state *s,
          i++) {
         const char *name = s->present.list[i].name;
         if (site_kind_of(name) == SITE_BUCKET) {
-            rc = add_unlinked(store, name, s->next, out, err);
+            rc = add_unlinked(store, name, s, out, err);
         }
     }
     for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {

@@ -144,9 +144,11 @@ static void read_sites(const struct store *store, struct site_state *s)
             continue;
         }
         s->own = &s->sites[i];
-        for (size_t n = 1; n < s->site_count && s->next == NULL; n++) {
-            const struct site *next = &s->sites[(i + n) % s->site_count];
-            s->next = next->member ? next : NULL;
+        for (size_t n = 1; n < s->site_count; n++) {
+            const struct site *other = &s->sites[(i + n) % s->site_count];
+            if (other->member) {
+                *(s->next == NULL ? &s->next : &s->previous) = other;
+            }
         }
     }
 }

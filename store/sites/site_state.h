@@ -13,7 +13,8 @@
  * comparison becomes the stored item's new value. For any other difference, the
  * job applies the stored value with the catalogue's ordinary commands
  * (site_apply.c). Objects are replicated by bucket links, which form a ring in
- * the order of the sites' ids.
+ * the order of the sites' ids. store/links/link_ring.h says how changes get
+ * past a site that is down.
  *
  * Each cluster has its own root account. In items, that account is called
  * META_ROOT_USER, and its ids are replaced by placeholders.
@@ -34,7 +35,7 @@ struct meta_bucket;
 struct s3_client;
 struct store;
 
-#define SITES_MAX 3 /* a change passes through each site of the ring */
+#define SITES_MAX 3 /* a bucket has a queue for each other site */
 #define SITE_ID_TEXT 17
 #define SITE_CLUSTER_TEXT 33
 /* This prefix and a site's id form its access key at the other sites. */
@@ -95,6 +96,8 @@ struct site_state {
     const struct site *own; /* NULL: this cluster is in no group */
     /* The next site in the ring, or NULL if there is no other site. */
     const struct site *next;
+    /* The previous site in the ring, or NULL if that is @next. */
+    const struct site *previous;
 };
 /* Reads the state into the zeroed @out, which must be freed even after a
  * failure. If this cluster is in no group, @out->present is filled only if
@@ -159,10 +162,10 @@ int site_set_remote(struct store *store, const struct site *own,
 /* Enables the versioning of @bucket, if it is not enabled yet. */
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);
-/* Links @bucket to the site @next. If @next is NULL, it removes the link that
- * the group made. */
-int site_link(struct store *store, const char *bucket, const struct site *next,
-              struct err *err);
+/* Links @bucket to the other sites of @group. If @group is NULL, it removes the
+ * link that the group made. */
+int site_link(struct store *store, const char *bucket,
+              const struct site_state *group, struct err *err);
 /* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be linked. */
 int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
 
@@ -172,7 +175,7 @@ struct site_backlog {
     uint64_t owed;
     char trouble[320];
 };
-/* Adds up what the buckets have yet to send to the next site. */
+/* Adds up what the buckets have yet to send to the other sites. */
 int site_backlog(struct store *store, const struct site_state *s,
                  struct site_backlog *out, struct err *err);
 /* Sets *@owed to the number of changes that @bucket has yet to send, and

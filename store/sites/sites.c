@@ -3,7 +3,7 @@
  *
  *     1. records what was changed here,
  *     2. applies what was changed elsewhere,
- *     3. links the buckets to the next site, and
+ *     3. links the buckets to the other sites, and
  *     4. sends each other site the items that it has not been sent.
  *
  * Each step can be repeated, so a crash or a new leader only starts over. An
@@ -212,9 +212,9 @@ static size_t apply_all(struct sites *s, const struct site_state *state,
     return failed;
 }
 
-/* Links all buckets to @next, or unlinks them. Returns how many have failed. */
+/* Links all buckets, or unlinks them. Returns how many have failed. */
 static size_t link_all(struct sites *s, const struct site_state *state,
-                       const struct site *next)
+                       bool linked)
 {
     size_t failed = 0;
 
@@ -224,7 +224,8 @@ static size_t link_all(struct sites *s, const struct site_state *state,
         if (site_kind_of(state->present.list[i].name) == SITE_BUCKET) {
             site_split_name(state->present.list[i].name, &name);
             failed += !job_goes_on(s->job) ||
-                      site_link(s->store, name.at[0], next, &err) != 0;
+                      site_link(s->store, name.at[0], linked ? state : NULL,
+                                &err) != 0;
             site_fields_free(&name);
         }
     }
@@ -272,7 +273,7 @@ static int dissolve(struct sites *s, const struct site_state *state,
 {
     const struct buf none = {0};
     struct buf command = {0};
-    int rc = link_all(s, state, NULL) == 0
+    int rc = link_all(s, state, false) == 0
                  ? part(s, state, true, err)
                  : err_set(err, ERR_BUSY, "a bucket is still linked");
 
@@ -299,7 +300,7 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
     }
     if (rc == 0) {
         *left = apply_all(s, state, &wanted);
-        *left += link_all(s, state, state->next);
+        *left += link_all(s, state, true);
         *left += send_all(s, state);
         rc = part(s, state, false, err);
     }

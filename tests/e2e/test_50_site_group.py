@@ -4,6 +4,8 @@ cluster joins wholly or not at all; one that has left hears nothing more.
 Method: three stores with different roots, each behind a line that can go down. The
 tests build on each other. tests/soak/site_histories.py tries random histories.
 """
+import base64
+import collections
 import json
 
 import boto3
@@ -131,6 +133,59 @@ def test_sites_that_were_cut_off_agree_on_the_later_change(sites):
     eventually(lambda: code(b.s3.delete_bucket, Bucket="hers") == "OK", timeout=120)
     b.cli("user", "rm", "alice")
     assert not {"alice", "s3://hers"} & set(settle(*sites))
+
+
+def test_two_sites_stay_alike_while_the_third_is_down(sites):
+    """R4 to R7. The site that goes down has a version that it has not passed on."""
+    by_url = {site.url: site for site in sites}
+    ring = [by_url[site["url"]] for site in sites[0].sites()]
+    before, down, after = ring
+    where = {"Bucket": "shared"}
+
+    def put(site, key):
+        return site.s3.put_object(**where, Key=key, Body=key.encode())["VersionId"]
+
+    def rows(site):
+        return site.content()["s3://shared"]
+
+    def tags_of(site, key):
+        return site.s3.get_object_tagging(**where, Key=key)["TagSet"]
+
+    def erasure_at_other_sites():
+        number = json.loads(before.cli("erase", "ls", "--json").stdout)["erasures"][0]["id"]
+        payload = before.cli("receipt", "get", str(number)).stdout.split(b".")[1]
+        return json.loads(base64.urlsafe_b64decode(payload + b"=="))["replicas"]
+
+    old = {key: put(down, key) for key in ("erased", "removed", "tagged")}
+    settle(*sites)
+    for site in sites:
+        site.line.requests.clear()
+    after.line.down = True
+    put(before, "stranded")
+    eventually(lambda: rows(down) == rows(before), timeout=120)
+    down.server.kill9()
+    after.line.down = False
+
+    label = [{"Key": "a", "Value": "b"}]
+    for _ in range(3):
+        put(before, "often")
+    put(after, "back")
+    before.s3.delete_object(**where, Key="often")
+    before.s3.delete_object(**where, Key="removed", VersionId=old["removed"])
+    before.s3.put_object_tagging(**where, Key="tagged", Tagging={"TagSet": label})
+    before.cli("erase", "s3://shared/erased", "--wait")
+    eventually(lambda: rows(before) == rows(after) and tags_of(after, "tagged") == label,
+               timeout=120, what="the two sites that are up being alike")
+    alike = rows(before)
+    assert not {"erased", "removed"} & {row[0] for row in alike}
+    assert erasure_at_other_sites() == "pending"
+
+    down.server.start()
+    assert settle(*sites)["s3://shared"] == alike
+    assert (tags_of(down, "tagged"), erasure_at_other_sites()) == (label, "confirmed")
+    assert [collections.Counter(line.split()[1].rpartition(b"/")[2].decode()
+                                for line in site.line.requests) for site in ring] == [
+        {"back": 1}, {"stranded": 1, "often": 3, "back": 1}, {"stranded": 1, "often": 3}]
 
 
 def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):

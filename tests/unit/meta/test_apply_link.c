@@ -148,6 +148,42 @@ static void a_change_is_owed_until_it_is_confirmed(void **state)
     base_close(&b);
 }
 
+static void walk_second(struct base *b, uint64_t id)
+{
+    command_owed_walk(&b->command, "b", id | META_OWED_SECOND, "", true, true,
+                      NULL, 0, 4);
+    assert_int_equal(go(b), 0);
+}
+
+static void each_queue_is_confirmed_by_itself(void **state)
+{
+    static const char second[] = OWED " WHERE bucket >> 62";
+    struct command_owed o = {.key = "k", .trouble = ""};
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    put(&b, "before");
+    walk_second(&b, 7);
+    o.version = put(&b, "k") | META_OWED_SECOND;
+    o.number = number(&b, "SELECT number FROM owed WHERE bucket >> 62");
+    assert_int_equal(drop(&b, "k", put(&b, "k")), 0);
+    assert_int_equal(number(&b, second), 2); /* a version and a removal */
+    assert_int_equal(told(&b, &o), 0);
+    assert_int_equal(number(&b, second), 1);
+    assert_int_equal(number(&b, OWED), 4);
+    assert_int_equal(number(&b, READY " AND bucket >> 62"), 1);
+
+    walk_second(&b, 0);
+    put(&b, "closed");
+    walk_second(&b, 7);
+    assert_int_equal(link_to(&b, NULL), 0);
+    assert_int_equal(link_to(&b, "dr"), 0);
+    put(&b, "linked again");
+    assert_int_equal(number(&b, second), 1);
+    base_close(&b);
+}
+
 static void of_a_key_the_oldest_change_goes_first(void **state)
 {
     struct command_owed o;
@@ -421,6 +457,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_owed_until_it_is_confirmed),
+        cmocka_unit_test(each_queue_is_confirmed_by_itself),
         cmocka_unit_test(of_a_key_the_oldest_change_goes_first),
         cmocka_unit_test(what_changes_while_it_is_sent_stays_owed),
         cmocka_unit_test(what_is_sent_may_get_behind_an_older_version),

@@ -1,0 +1,94 @@
+#include "store/links/link_walk.h"
+
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "meta/command/command_link.h"
+#include "meta/meta.h"
+
+#define WALK_PAGE 1000
+
+/* Queues the versions of @page, and records that the walk is past @reached. */
+static int owe_page(const struct link_walk *w, const struct meta_list *page,
+                    const char *reached, bool end, struct err *err)
+{
+    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
+    struct buf command = {0};
+    size_t n = 0;
+    int rc;
+
+    for (size_t i = 0; i < page->count; i++) {
+        const struct meta_list_entry *e = &page->entries[i];
+        if (w->history || (e->is_latest && !e->is_marker)) {
+            items[n++] = (struct command_walked){e->name, e->version};
+        }
+    }
+    command_owed_walk(&command, w->bucket,
+                      w->id | (w->second ? META_OWED_SECOND : 0), reached, end,
+                      w->history, items, n, clock_real_ms());
+    rc = meta_propose_wait(w->part, &command, NULL, err);
+    buf_free(&command);
+    free(items);
+    return rc;
+}
+
+/* Queues the versions of the key of @last that are older than it. */
+static int walk_key(const struct link_walk *w,
+                    const struct meta_list_entry *last, const char *reached,
+                    struct err *err)
+{
+    struct meta_list_query q = {.bucket = w->bucket,
+                                .prefix = last->name,
+                                .exact = true,
+                                .delimiter = "",
+                                .after = last->name,
+                                .after_version = last->version,
+                                .max = WALK_PAGE};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more) {
+        struct meta_list page = {0};
+        rc = meta_list_versions(w->part, &q, &page, err);
+        if (rc == 0 && page.count > 0) {
+            q.after_version = page.entries[page.count - 1].version;
+            rc = owe_page(w, &page, reached, false, err);
+        }
+        more = page.truncated;
+        meta_list_free(&page);
+    }
+    return rc;
+}
+
+/* A walk goes on at a key, so a page that ends within one is extended. */
+int link_walk_page(const struct link_walk *w, const char *reached,
+                   struct err *err)
+{
+    struct meta_list_query q = {.bucket = w->bucket,
+                                .prefix = "",
+                                .delimiter = "",
+                                .after = reached,
+                                .max = WALK_PAGE};
+    struct meta_list page = {0};
+    int rc = meta_list_versions(w->part, &q, &page, err);
+
+    if (rc == 0 && page.truncated) {
+        rc = walk_key(w, &page.entries[page.count - 1], reached, err);
+    }
+    if (rc == 0) {
+        rc = owe_page(w, &page,
+                      page.count > 0 ? page.entries[page.count - 1].name : "",
+                      !page.truncated, err);
+    }
+    meta_list_free(&page);
+    return rc;
+}
+
+int link_walk_close(const struct link_walk *w, struct err *err)
+{
+    const struct meta_list none = {0};
+
+    return owe_page(w, &none, "", false, err);
+}
