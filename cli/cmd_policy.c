@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "cli/cli.h"
 #include "cli/policy_diff.h"
+#include "cli/policy_template.h"
 #include "policy/json_tree.h"
 #include "policy/store_policy.h"
 
@@ -365,12 +366,31 @@ static int with_file(const struct cli_admin_options *o, const char *verb,
     return rc;
 }
 
+static int print_template(const char *name, const char *bucket, struct err *err)
+{
+    struct buf text = {0};
+    int rc = policy_template(name, bucket, &text, err);
+
+    if (rc == 0) {
+        fputs((char *)text.data, stdout);
+    }
+    buf_free(&text);
+    return rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct cli_admin_options *o = options;
     const char *verb = argv[1];
 
-    (void)rest;
+    if (strcmp(verb, "template") == 0) {
+        return rest == 3 ? print_template(argv[2], argv[3], err)
+                         : err_set(err, ERR_BAD_INPUT,
+                                   "template needs a name and a bucket");
+    }
+    if (rest > 2) {
+        return err_set(err, ERR_BAD_INPUT, "too many arguments for %s", verb);
+    }
     if (strcmp(verb, "apply") == 0 || strcmp(verb, "dry-run") == 0 ||
         strcmp(verb, "diff") == 0 || strcmp(verb, "check") == 0) {
         return with_file(o, verb, argv[2], err);
@@ -384,29 +404,34 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(verb, "remove") == 0) {
         return remove_it(o, argv[2], err);
     }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "%s: expected apply, dry-run, diff, check, show, explain or remove",
-        verb);
+    return err_set(err, ERR_BAD_INPUT,
+                   "%s: expected apply, dry-run, diff, check, show, explain, "
+                   "remove or template",
+                   verb);
 }
 
 static int run(int argc, char **argv)
 {
     struct cli_admin_options o;
 
-    return cli_do(&cli_policy, &o, argc, argv, 2, 2, act);
+    return cli_do(&cli_policy, &o, argc, argv, 2, 3, act);
 }
 
 const struct cli_command cli_policy = {
     "policy",
     "apply|dry-run|diff|check FILE | show|remove BUCKET | explain "
-    "s3://BUCKET/KEY",
+    "s3://BUCKET/KEY | template " POLICY_TEMPLATE_NAMES " BUCKET",
     "manage a bucket's rules for retention, sealing and residency",
     "A policy is a JSON document that names its bucket; docs/POLICY.md "
     "describes it. The store enforces it against every client. check validates "
     "a file without a server. dry-run shows its effect on existing objects and "
     "changes nothing. diff compares it with the current policy. explain shows "
-    "what will happen to an object, and by which rule.",
+    "what will happen to an object, and by which rule.\n\n"
+    "template prints a ready-made policy to edit and apply. records keeps "
+    "every version for seven years, in governance mode. expiring erases "
+    "objects after 30 days. personal logs every access, and lets godwit erase "
+    "--subject find a person's objects by x-amz-meta-person. encrypted "
+    "encrypts every upload, as expiring and personal also do.",
     cli_admin_table,
     run,
 };

@@ -556,6 +556,9 @@ def test_limits(machines):
     assert "NOT FOUND" not in m.sh("set -e\n" + docs.pasted("LIMITS.md"))
     assert m.sh("godwit limit ls") == \
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
+    for command in docs.commands["POLICY.md"]:
+        m.run("POLICY.md", command)
+    assert "30d" in m.sh("godwit policy show photos")
 
 
 def test_classes(machines):

@@ -393,6 +393,7 @@ def test_bash_completes_commands_options_and_buckets(server):
     ("kms root ", "rotate"),
     ("audit level ", "all denied none writes"),
     ("policy d", "diff dry-run"),
+    ("policy template e", "encrypted expiring"),
     ("clock ", "set-back"),
     ("erase c", "cancel"),
     ("user add --pol", "--policy"),

@@ -101,6 +101,30 @@ def test_the_schema_says_what_the_parser_takes(tmp_path):
         assert good or str(file) in result.stderr
 
 
+@pytest.mark.parametrize("name, asks", [
+    ("records", {"retention": {"minimum": "7y", "mode": "governance"}}),
+    ("expiring", {"retention": {"maximum": "30d", "at_end": "erase"},
+                  "privacy": {"sealing": "cluster"}}),
+    ("personal", {"privacy": {"sealing": "cluster", "access_log": "all"}}),
+    ("encrypted", {"privacy": {"sealing": "cluster"}})])
+def test_a_template_is_a_valid_policy(tmp_path, name, asks):
+    file = tmp_path / "policy.json"
+    file.write_text(run_godwit("policy", "template", name, "abc").stdout)
+    assert run_godwit("policy", "check", str(file)).returncode == 0
+    assert json.loads(file.read_text()) == {
+        **rule(name=name, **asks), **({"subject": "person"} if name == "personal" else {})}
+
+
+@pytest.mark.parametrize("arguments, reason", [
+    (["template", "nothing", "abc"], "records|expiring"),
+    (["template", "records", 'a"bc'], "a bucket name"),
+    (["template", "records"], "a name and a bucket"),
+    (["check", "one", "two"], "too many arguments")])
+def test_wrong_arguments_print_no_policy(arguments, reason):
+    done = run_godwit("policy", *arguments)
+    assert (done.returncode, done.stdout) == (2, "") and reason in done.stderr
+
+
 # ---- a store ----
 
 class Store(Year):
