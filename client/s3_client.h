@@ -285,7 +285,7 @@ struct s3_client_upload {
     const char *id;
     bool no_clobber;       /* fail if the object exists */
     const char *crc64nvme; /* expected checksum in base64, or NULL */
-    /* Further headers for CompleteMultipartUpload. */
+    /* Further headers for UploadPart and CompleteMultipartUpload. */
     const struct http_header *headers;
     size_t header_count;
 };

@@ -551,6 +551,9 @@ int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
     CHECK(number >= 1 && number <= S3_CLIENT_PARTS_MAX);
     s3_query_u64(&k, "partNumber", number);
     s3_query(&k, "uploadId", u->id);
+    for (size_t i = 0; i < u->header_count; i++) {
+        s3_call_header(&k, u->headers[i].name, u->headers[i].value);
+    }
     rc = s3_call(c, &k, &r, err);
     if (rc == 0) {
         *etag = s3_header_copy(&r, "etag");

@@ -60,6 +60,9 @@ static bool choose_checksum(struct request *r, struct buf *attrs,
 
     *type = request_header(r, TYPE);
     *algorithm = NULL;
+    if (s3_sse_is_replica(r)) { /* its parts bring their source's checksums */
+        return true;
+    }
     if (name == NULL) {
         if (*type != NULL) {
             reply_error(r, S3_InvalidRequest, TYPE " needs " ALGORITHM);

@@ -114,9 +114,11 @@ void s3_put_object(struct request *r)
         request_done(r);
         goto out;
     }
-    checksum = s3_upload_checksum(r->upload, &header);
-    s3_attrs_add(&attrs, header, checksum);
-    s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
+    checksum = s3_sse_checksum(r, &header);
+    if (checksum != NULL) {
+        s3_attrs_add(&attrs, header, checksum);
+        s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
+    }
     if (s3_upload_sse(r->upload) != NULL) {
         sse_attrs(s3_upload_sse(r->upload), &attrs);
     }
@@ -173,8 +175,9 @@ void s3_put_part(struct request *r)
         request_done(r);
         return;
     }
-    checksum = s3_upload_checksum(r->upload, &header);
-    check = mem_printf("%s:%s", header, checksum);
+    checksum = s3_sse_checksum(r, &header);
+    check = checksum != NULL ? mem_printf("%s:%s", header, checksum)
+                             : mem_strdup("");
     salted = sse_salted(s3_upload_sse(r->upload), check);
     command_part_put(&r->command, upload, (uint32_t)number,
                      s3_upload_content(r->upload), s3_upload_etag(r->upload),

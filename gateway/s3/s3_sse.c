@@ -20,7 +20,9 @@ static void reply_how(struct request *r, const struct sse_how *how)
             return;
         case SSE_C:
             reply_header(r, SSE "-customer-algorithm", "AES256");
-            reply_header(r, SSE "-customer-key-MD5", "%s", how->md5);
+            if (how->md5[0] != '\0') { /* a replica's part has none */
+                reply_header(r, SSE "-customer-key-MD5", "%s", how->md5);
+            }
             return;
         case SSE_S3:
             reply_header(r, SSE, "AES256");
@@ -125,10 +127,13 @@ static bool new_part(struct request *r, const void *attrs, size_t len,
 {
     struct sse_how given, how;
     struct err err = {{0}};
-    bool good = s3_sse_client(r, false, &given);
+    bool good;
 
     sse_how_of(attrs, len, &how);
-    good = good && judge_part(r, &how, &given);
+    if (s3_sse_is_replica(r)) {
+        return s3_sse_new_replica(r, &how, out);
+    }
+    good = s3_sse_client(r, false, &given) && judge_part(r, &how, &given);
     if (good) {
         int rc = sse_make_part(r->store, attrs, len, &given,
                                !request_on_loop(r), out, &err);
@@ -171,6 +176,9 @@ bool s3_sse_new(struct request *r, struct sse **out)
     *out = NULL;
     if (r->op == S3_OP_UploadPart || r->op == S3_OP_UploadPartCopy) {
         return new_of_upload(r, out);
+    }
+    if (s3_sse_is_replica(r)) {
+        return s3_sse_new_replica(r, NULL, out);
     }
     good = s3_sse_asked(r, &how) && s3_sse_new_as(r, &how, NULL, out);
     mem_wipe(&how, sizeof how);

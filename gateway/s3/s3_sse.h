@@ -53,6 +53,19 @@ void s3_sse_reply(struct request *r, const struct sse *s);
 /* The same from the attrs of an object or upload. */
 void s3_sse_reply_attrs(struct request *r, const void *attrs, size_t len);
 
+/* ---- s3_sse_replica.c: replicas that arrive encrypted with SSE-C ---- */
+
+/* Returns true if the request says that its bytes are already encrypted. */
+bool s3_sse_is_replica(const struct request *r);
+/* Does for such a request what s3_sse_new does. @upload is how a part's upload
+ * is encrypted, and NULL for other requests. Returns false if an error reply
+ * was sent. */
+bool s3_sse_new_replica(struct request *r, const struct sse_how *upload,
+                        struct sse **out);
+/* Like s3_upload_checksum, but returns the checksum of the plaintext, which for
+ * such a request is its source's. Returns NULL if it is unknown. */
+const char *s3_sse_checksum(const struct request *r, const char **header);
+
 /* ---- reads ---- */
 
 /* The data key of @o, if it is sealed and may be opened: by the master keys, or

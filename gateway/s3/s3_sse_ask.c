@@ -8,6 +8,7 @@
 #include "crypto/digest.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_sse.h"
+#include "store/documents/replica_name.h"
 #include "store/keys/master_keys.h"
 
 #define SSE "x-amz-server-side-encryption"
@@ -108,7 +109,8 @@ bool s3_sse_knows(const char *header)
                                         BUCKET_KEY,
                                         SSE "-customer-algorithm",
                                         SSE "-customer-key",
-                                        SSE "-customer-key-MD5"};
+                                        SSE "-customer-key-MD5",
+                                        REPLICA_SEALED_HEADER};
 
     if (strncasecmp(header, SSE, strlen(SSE)) != 0) {
         return false;
@@ -182,6 +184,12 @@ static bool by_bucket(struct request *r, struct sse_how *how)
 
 bool s3_sse_asked(struct request *r, struct sse_how *how)
 {
+    if (s3_sse_is_replica(r)) {
+        reply_error(r, S3_InvalidArgument,
+                    REPLICA_SEALED_HEADER
+                    ": is not supported for this operation");
+        return false;
+    }
     if (!s3_sse_client(r, false, how) || !by_server(r, how)) {
         return false;
     }
@@ -196,7 +204,7 @@ bool s3_sse_must_ask(struct request *r)
     const char *sse = request_header(r, SSE);
     struct sse_how how = {.kind = SSE_NONE};
 
-    if (r->op == S3_OP_UploadPart) {
+    if (r->op == S3_OP_UploadPart || s3_sse_is_replica(r)) {
         return true;
     }
     if (sse != NULL || request_header(r, SSE "-customer-key") != NULL) {

@@ -65,7 +65,9 @@ static bool parse_length(struct request *r, struct s3_upload *u)
     if (r->chunked && !streaming) {
         u->declared = S3_PUT_MAX;
     }
-    if (u->declared > S3_PUT_MAX) {
+    if (u->declared > S3_PUT_MAX &&
+        !(s3_sse_is_replica(r) &&
+          u->declared <= sse_sealed_bytes(S3_PUT_MAX))) {
         reply_error(r, S3_EntityTooLarge, NULL);
         return false;
     }

@@ -22,6 +22,11 @@ struct meta_bucket;
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_ID_HEADER "x-amz-godwit-version-id"
 #define REPLICA_ETAG_HEADER "x-amz-godwit-etag"
+/* The body is encrypted with SSE-C (sse_make_sealed). A server that does not
+ * know this header refuses it because of its prefix. */
+#define REPLICA_SEALED_HEADER "x-amz-server-side-encryption-godwit-sealed"
+/* The checksum of such a body's plaintext: "x-amz-checksum-crc32:VALUE". */
+#define REPLICA_CHECKSUM_HEADER "x-amz-godwit-checksum"
 /* A link that replicates in both directions sends this header. The value is
  * REPLICA_BOTH, except in a site group, where it is the bucket's owner or
  * META_ROOT_USER. */

@@ -26,6 +26,7 @@ struct link_naming {
     /* The remote is a Godwit or MinIO. It reads the headers when an upload is
      * completed, and verifies checksums, so ETags need not be compared. */
     bool replica;
+    bool takes_sealed; /* it is a Godwit, which takes SSE-C objects */
 };
 
 /* Uploads @o in its own parts. */

@@ -9,6 +9,7 @@
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "meta/read/meta_link.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_internal.h"
@@ -38,6 +39,10 @@ struct source {
     bool sending; /* the pass that computes the checksum is over */
     struct store_get reader;
     uint64_t begin, size;
+    /* For SSE-C the reader returns the encrypted bytes of one run, which is
+     * described as an unencrypted object. */
+    bool sealed;
+    struct meta_object run;
     bool hashing; /* its ETag is no MD5 */
     struct digest md5;
     char etag[2 * DIGEST_MAX + 1];
@@ -133,6 +138,17 @@ static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
                             .progress_arg = s->shared};
 }
 
+static struct s3_body sealed_body_of(struct source *s, uint8_t *manifest,
+                                     size_t manifest_len, uint64_t plain_bytes)
+{
+    store_get_close(&s->reader);
+    s->run = (struct meta_object){.size_bytes = sse_sealed_bytes(plain_bytes),
+                                  .manifest = manifest,
+                                  .manifest_len = manifest_len};
+    s->reader.object = &s->run;
+    return body_of(s, 0, s->run.size_bytes);
+}
+
 /* ---- what is said of it ---- */
 
 struct said {
@@ -155,6 +171,13 @@ static bool is_own_class(const char *name, const char *value)
 {
     return strcmp(name, "x-amz-storage-class") == 0 &&
            !s3_attrs_is_class(value);
+}
+
+/* @value is freed with @s. */
+static void say_text(struct said *s, const char *name, char *value)
+{
+    s->texts[s->text_count++] = value;
+    say(s, name, value);
 }
 
 static bool say_attr(void *arg, const char *name, const char *value)
@@ -180,8 +203,7 @@ static void say_all(const struct meta_object *o, struct said *s)
 
     s3_attrs_each(o->attrs, o->attrs_len, say_attr, s);
     if (o->tags_len > 0) {
-        s->texts[s->text_count] = mem_strndup((char *)o->tags, o->tags_len);
-        say(s, "x-amz-tagging", s->texts[s->text_count++]);
+        say_text(s, "x-amz-tagging", mem_strndup((char *)o->tags, o->tags_len));
     }
     if (mode != NULL) {
         say(s, LOCK "mode", mode);
@@ -202,6 +224,20 @@ static void say_encryption(const struct link_transfer *t,
     say(s, "x-amz-server-side-encryption", key != NULL ? "aws:kms" : "AES256");
     if (key != NULL) {
         say(s, "x-amz-server-side-encryption-aws-kms-key-id", key);
+    }
+}
+
+static void say_sealed(const struct meta_object *o, struct said *s)
+{
+    char value[S3_CHECKSUM_TEXT];
+    enum digest_kind kind;
+
+    say_text(s, REPLICA_SEALED_HEADER,
+             sse_envelope_text(o->attrs, o->attrs_len));
+    if (o->parts == 0 &&
+        s3_attrs_checksum(o->attrs, o->attrs_len, &kind, value)) {
+        say_text(s, REPLICA_CHECKSUM_HEADER,
+                 mem_printf("%s:%s", s3_checksum_header(kind), value));
     }
 }
 
@@ -260,7 +296,9 @@ static int put_whole(const struct link_transfer *t, const struct meta_object *o,
     char *etag = NULL;
     int rc;
 
-    p->body = body_of(s, 0, o->size_bytes);
+    p->body = s->sealed ? sealed_body_of(s, o->manifest, o->manifest_len,
+                                         o->size_bytes)
+                        : body_of(s, 0, o->size_bytes);
     rc = s3_client_put_object(t->client, p, &etag, err);
     if (rc == 0 && !s->naming->replica) {
         rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
@@ -371,6 +409,28 @@ static int begin_upload(const struct link_transfer *t, uint64_t body,
     return s3_client_create_upload(t->client, p, id, err);
 }
 
+static int put_sealed_part(const struct link_transfer *t,
+                           struct s3_client_upload u,
+                           const struct meta_part *part, struct source *s,
+                           struct s3_part *out, struct err *err)
+{
+    const struct s3_body body =
+        sealed_body_of(s, part->manifest, part->manifest_len, part->size_bytes);
+    const char *checksum = sse_unsalted(part->check);
+    char *salt = sse_salt_text(part->check);
+    const struct http_header headers[] = {{REPLICA_SEALED_HEADER, salt},
+                                          {REPLICA_CHECKSUM_HEADER, checksum}};
+    int rc;
+
+    u.headers = headers;
+    u.header_count = checksum != NULL && checksum[0] != '\0' ? 2 : 1;
+    rc = s3_client_upload_part(t->client, &u, out->number, &body, &out->etag,
+                               err);
+    store_get_close(&s->reader); /* it refers to the part */
+    free(salt);
+    return rc;
+}
+
 static int put_part(const struct link_transfer *t, const struct meta_object *o,
                     const struct s3_client_upload *u, uint32_t number,
                     struct source *s, struct s3_part *out, struct err *err)
@@ -386,8 +446,9 @@ static int put_part(const struct link_transfer *t, const struct meta_object *o,
         free(out->etag);
         *out = (struct s3_part){.number = number, .size = part.size_bytes};
         body = body_of(s, part.offset, part.size_bytes);
-        rc =
-            s3_client_upload_part(t->client, u, number, &body, &out->etag, err);
+        rc = s->sealed ? put_sealed_part(t, *u, &part, s, out, err)
+                       : s3_client_upload_part(t->client, u, number, &body,
+                                               &out->etag, err);
     }
     meta_part_free(&part);
     return rc;
@@ -405,11 +466,11 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
     int rc = begin_upload(t, o->body, p, &parts, &id, err);
 
     u.id = id;
-    u.headers = s->naming->headers;
-    u.header_count = s->naming->replica ? s->naming->count : 0;
     for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
         rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
     }
+    u.headers = s->naming->headers;
+    u.header_count = s->naming->replica ? s->naming->count : 0;
     if (rc == 0) {
         rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
                                        err);
@@ -447,12 +508,13 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     int rc = 0;
 
     sse_how_of(o->attrs, o->attrs_len, &how);
-    if (how.kind == SSE_C) {
+    s.sealed = how.kind == SSE_C;
+    if (s.sealed && !naming->takes_sealed) {
         return err_set(err, ERR_UNSUPPORTED,
                        "the object is encrypted with a key that only its "
-                       "client has (SSE-C)");
+                       "client has (SSE-C), so only a Godwit can take it");
     }
-    if (how.kind != SSE_NONE) {
+    if (how.kind != SSE_NONE && !s.sealed) {
         rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
         s.reader.key = key;
         s.hashing = how.kind == SSE_KMS;
@@ -461,7 +523,9 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
         for (size_t i = 0; i < naming->count; i++) {
             say(&said, naming->headers[i].name, naming->headers[i].value);
         }
-        if (how.kind != SSE_NONE) { /* what is sealed here is there */
+        if (s.sealed) {
+            say_sealed(o, &said);
+        } else if (how.kind != SSE_NONE) { /* what is sealed here is there */
             say_encryption(t, o, &said);
         }
         say_all(o, &said);
@@ -473,5 +537,8 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     store_get_close(&s.reader);
     digest_free(&s.md5);
     mem_wipe(key, sizeof key);
-    return rc;
+    return s.sealed && rc == ERR_UNSUPPORTED
+               ? err_wrap(err, rc,
+                          "the remote must be upgraded to take SSE-C objects")
+               : rc;
 }

@@ -51,7 +51,8 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
         .headers = {{REPLICA_HEADER, replica_name_text(&name, n->text)},
                     {REPLICA_ID_HEADER, id}},
         .count = 2,
-        .replica = true};
+        .replica = true,
+        .takes_sealed = true};
     if (o != NULL && !o->is_marker) {
         add_header(n, REPLICA_ETAG_HEADER, o->etag);
     }

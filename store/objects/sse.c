@@ -45,6 +45,7 @@ struct sse {
     struct envelope envelope;
     uint8_t key[AEAD_KEY]; /* what seals: the data key, or a part's */
     bool is_part;
+    bool is_sealed; /* the bytes arrive encrypted */
     uint8_t salt[SSE_SALT];
     struct aead_stream *stream;
     uint32_t segment; /* the next one */
@@ -335,6 +336,9 @@ uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len)
 {
     uint32_t count = (uint32_t)((len + AEAD_SEGMENT - 1) / AEAD_SEGMENT);
 
+    if (s->is_sealed) {
+        return len;
+    }
     for (uint32_t i = count; i-- > 0;) {
         const uint8_t *from = data + (size_t)i * AEAD_SEGMENT;
         uint8_t *to = data + (size_t)i * SSE_SEALED;
@@ -357,6 +361,69 @@ void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33])
     }
     hmac_sha256(s->key, sizeof s->key, md5, 16, mac);
     text_hex(mac, 16, etag);
+}
+
+/* ---- bytes that another store has encrypted ---- */
+
+bool sse_is_sealed_size(uint64_t sealed)
+{
+    return sealed % SSE_SEALED == 0 || sealed % SSE_SEALED > AEAD_TAG;
+}
+
+char *sse_envelope_text(const void *attrs, size_t len)
+{
+    char text[TEXT_BASE64_MAX(CLIENT_WRAPPED)];
+    struct envelope e;
+
+    read_envelope(attrs, len, &e);
+    return mem_printf("%s %s", e.how.md5,
+                      text_base64(e.wrapped, CLIENT_WRAPPED, text));
+}
+
+char *sse_salt_text(const char *check)
+{
+    return has_salt(check)
+               ? mem_strndup(check + strlen(SALT), (size_t)2 * SSE_SALT)
+               : mem_strdup("");
+}
+
+static bool parse_envelope(const char *text, struct envelope *e)
+{
+    const size_t len = sizeof e->how.md5 - 1;
+    uint8_t md5[SSE_MD5_TEXT];
+
+    if (strlen(text) <= len || text[len] != ' ') {
+        return false;
+    }
+    memcpy(e->how.md5, text, len);
+    return unbase64(e->how.md5, digest_size(DIGEST_MD5), md5) &&
+           unbase64(text + len + 1, CLIENT_WRAPPED, e->wrapped);
+}
+
+struct sse *sse_make_sealed(const char *text, bool is_part)
+{
+    struct sse *s = mem_alloc(sizeof *s);
+
+    *s = (struct sse){
+        .envelope.how.kind = SSE_C, .is_part = is_part, .is_sealed = true};
+    if (is_part ? !text_unhex(text, strlen(text), s->salt, sizeof s->salt)
+                : !parse_envelope(text, &s->envelope)) {
+        sse_free(s);
+        return NULL;
+    }
+    return s;
+}
+
+uint64_t sse_stored_size(const struct sse *s, uint64_t given)
+{
+    return s != NULL && !s->is_sealed ? sse_sealed_bytes(given) : given;
+}
+
+uint64_t sse_plain_size(const struct sse *s, uint64_t given)
+{
+    uint64_t segments = (given + SSE_SEALED - 1) / SSE_SEALED;
+
+    return s != NULL && s->is_sealed ? given - segments * AEAD_TAG : given;
 }
 
 /* ---- the default of a bucket ---- */

@@ -115,6 +115,24 @@ void sse_attrs(const struct sse *s, struct buf *attrs);
  * @s is NULL. The caller frees it. */
 char *sse_salted(const struct sse *s, const char *check);
 
+/* ---- bytes that another store has encrypted with SSE-C ---- */
+
+/* Returns false if no plaintext has the encrypted size @sealed. */
+bool sse_is_sealed_size(uint64_t sealed);
+/* These return what another store needs beside the encrypted bytes: the
+ * envelope "MD5 WRAPPED-KEY" from an object's @attrs, and the salt in hex from
+ * a part's @check. The caller frees it. */
+char *sse_envelope_text(const void *attrs, size_t len);
+char *sse_salt_text(const char *check);
+/* Prepares to store bytes that are already encrypted: sse_seal leaves them as
+ * they are, and sse_key is of no use. @text is a salt if @is_part is set, and
+ * otherwise an envelope. Returns NULL if it is invalid. */
+struct sse *sse_make_sealed(const char *text, bool is_part);
+/* These return how many bytes are stored, and the size that clients see, when
+ * @given bytes are passed to sse_seal. @s may be NULL. */
+uint64_t sse_stored_size(const struct sse *s, uint64_t given);
+uint64_t sse_plain_size(const struct sse *s, uint64_t given);
+
 /* ---- opening ---- */
 
 /* Unwraps the data key of an encrypted object or upload. @client has the

@@ -52,7 +52,7 @@ struct store_put {
 
 static uint64_t stored_bytes(const struct store_put *p, uint64_t plain)
 {
-    return p->sse != NULL ? sse_sealed_bytes(plain) : plain;
+    return sse_stored_size(p->sse, plain);
 }
 
 /* Plain bytes that a chunk takes. */
@@ -203,7 +203,8 @@ static int commit_alone(struct store_put *p, uint64_t bytes,
 {
     int rc = 0;
 
-    *content = (struct meta_content){.size_bytes = bytes};
+    *content =
+        (struct meta_content){.size_bytes = sse_plain_size(p->sse, bytes)};
     if (p->put == NULL) {
         content->inline_bytes = bytes > 0 ? p->row.data : NULL;
         return 0;
@@ -264,9 +265,10 @@ static void on_turn(struct bundle_body *body, int status, const struct err *err)
         return;
     } else {
         bundle_manifest(body, &p->manifest);
-        *p->content = (struct meta_content){.size_bytes = p->added,
-                                            .manifest = p->manifest.data,
-                                            .manifest_len = p->manifest.len};
+        *p->content = (struct meta_content){
+            .size_bytes = sse_plain_size(p->sse, p->added),
+            .manifest = p->manifest.data,
+            .manifest_len = p->manifest.len};
     }
     p->then->done(p->then, status);
 }

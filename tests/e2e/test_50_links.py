@@ -311,6 +311,74 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     pair.here.cli("remote", "rm", "dr")
 
 
+def test_sse_c_objects_reach_a_godwit_as_they_are_encrypted(make_server, tmp):
+    """R3. The remote's own default encryption must not be applied on top."""
+    pair = Pair(lambda: make_server("--part-min", "1"), tmp)
+    s3, other = pair.s3, pair.other
+    other.put_bucket_encryption(Bucket="copy", ServerSideEncryptionConfiguration={
+        "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
+    pair.add()
+    pair.link()
+    key = dict(SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+    bodies = {str(size): os.urandom(size) for size in (0, 1, 65536, 65537, 9 << 20)}
+    for name, body in bodies.items():
+        s3.put_object(Bucket="photos", Key=name, Body=body, Metadata={"a": "b"},
+                      ChecksumAlgorithm="SHA256", **key)
+    upload = {"Bucket": "photos", "Key": "parts"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload, **key)["UploadId"]
+    pieces = [os.urandom(size) for size in (140_000, 3, 0)]
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
+        {"PartNumber": n, "ETag": s3.upload_part(**upload, PartNumber=n, Body=piece, **key)["ETag"]}
+        for n, piece in enumerate(pieces, 1)]})
+    bodies["parts"] = b"".join(pieces)
+    assert pair.wait(lambda state: state["failed"] > 0 or state["owed"] == 0)["trouble"] == ""
+
+    def facts(got):
+        return {name: value for name, value in got.items()
+                if name not in ("Body", "ResponseMetadata", "ReplicationStatus")}
+
+    for name, body in bodies.items():
+        got = other.get_object(Bucket="copy", Key=name, ChecksumMode="ENABLED", **key)
+        assert got["Body"].read() == body
+        assert facts(got) == facts(s3.head_object(Bucket="photos", Key=name,
+                                                  ChecksumMode="ENABLED", **key))
+    there = {"Bucket": "copy", "Key": "parts"}
+    assert other.get_object(**there, Range="bytes=139990-140001", **key)["Body"].read() == \
+        bodies["parts"][139990:140002]
+    assert code(other.get_object, **there) == "InvalidRequest"
+    assert code(other.get_object, **there, **{**key, "SSECustomerKey": "x" * 32}) == "AccessDenied"
+    pair.line.close()
+
+
+def test_encrypted_bytes_are_taken_only_as_a_valid_replica(make_server):
+    server = make_server()
+    s3, raw = server.client(), server.raw()
+    s3.create_bucket(Bucket="copy", ObjectLockEnabledForBucket=True)
+    sealed = "x-amz-server-side-encryption-godwit-sealed"
+    good = {"x-amz-godwit-replica": "5/2/3000", sealed: "A" * 22 + "== " + "A" * 80}
+
+    def put(headers, size=17, query=()):
+        return raw.request("PUT", "copy", "k", query, headers, bytes(size)).status
+
+    def part_of(**how):
+        return {"partNumber": "1", "uploadId": s3.create_multipart_upload(
+            Bucket="copy", Key="k", **how)["UploadId"]}
+
+    salt = {sealed: "0" * 32}
+    part = part_of(SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+    assert [put({sealed: good[sealed]}), put({**good, sealed: "AAAA AAAA"}), put(good, 16),
+            put({**good, "x-amz-godwit-checksum": "x-amz-checksum-crc32:no"}),
+            put({**good, "x-amz-server-side-encryption": "AES256"}),
+            put(salt, query=part_of()), put({sealed: "0"}, query=part)] == [400] * 7
+    assert (put(good), put(salt, query=part)) == (200, 200)
+    assert put({**good, "x-amz-copy-source": "copy/k"}, 0) == 400
+    s3.put_bucket_policy(Bucket="copy", Policy=json.dumps({"Statement": [{
+        "Effect": "Deny", "Principal": "*", "Resource": "arn:aws:s3:::copy/*",
+        "Action": "s3:ReplicateObject"}]}))
+    assert put(salt, query=part) == 403
+    assert [row["Size"] for row in s3.list_object_versions(Bucket="copy")["Versions"]] == [1]
+
+
 def test_a_rule_names_the_key_there_and_keeps_markers_here(pair):
     """Also R7: a remote that hangs delays no delete."""
     pair.line.plain = False
