@@ -35,7 +35,7 @@ async function addKeyFor(names) {
 /** @param {string} key @param {object} query */
 async function rotate(key, query) {
   const made = await ask({ title: `Rotate ${key}`, verb: "Rotate",
-    body: field("The old key ends", choice("old_for",
+    body: field("The old key expires", choice("old_for",
       [["7d", "In 7 days"], ["1d", "In a day"], ["0s", "Now"]]),
     "A new key with the same permissions takes its place."),
     act: ({ old_for }) => post({ rotate: key, old_for }, query) });
@@ -68,7 +68,7 @@ export const keyTable = (keys, query) =>
 
 /** @param {Key[]} keys */
 const ownKeys = (keys) => [
-  hint("Your own keys have your permissions. They stop when you lose these, or 30 days after ",
+  hint("Your own keys have your permissions. They stop working when you lose access, or 30 days after ",
     "you last signed in through OpenID Connect."),
   h("p", {}, button("Create a key for yourself", () => addKeyFor(null))),
   keys.length > 0 && keyTable(keys, OWN)];

@@ -115,7 +115,8 @@ int acl_add(struct acl *a, unsigned permission, enum acl_grantee grantee,
         }
     }
     if (a->count == ACL_GRANTS_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d grants", ACL_GRANTS_MAX);
+        return err_set(err, ERR_LIMIT, "an ACL may have at most %d grants",
+                       ACL_GRANTS_MAX);
     }
     a->grants = mem_realloc(a->grants, (a->count + 1) * sizeof *a->grants);
     a->grants[a->count++] = g;
@@ -313,7 +314,8 @@ int acl_decode(const void *p, size_t len, struct acl *out, struct err *err)
     }
     if (!good) {
         acl_free(&a);
-        return err_set(err, ERR_CORRUPT, "not an access control list");
+        return err_set(err, ERR_CORRUPT,
+                       "the stored access control list is damaged");
     }
     *out = a;
     return 0;

@@ -77,7 +77,8 @@ static size_t next_code(struct pattern *p, const char *s, uint16_t *code,
         }
         end = strchr(s, '}');
         if (end == NULL) {
-            *rc = err_set(err, ERR_BAD_INPUT, "${ without }");
+            *rc = err_set(err, ERR_BAD_INPUT,
+                          "a variable begins with ${ but has no closing }");
             return 0;
         }
         *rc = add_var(p, s + 2, (size_t)(end - s) - 2, err);
@@ -97,7 +98,8 @@ int pattern_make(struct pattern *p, const char *s, int flags, struct err *err)
     int rc = 0;
 
     if (len > IAM_PATTERN_MAX) {
-        return err_set(err, ERR_LIMIT, "over %d bytes", IAM_PATTERN_MAX);
+        return err_set(err, ERR_LIMIT, "is longer than %d bytes",
+                       IAM_PATTERN_MAX);
     }
     *p = (struct pattern){.flags = flags};
     p->literal = mem_alloc(len + 1);

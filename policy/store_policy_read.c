@@ -510,8 +510,9 @@ static int read_redact(void *out, const struct json_node *n,
     }
     buf_char(&b, '}');
     if (rc == 0 && b.len > STORE_POLICY_REDACT_BYTES) {
-        rc = json_refuse(err, at, "more than %d bytes of names",
-                         STORE_POLICY_REDACT_BYTES);
+        rc =
+            json_refuse(err, at, "the names may have at most %d bytes together",
+                        STORE_POLICY_REDACT_BYTES);
     }
     if (rc == 0) {
         p->redact = mem_strndup((const char *)b.data, b.len);

@@ -114,7 +114,8 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     int code = 0;
 
     if (what->meta_count > INTAKE_META_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d metadata fields",
+        return err_set(err, ERR_LIMIT,
+                       "the object has more than %d metadata fields",
                        INTAKE_META_MAX);
     }
     if (what->content_type != NULL && !metadata_value_ok(what->content_type)) {

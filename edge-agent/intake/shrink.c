@@ -128,7 +128,7 @@ int unshrink_update(struct unshrink *u, const void *p, size_t len,
         size_t left;
         if (u->ended) {
             return err_set(err, ERR_CORRUPT,
-                           "zstd: data after the end of the frame");
+                           "zstd: extra bytes follow the end of the frame");
         }
         buf_reserve(out, PIECE + 1);
         to.dst = out->data + out->len;
@@ -147,5 +147,6 @@ int unshrink_update(struct unshrink *u, const void *p, size_t len,
 
 int unshrink_final(const struct unshrink *u, struct err *err)
 {
-    return u->ended ? 0 : err_set(err, ERR_CORRUPT, "zstd: cut");
+    return u->ended ? 0
+                    : err_set(err, ERR_CORRUPT, "zstd: the frame is truncated");
 }

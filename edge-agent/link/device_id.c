@@ -287,7 +287,8 @@ int device_id_settings_read(const struct buf *json,
     }
     if (s.bucket == NULL) {
         device_id_settings_free(&s);
-        return err_set(err, ERR_BAD_INPUT, "the settings name no bucket");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the device's settings do not include a bucket");
     }
     *out = s;
     return 0;

@@ -120,6 +120,6 @@ int uplink_urls_parse(const char *text, bool insecure, struct uplink_url *out,
         }
         text += len + 1;
     }
-    return err_set(err, ERR_BAD_INPUT, "more than %d gateways",
+    return err_set(err, ERR_BAD_INPUT, "at most %d gateways can be given",
                    UPLINK_URLS_MAX);
 }

@@ -119,8 +119,8 @@ static int add_claim(struct checksum *c, const struct http_field *f,
                        claim.algorithm->header, claim.algorithm->size);
     }
     if (c->count == CLAIMS_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "more than %d checksums",
-                       CLAIMS_MAX);
+        return err_set(err, ERR_BAD_INPUT,
+                       "the request has more than %d checksums", CLAIMS_MAX);
     }
     claim.crc = claim.algorithm->size == 4 ? UINT32_MAX : UINT64_MAX;
     mbedtls_md_init(&claim.hash);

@@ -624,7 +624,8 @@ static int add_listener(struct http_server *s, int fd, const char *path,
     struct listener *l = &s->listeners[s->listener_count];
 
     if (s->listener_count == HTTP_LISTENERS_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %d addresses to listen on",
+        return err_set(err, ERR_LIMIT,
+                       "the agent can listen on at most %d addresses",
                        HTTP_LISTENERS_MAX);
     }
     if (listen(fd, BACKLOG) != 0) {

@@ -98,7 +98,8 @@ int local_describe(struct request *r, struct local_object *out, struct err *err)
             continue;
         }
         if (what->meta_count == INTAKE_META_MAX) {
-            return err_set(err, ERR_LIMIT, "more than %d metadata fields",
+            return err_set(err, ERR_LIMIT,
+                           "the object has more than %d metadata fields",
                            INTAKE_META_MAX);
         }
         out->meta[2 * what->meta_count] =

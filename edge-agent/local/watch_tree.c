@@ -276,7 +276,7 @@ int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err)
     struct root *r = &t->roots[t->root_count];
 
     if (t->root_count == WATCH_DIRS_MAX) {
-        return err_set(err, ERR_LIMIT, "at most %d watched folders",
+        return err_set(err, ERR_LIMIT, "the agent can watch at most %d folders",
                        WATCH_DIRS_MAX);
     }
     if (t->events.fd < 0) {

@@ -166,7 +166,8 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
 
     if (count > SOURCES_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--tail, --command and --syslog: at most %d in all",
+                       "--tail, --command and --syslog can be given at most %d "
+                       "times in all",
                        SOURCES_MAX);
     }
     tail_places_settle(data, spool_coming_id(intake_spool(in)));

@@ -605,9 +605,9 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
         spool_stream_close(r);
         *objects += 1;
         if (code == 0 && bytes != o.stored_size) {
-            code = err_set(&why, ERR_CORRUPT, "%llu bytes of %llu",
-                           (unsigned long long)bytes,
-                           (unsigned long long)o.stored_size);
+            code = err_set(
+                &why, ERR_CORRUPT, "found %llu of the object's %llu bytes",
+                (unsigned long long)bytes, (unsigned long long)o.stored_size);
         }
         if (code == ERR_CORRUPT) {
             *damaged += 1;

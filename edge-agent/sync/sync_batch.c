@@ -40,7 +40,9 @@ static int describe(const struct spool_object *o, char *key,
     char *slash = strchr(key, '/');
 
     if (slash == NULL) {
-        return err_set(err, ERR_CORRUPT, "its key has no bucket");
+        return err_set(
+            err, ERR_CORRUPT,
+            "the buffered object's name does not begin with a bucket");
     }
     *slash = '\0';
     out->bucket = key;

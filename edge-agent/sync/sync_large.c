@@ -517,7 +517,8 @@ static int fill(struct sync *s, struct err *err)
         code = intake_envelope_next(l->envelope, &l->bytes, &l->more, err);
     }
     if (code == 0 && l->bytes.len < want) {
-        code = err_set(err, ERR_CORRUPT, "it ends early");
+        code = err_set(err, ERR_CORRUPT,
+                       "the object is shorter than its recorded size");
     }
     return code;
 }

@@ -92,8 +92,9 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
         pki_key_fingerprint(a->request, strlen(a->request), a->key, &err) !=
             0) {
         edge_error(r, 400, "request: %s",
-                   err.text[0] != '\0' ? err.text
-                                       : "not a certificate request in PEM");
+                   err.text[0] != '\0'
+                       ? err.text
+                       : "is not a certificate request in PEM form");
         return false;
     }
     return true;

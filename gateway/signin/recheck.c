@@ -106,7 +106,7 @@ static void end_keys(struct recheck *c, struct directory *d,
         log_end("removing the access keys of a person", p, row, reason);
         remove_row(c, row);
     } else if (person_keys_revise(row, NULL, clock_real_ms())) {
-        log_end("pausing the access keys of a person", p, row, reason);
+        log_end("suspending the access keys of a person", p, row, reason);
         store_row(c, row);
     }
 }

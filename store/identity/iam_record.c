@@ -108,7 +108,9 @@ static int read_list(const struct json_node *root, const char *name,
     }
     for (n = n->first; n != NULL; n = n->next) {
         if (n->kind != JSON_STRING || !iam_list_put(out, n->name, n->text)) {
-            return err_set(err, ERR_BAD_INPUT, "%s: bad members", name);
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "%s has too many members, or one that is not a string", name);
         }
     }
     return 0;

@@ -287,9 +287,10 @@ static int discover(struct http_client *c, const char *url, const char *path,
         const struct json_node *root = json_tree_root(tree);
         const char *keys = path_at(url, member(root, "jwks_uri"));
         if (strcmp(member(root, "issuer"), url) != 0) {
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "it names its issuer as \"%.200s\"",
-                         member(root, "issuer"));
+            rc = err_set(
+                err, ERR_UNAVAILABLE,
+                "its discovery document names a different issuer, \"%.200s\"",
+                member(root, "issuer"));
         } else if (keys == NULL) {
             rc = err_set(err, ERR_UNAVAILABLE,
                          "its keys are at another host, \"%.200s\"; to trust "

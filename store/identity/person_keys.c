@@ -133,7 +133,8 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
             return rc == ERR_NOT_FOUND ? 0 : rc;
         }
     }
-    return err_set(err, ERR_BUSY, "too many sign-ins of this person at once");
+    return err_set(err, ERR_BUSY,
+                   "too many sign-ins of this person at once; try again");
 }
 
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms)

@@ -58,7 +58,10 @@ static int add_managed(struct texts *t, const char *row, const char *arn,
     }
     iam_record_free(&record);
     meta_user_free(&policy);
-    return text != NULL ? 0 : err_set(err, ERR_BAD_INPUT, "%s is gone", arn);
+    return text != NULL
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "the attached policy %s no longer exists", arn);
 }
 
 /* All that the record of @row says, and what is attached to it. */

@@ -466,7 +466,7 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
          "is not an ARN"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{\"StringEquals\":"
                      "{\"a:b\":\"${x\"}}}" END,
-         "without }"},
+         "no closing }"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{\"StringEquals\":"
                      "{\"ab\":\"x\"}}}" END,
          "not a condition key"},
