@@ -344,11 +344,13 @@ static int recode_run(struct recode *r, uint64_t body, uint32_t part,
 
 /* ---- one object ---- */
 
+/* Returns ERR_PRECONDITION if the object must be looked at again. */
 static int judge_run(struct recode *r, uint64_t body, uint32_t part,
                      const void *manifest, size_t len,
                      const struct bucket_rule *rule, struct err *err)
 {
     struct manifest m;
+    bool shared = false;
     int rc;
 
     if (manifest == NULL || command_is_away(manifest, len)) {
@@ -356,13 +358,15 @@ static int judge_run(struct recode *r, uint64_t body, uint32_t part,
     }
     rc = manifest_decode(manifest, len, &m, err);
     if (rc == 0) {
+        shared = m.slice.bytes > 0;
         if (is_other(r, &m, rule)) {
             rc = recode_run(r, body, part, manifest, len, &m, rule, err);
         }
         manifest_free(&m);
     }
-    /* Overwritten, deleted: then it is by the rules, or nothing. */
-    return rc == ERR_PRECONDITION ? 0 : rc;
+    /* If it was overwritten or deleted, nothing is left to do. But compaction
+     * moves a slice to a chunk with the same old code and zones. */
+    return rc == ERR_PRECONDITION && !shared ? 0 : rc;
 }
 
 static int recode_version(struct recode *r, const char *bucket,
@@ -494,7 +498,9 @@ static bool recode_one(struct recode *r, const struct meta_list_entry *e,
 
     r->stuck = false;
     if (rule_of(r, p, e, &rule)) {
-        rc = recode_version(r, p->bucket, e, &rule, &err);
+        do {
+            rc = recode_version(r, p->bucket, e, &rule, &err);
+        } while (rc == ERR_PRECONDITION && job_goes_on(r->job));
     }
 
     if (rc != 0 && rc != ERR_CLOSED) {

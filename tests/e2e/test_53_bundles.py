@@ -226,14 +226,16 @@ def test_a_chunk_is_kept_for_backups_no_longer_than_needed(make_server, why):
 
 
 def test_another_code_for_what_shares_a_chunk(make_server):
-    s = make_server(*FLAGS, "--segment-bytes", "16MiB")
+    """Recoding is so slow that compaction moves the object that it works on."""
+    s = make_server(*FLAGS, "--segment-bytes", "16MiB", "--recode-rate", "1")
     assert s.raw().request("PUT", "bkt").status == 200
-    bodies = some("k", 80)
+    bodies = some("k", 96, (30000,))
     put_all(s, bodies)
     assert len(shared(s, bodies)) > 0
     s.cli("bucket", "set", "bkt", "--ec", "2+1")
-    eventually(lambda: explain(s, "k79")["chunks"][0]["ec"] == "2+1" and
-               not shared(s, bodies), timeout=60, every=1)
+    eventually(lambda: "now matches its storage settings" in s.log(),
+               timeout=180, what="the bucket is recoded")
+    assert {explain(s, key)["chunks"][0]["ec"] for key in bodies} == {"2+1"}
     check_all(s, bodies)
     s.stop()
     s.verify()
