@@ -24,10 +24,8 @@
 #include "object/object_store.h"
 #include "store/store.h"
 
-/* Who writes at once: of one kind one keeps the drives busy, and a second one
- * has its chunk ready when they are done. */
-#define WRITERS_MAX 8
-#define WRITERS_OF_KIND 2
+/* Each writer takes a worker, and a server has this many by default. */
+#define WRITERS_MAX 32
 #define BUFFER_MIN ((uint32_t)16 << 10)
 
 struct writer {
@@ -35,12 +33,14 @@ struct writer {
     struct bundler *bundler;
     bool busy;
     struct bundle_kind kind; /* of what it writes */
+    uint64_t began_ms;       /* when it began to write that */
 };
 
 struct bundler {
     struct store *store;
     pthread_mutex_t mutex; /* guards all below */
     struct list_node waiting;
+    uint64_t waiting_bytes;
     struct writer writers[WRITERS_MAX];
 };
 
@@ -159,6 +159,8 @@ static bool gather(struct writer *w, struct list_node *group,
     }
     w->busy = fill->count > 0;
     w->kind = fill->kind;
+    w->began_ms = clock_mono_ms();
+    b->waiting_bytes -= fill->bytes;
     pthread_mutex_unlock(&b->mutex);
     return fill->count > 0;
 }
@@ -205,34 +207,40 @@ static void write_in_worker(struct work *work)
 /* Lock held: who writes for a body that has come; NULL: it waits for those who
  * write already. */
 static struct writer *choose_writer(struct bundler *b,
-                                    const struct bundle_kind *kind)
+                                    const struct bundle_kind *kind,
+                                    uint64_t now_ms)
 {
     struct writer *free = NULL;
     unsigned same = 0;
 
     for (unsigned i = 0; i < WRITERS_MAX; i++) {
         struct writer *w = &b->writers[i];
-        same += w->busy && bundle_kind_same(&w->kind, kind);
+        same += w->busy && now_ms <= w->began_ms + BUNDLE_STALL_MS &&
+                bundle_kind_same(&w->kind, kind);
         free = w->busy ? free : w;
     }
-    return same < WRITERS_OF_KIND ? free : NULL;
+    return bundle_starts(same, b->waiting_bytes) ? free : NULL;
 }
 
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works)
 {
+    uint64_t now_ms = clock_mono_ms();
     struct writer *w;
     bool taken = true;
 
     pthread_mutex_lock(&b->mutex);
     list_push(&b->waiting, &body->node);
-    w = choose_writer(b, &body->kind);
+    b->waiting_bytes += body->len;
+    w = choose_writer(b, &body->kind, now_ms);
     if (w != NULL && !works) {
         taken = workers_run(b->store->workers, &w->work);
     }
     if (w != NULL && taken) {
         w->busy = true;
         w->kind = body->kind;
+        w->began_ms = now_ms;
     } else if (!taken) {
+        b->waiting_bytes -= body->len;
         list_remove(&body->node);
     }
     pthread_mutex_unlock(&b->mutex);

@@ -22,6 +22,13 @@ bool bundle_fill_add(struct bundle_fill *f, const struct bundle_kind *kind,
     return true;
 }
 
+bool bundle_starts(unsigned writing, uint64_t waiting_bytes)
+{
+    /* One write keeps the drives busy, and a second is ready when they are
+     * done. Waiting cannot make a full chunk any fuller. */
+    return writing < 2 || waiting_bytes >= BUNDLE_BYTES_MAX;
+}
+
 bool bundle_pays(bool cluster, unsigned puts)
 {
     return cluster && puts >= BUNDLE_ROWS_MAX;

@@ -48,6 +48,13 @@ struct bundle_fill {
 bool bundle_fill_add(struct bundle_fill *f, const struct bundle_kind *kind,
                      uint32_t bytes);
 
+/* Returns true if another chunk is to be written at once, when @writing chunks
+ * of the same kind are being written and @waiting_bytes are queued. Writes that
+ * have taken more than BUNDLE_STALL_MS do not count: their drives may hang,
+ * while another chunk may go to other drives. */
+#define BUNDLE_STALL_MS 200
+bool bundle_starts(unsigned writing, uint64_t waiting_bytes);
+
 /* Is a chunk for bodies that could stand in rows less work than their rows,
  * when so many are being put? Every server of a cluster writes the rows.
  * Measured: bench/results/bundles.md. */

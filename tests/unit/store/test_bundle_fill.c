@@ -88,12 +88,22 @@ static void emptying_frees_more_than_it_copies(void **unused)
     assert_true(BUNDLE_BODY_MAX * 4 <= BUNDLE_BYTES_MAX);
 }
 
+static void a_full_chunk_waits_for_no_other(void **unused)
+{
+    (void)unused;
+    assert_true(bundle_starts(0, 1));
+    assert_true(bundle_starts(1, 1));
+    assert_false(bundle_starts(2, BUNDLE_BYTES_MAX - 1));
+    assert_true(bundle_starts(20, BUNDLE_BYTES_MAX));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_chunk_takes_all_that_may_go_together),
         cmocka_unit_test(few_small_bodies_stay_in_rows),
         cmocka_unit_test(emptying_frees_more_than_it_copies),
+        cmocka_unit_test(a_full_chunk_waits_for_no_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
