@@ -51,8 +51,11 @@ struct object_put *object_put_open_as(struct object_store *s,
  * is a pool buffer of object_buffer_bytes(@buffer_for) bytes, with @buffer_for
  * >= @bytes. The put takes ownership of it, may compress it in place, and
  * returns it to the pool. The call returns once the chunk is queued; at most
- * two are in flight. If this or an earlier chunk fails, with ERR_UNAVAILABLE
- * (no quorum), ERR_FULL or ERR_TIMEOUT, the caller keeps the buffer. */
+ * two are in flight. If it fails, the caller keeps the buffer, whose bytes may
+ * have changed. It returns ERR_UNAVAILABLE or ERR_FULL if an earlier chunk did
+ * not reach its quorum, ERR_UNAVAILABLE also if the realm is unknown, ERR_LIMIT
+ * after MANIFEST_CHUNKS_MAX chunks, and ERR_NOMEM. A later call reports a
+ * failure of this chunk's drives. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
 /* Like object_put_write, for a caller that may already have the CRC64NVME of

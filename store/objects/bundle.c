@@ -79,8 +79,9 @@ static uint8_t *join(const struct store *store, struct list_node *group,
          n = n->next) {
         struct bundle_body *b = LIST_OF(n, struct bundle_body, node);
         memcpy(chunk + at, b->bytes, b->len);
-        b->slice = (struct manifest_slice){at, b->len,
-                                           crc64nvme(0, chunk + at, b->len)};
+        b->slice = (struct manifest_slice){
+            at, b->len,
+            b->crc64 != NULL ? *b->crc64 : crc64nvme(0, chunk + at, b->len)};
         at += b->len;
     }
     return chunk;

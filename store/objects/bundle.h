@@ -50,6 +50,7 @@ struct bundle_body {
     struct bundle_kind kind;
     const void *bytes;
     uint32_t len;
+    const uint64_t *crc64; /* the CRC64NVME of the bytes if known, or NULL */
     bool always; /* use a chunk even if no other body is in the queue */
     /* Called once, by a worker, in one of these cases:
      * - @status is 0 and @bundle is set: the body is durable. Continue with

@@ -43,6 +43,7 @@ struct store_put {
     const char *bucket, *key; /* NULL: they may not */
     uint8_t *held;            /* their chunk; of the pool. NULL: see row */
     uint32_t held_room;
+    uint64_t held_crc64;     /* valid if body.crc64 points here */
     struct bundle_body body; /* its bundle: that they are in */
     struct meta_content *content;
     struct err *err;
@@ -138,13 +139,15 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
 
     CHECK(p->held == NULL);
     stored = p->sse != NULL ? sse_seal(p->sse, chunk, len) : len;
+    crc64 = p->sse == NULL ? crc64 : NULL; /* it is that of the plaintext */
     if (p->key != NULL && bundle_wanted(p->store, stored)) {
         p->held = chunk;
         p->held_room = room;
+        p->held_crc64 = crc64 != NULL ? *crc64 : 0;
+        p->body.crc64 = crc64 != NULL ? &p->held_crc64 : NULL;
         p->body.len = stored;
     } else {
-        rc = object_put_write_summed(p->put, chunk, room, stored,
-                                     p->sse == NULL ? crc64 : NULL, err);
+        rc = object_put_write_summed(p->put, chunk, room, stored, crc64, err);
     }
     p->added += rc == 0 ? len : 0;
     return rc;
@@ -210,7 +213,8 @@ static int commit_alone(struct store_put *p, uint64_t bytes,
         return 0;
     }
     if (p->held != NULL) {
-        rc = object_put_write(p->put, p->held, p->held_room, p->body.len, err);
+        rc = object_put_write_summed(p->put, p->held, p->held_room, p->body.len,
+                                     p->body.crc64, err);
         p->held = rc == 0 ? NULL : p->held;
     }
     if (rc == 0) {

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from s3http import checksum
 from server import run_godwit
 from together import GROUP, put_together
 from util import blob, etag, eventually
@@ -70,17 +71,19 @@ def chunk_of(s, key):
     return explain(s, key)["chunks"][0]["id"]
 
 
-def one_shared_chunk(s):
-    """Puts objects of one size until some share a chunk. Returns the chunk and
-    its objects, and deletes the others."""
-    bodies, chunks = some("k", GROUP, (20000,)), {}
-
+def put_until_shared(s, bodies, headers=()):
+    """Returns the shared chunks. Timing decides whether uploads meet."""
     def share():
-        put_all(s, bodies)
-        chunks.update(shared(s, bodies))
-        return chunks
+        put_all(s, bodies, headers)
+        return shared(s, bodies)
 
-    eventually(share, timeout=120, what="objects share a chunk")
+    return eventually(share, timeout=120, what="objects share a chunk")
+
+
+def one_shared_chunk(s):
+    """Returns a chunk and its objects, which have one size. No others exist."""
+    bodies = some("k", GROUP, (20000,))
+    chunks = put_until_shared(s, bodies)
     chunk, keys = max(chunks.items(), key=lambda c: len(c[1]))
     for key in set(bodies) - set(keys):
         assert s.raw().delete("bkt", key).status == 204
@@ -134,6 +137,17 @@ def test_all_that_can_be_done_with_an_object(make_server):
     check_all(s, bodies)
     s.stop()
     s.verify()
+
+
+def test_the_crc64_that_a_client_asks_for_is_that_of_its_slice(make_server):
+    s = make_server(*FLAGS)
+    assert s.raw().request("PUT", "bkt").status == 200
+    body = blob(5000, 1)
+    asked = {"x-amz-checksum-crc64nvme": checksum("CRC64NVME", body)}
+    for prefix, headers in (("plain", asked), ("sealed", asked | SEALED)):
+        bodies = {f"{prefix}{i}": body for i in range(GROUP)}
+        put_until_shared(s, bodies, headers)
+        check_all(s, bodies)
 
 
 def test_lost_drives_and_a_damaged_shard(make_server):
