@@ -5,8 +5,7 @@
  * The remaining bodies of hollow chunks are written to new ones together and
  * read back. Then one command for each new chunk (BUNDLE_MOVE) names it. Bodies
  * that are deleted meanwhile stay deleted. The same command makes the old
- * chunks garbage, so they stay until gc-delay has passed for those who still
- * read them.
+ * chunks garbage, which the janitor keeps for backups (apply_bundle.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -46,7 +45,8 @@ struct bundles {
     struct job *job;
     uint64_t rest_until_ms;
     unsigned failures;
-    bool full; /* no drive takes anything but what frees more */
+    bool advanced; /* this round has moved something */
+    bool full;     /* no drive takes anything but what frees more */
     struct metric *moved;
 };
 
@@ -162,6 +162,7 @@ static int write_it(struct filled *f, struct err *err)
     }
     object_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
     buf_free(&run);
+    f->b->advanced = f->b->advanced || rc == 0;
     metric_add(f->b->moved, rc == 0 ? f->fill.count : 0);
     job_did(f->b->job, f->fill.bytes);
     return rc == ERR_PRECONDITION ? 0 : rc; /* all were deleted meanwhile */
@@ -264,12 +265,13 @@ static int empty_one(struct filled *f, unsigned partition,
         if (rc != 0) {
             break;
         }
-        kind.policy = m.policy;
-        kind.realm = object_store_realm(store->objects, m.group);
-        kind.compress = m.shift > 0;
         if (old == NULL) {
             rc = read_chunk(f->b, &m, &old, err);
         }
+        /* After the read, which shows that this server knows the group. */
+        kind.realm = object_store_realm(store->objects, m.group);
+        kind.policy = m.policy;
+        kind.compress = m.shift > 0;
         if (rc == 0) {
             rc = take(f, &bodies[i], &m, &kind, old, err);
         }
@@ -327,13 +329,15 @@ static uint64_t bundles_round(void *state)
     if (clock_mono_ms() < b->rest_until_ms) {
         return ROUND_MS;
     }
+    b->advanced = false;
     for (unsigned i = 0; i < meta_partitions(b->store->meta); i++) {
         int one = job_goes_on(b->job) ? empty_all(b, i, &err) : 0;
         rc = one != 0 ? one : rc;
     }
     if (rc == ERR_FULL) {
         b->failures = 0; /* the next one may use the reserve, if it has to */
-    } else if (rc != 0) {
+    } else if (rc != 0 && !b->advanced) {
+        /* One chunk that cannot be read must not slow down all the others. */
         b->rest_until_ms = clock_mono_ms() + (FAILED_WAIT_MS << b->failures);
         b->failures += b->failures < FAILED_DOUBLINGS;
     } else {

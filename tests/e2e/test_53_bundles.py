@@ -114,13 +114,11 @@ def test_all_that_can_be_done_with_an_object(make_server):
     s3 = s.raw()
     assert s3.request("PUT", "bkt").status == 200
     bodies = some("k", 150)
-    put_all(s, bodies)
+    put_until_shared(s, bodies)
     sealed = some("sealed", 60)
-    put_all(s, sealed, SEALED)
+    put_until_shared(s, sealed, SEALED)
     bodies.update(sealed)
     check_all(s, bodies)
-    assert len(shared(s, dict(list(bodies.items())[:50]))) > 0
-    assert len(shared(s, sealed)) > 0
     for key in ("k3", "k5", "k7", "sealed4", "sealed7"):
         body = bodies[key]
         assert s3.head("bkt", key).headers["content-length"] == str(len(body))
@@ -143,7 +141,7 @@ def test_the_crc64_that_a_client_asks_for_is_that_of_its_slice(make_server):
     s = make_server(*FLAGS)
     assert s.raw().request("PUT", "bkt").status == 200
     body = blob(5000, 1)
-    asked = {"x-amz-checksum-crc64nvme": checksum("CRC64NVME", body)}
+    asked = {"x-amz-checksum-crc64nvme": checksum("crc64nvme", body)}
     for prefix, headers in (("plain", asked), ("sealed", asked | SEALED)):
         bodies = {f"{prefix}{i}": body for i in range(GROUP)}
         put_until_shared(s, bodies, headers)
@@ -244,8 +242,7 @@ def test_another_code_for_what_shares_a_chunk(make_server):
     s = make_server(*FLAGS, "--segment-bytes", "16MiB", "--recode-rate", "1")
     assert s.raw().request("PUT", "bkt").status == 200
     bodies = some("k", 96, (30000,))
-    put_all(s, bodies)
-    assert len(shared(s, bodies)) > 0
+    put_until_shared(s, bodies)
     s.cli("bucket", "set", "bkt", "--ec", "2+1")
     eventually(lambda: "now matches its storage settings" in s.log(),
                timeout=180, what="the bucket is recoded")
@@ -261,10 +258,8 @@ def test_what_is_erased_goes_from_its_chunk(make_server):
     s = make_server(*FLAGS)
     assert s.raw().request("PUT", "bkt").status == 200
     bodies = some("k", 120, (20000,))
-    put_all(s, bodies)
-    chunks = shared(s, bodies)
+    chunks = put_until_shared(s, bodies)
     chunk, keys = max(chunks.items(), key=lambda c: len(c[1]))
-    assert len(keys) > 2
     s.cli("erase", f"s3://bkt/{keys[0]}", "--reason", "asked", "--wait")
     del bodies[keys[0]]
 
