@@ -36,13 +36,14 @@ def manual():
 
 
 def messages():
-    """String literals of four words or more that are not SQL, XML or JSON."""
+    """String literals of four words or more that are not SQL, XML, JSON or a key's label."""
     for path in sources():
         code = read(path).replace("\\\n", "\n")  # a literal may go on in a macro's next line
         for token in TOKEN.findall(re.sub(r"_Static_assert\(.*?\);", "", code, flags=re.S)):
             text = re.sub(r'"\s+"', "", token.strip())[1:-1]
             if token[0] == '"' and len(re.findall(r"\b[a-z]+ ", text)) >= 3 and \
-                    not re.search(r'SELECT|INSERT|UPDATE|DELETE F|CREATE|WHERE| FROM |</|\\":', text):
+                    not re.search(r'SELECT|INSERT|UPDATE|DELETE F|CREATE|WHERE| FROM |</|\\":', text) \
+                    and not re.fullmatch(r"godwit [a-z ]+ 1(\\n)?", text):
                 yield path, text
 
 
