@@ -8,7 +8,6 @@
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
-#include "erasure/map_plan.h"
 
 struct subject {
     uint32_t server; /* 0: one drive */
@@ -35,21 +34,6 @@ static bool mark(struct plan_drives *drives, struct subject s,
         }
     }
     return found;
-}
-
-/* Applies the moves that the mover would make. With too few drives there is no
- * plan, and everything stays where it is. */
-static void play_moves(struct placement_map *map,
-                       const struct plan_drives *drives)
-{
-    struct map_plan plan = {0};
-
-    if (map_plan(map, drives->list, drives->count, &plan, NULL) == 0) {
-        for (size_t i = 0; i < plan.count; i++) {
-            map_apply(map, &plan.moves[i], NULL);
-        }
-        map_plan_free(&plan);
-    }
 }
 
 static size_t slots_of(struct cluster *c, const struct meta_registry *r,
@@ -86,9 +70,7 @@ static int forecast(struct cluster *c, const struct meta_registry *r,
         out->now = now;
         out->stopped = map_list_survives(maps, without.list, without.count);
         mark(&draining, s, MAP_DRIVE_DRAINING);
-        for (unsigned i = 0; i < maps->count; i++) {
-            play_moves(&maps->maps[i], &draining);
-        }
+        map_list_play(maps, draining.list, draining.count);
         out->moved = map_list_survives(maps, without.list, without.count);
         out->homeless = slots_of(c, r, maps, s);
     }

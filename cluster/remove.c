@@ -18,7 +18,6 @@
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
-#include "erasure/map_plan.h"
 #include "meta/meta.h"
 #include "node/peers.h"
 
@@ -91,27 +90,6 @@ static void set_state(struct plan_drives *now, const struct view *v,
 
 /* ---- draining ---- */
 
-/* Carry out in @maps what the mover will do; gives how many slots have nowhere
- * to go. */
-static size_t foresee_moves(struct map_list *maps,
-                            const struct plan_drives *now)
-{
-    size_t homeless = 0;
-
-    for (unsigned p = 0; p < maps->count; p++) {
-        struct map_plan plan = {0};
-        if (map_plan(&maps->maps[p], now->list, now->count, &plan, NULL) != 0) {
-            continue;
-        }
-        for (size_t i = 0; i < plan.count; i++) {
-            map_apply(&maps->maps[p], &plan.moves[i], NULL);
-        }
-        homeless += plan.homeless;
-        map_plan_free(&plan);
-    }
-    return homeless;
-}
-
 /* Does the catalogue bear the loss of a server now, and not without @server? */
 static bool weakens_catalogue(const struct view *v, uint32_t server)
 {
@@ -144,7 +122,7 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
                      clock_mono_ms());
     before = map_list_survives(&v->maps, now.list, now.count);
     set_state(&now, v, l, MAP_DRIVE_DRAINING);
-    homeless = foresee_moves(&v->maps, &now);
+    homeless = map_list_play(&v->maps, now.list, now.count);
     set_state(&now, v, l, MAP_DRIVE_GONE);
     after = map_list_survives(&v->maps, now.list, now.count);
     plan_drives_free(&now);

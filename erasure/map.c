@@ -14,6 +14,7 @@
 #define MAP_VERSION_ONE_MACHINE 1
 #define MAP_VERSION 2
 #define MAP_VERSION_ZONES 4 /* 3 is a list: map_list.h */
+#define MAP_VERSION_LABEL 6 /* 5 is a list too */
 #define GROUP_BYTES(n) (8 + 2 * (size_t)(n))
 #define IDS 65536 /* of drives */
 
@@ -34,6 +35,49 @@ unsigned map_slots(const struct placement_map *map)
     return (unsigned)map->policy.k + map->policy.m;
 }
 
+bool map_label_is_valid(const char *label)
+{
+    size_t len = strspn(label, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    return label[0] >= 'a' && label[len] == '\0' && len <= MAP_LABEL_MAX;
+}
+
+uint32_t map_label_hash(const char *label)
+{
+    uint32_t hash = 2166136261u; /* FNV-1a */
+
+    for (; *label != '\0'; label++) {
+        hash = (hash ^ (uint8_t)*label) * 16777619u;
+    }
+    return hash != 0 ? hash : 1;
+}
+
+void map_label_put(struct buf *out, const char *label)
+{
+    put_u8(out, (uint8_t)strlen(label));
+    put_bytes(out, label, strlen(label));
+}
+
+bool map_label_get(struct wire_reader *r, char out[MAP_LABEL_MAX + 1])
+{
+    size_t len = get_u8(r);
+    const uint8_t *p = get_bytes(r, len);
+
+    if (!wire_ok(r) || len > MAP_LABEL_MAX) {
+        return false;
+    }
+    memcpy(out, p, len);
+    out[len] = '\0';
+    return len == 0 || (strlen(out) == len && map_label_is_valid(out));
+}
+
+static uint8_t version_of(const struct map_zones *z)
+{
+    return z->label[0] != '\0' ? MAP_VERSION_LABEL
+           : z->realm != 0     ? MAP_VERSION_ZONES
+                               : MAP_VERSION;
+}
+
 void map_encode(const struct placement_map *map, struct buf *out)
 {
     unsigned n = map_slots(map);
@@ -41,13 +85,17 @@ void map_encode(const struct placement_map *map, struct buf *out)
     CHECK(ec_policy_is_valid(map->policy));
     CHECK(map->count >= 1 && map->count <= PLACEMENT_GROUPS_MAX);
     buf_reserve(out, 12 + map->count * GROUP_BYTES(n));
-    put_u8(out, map->zones.realm != 0 ? MAP_VERSION_ZONES : MAP_VERSION);
+    put_u8(out, version_of(&map->zones));
     put_u8(out, map->policy.k);
     put_u8(out, map->policy.m);
     put_u8(out, map->policy.l);
     put_u32(out, map->epoch);
     put_u32(out, map->count);
-    if (map->zones.realm != 0) {
+    if (map->zones.label[0] != '\0') {
+        put_u32(out, map->zones.realm);
+        put_u8(out, map->zones.reserves);
+        map_label_put(out, map->zones.label);
+    } else if (map->zones.realm != 0) {
         put_u32(out, map->zones.realm);
         put_u16(out, (uint16_t)map->zones.count);
         for (unsigned i = 0; i < map->zones.count; i++) {
@@ -78,6 +126,17 @@ static bool decode_zones(struct wire_reader *r, struct map_zones *z)
     return good && wire_ok(r);
 }
 
+static bool decode_label(struct wire_reader *r, struct map_zones *z)
+{
+    uint8_t reserves;
+
+    z->realm = get_u32(r);
+    reserves = get_u8(r);
+    z->reserves = reserves == 1;
+    return map_label_get(r, z->label) && z->label[0] != '\0' && z->realm != 0 &&
+           reserves <= 1;
+}
+
 /* The fields before the groups; the number of drives that ids stay below. */
 static const char *decode_head(struct wire_reader *r, uint8_t version,
                                struct placement_map *map, unsigned *drives)
@@ -100,6 +159,9 @@ static const char *decode_head(struct wire_reader *r, uint8_t version,
     }
     if (version == MAP_VERSION_ZONES && !decode_zones(r, &map->zones)) {
         return "its list of zones is invalid";
+    }
+    if (version == MAP_VERSION_LABEL && !decode_label(r, &map->zones)) {
+        return "its label is invalid";
     }
     if (!ec_policy_is_valid(map->policy)) {
         return "its erasure code is invalid";
@@ -155,7 +217,8 @@ int map_decode(const void *p, size_t len, struct placement_map *out,
     wire_init(&r, p, len);
     version = get_u8(&r);
     if (wire_ok(&r) && version != MAP_VERSION_ONE_MACHINE &&
-        version != MAP_VERSION && version != MAP_VERSION_ZONES) {
+        version != MAP_VERSION && version != MAP_VERSION_ZONES &&
+        version != MAP_VERSION_LABEL) {
         return err_set(err, ERR_VERSION,
                        "placement map: version %u is not known", version);
     }
@@ -173,18 +236,40 @@ int map_decode(const void *p, size_t len, struct placement_map *out,
     return 0;
 }
 
+static bool may_use(const struct map_zones *zones, const struct map_drive *d)
+{
+    bool in = zones->realm == 0;
+
+    if (zones->label[0] != '\0') {
+        return !zones->reserves ||
+               d->reserved_for == map_label_hash(zones->label);
+    }
+    for (unsigned z = 0; z < zones->count; z++) {
+        in = in || zones->ids[z] == d->zone;
+    }
+    return in && d->reserved_for == 0;
+}
+
+size_t map_usable_drives(const struct map_zones *zones,
+                         const struct map_drive *drives, size_t count)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        n += drives[i].state == MAP_DRIVE_UP && drives[i].weight > 0 &&
+             may_use(zones, &drives[i]);
+    }
+    return n;
+}
+
 struct map_drive *map_drives(const struct map_zones *zones,
                              const struct map_drive *drives, size_t count)
 {
     struct map_drive *all = mem_calloc(count + 1, sizeof *all);
 
     for (size_t i = 0; i < count; i++) {
-        bool in = zones->realm == 0;
-        for (unsigned z = 0; z < zones->count; z++) {
-            in = in || zones->ids[z] == drives[i].zone;
-        }
         all[i] = drives[i];
-        if (!in && all[i].state == MAP_DRIVE_UP) {
+        if (all[i].state == MAP_DRIVE_UP && !may_use(zones, &all[i])) {
             all[i].state = MAP_DRIVE_DRAINING;
         }
     }

@@ -15,6 +15,9 @@
  * groups it also has u32 realm, u16 count, and count x u16 zone in ascending
  * order.
  *
+ * Version 6 is for a map on labelled drives (map_label.h). After the field
+ * groups it also has u32 realm, u8 reserves (0 or 1), u8 length, and the label.
+ *
  * Version 1 was written by stores of a single server. Its drives are
  * 0..drives-1 and its epoch is taken to be that of its newest group:
  *
@@ -28,7 +31,8 @@
  * 3. group i has id i;
  * 4. no epoch is 0, and no group is newer than the map;
  * 5. no slot is PLACEMENT_NO_DRIVE or, in version 1, >= drives;
- * 6. in version 4 the realm is not 0, and there are 1 to MAP_ZONES_MAX zones.
+ * 6. in version 4 the realm is not 0, and there are 1 to MAP_ZONES_MAX zones;
+ * 7. in version 6 the realm is not 0, and the label is valid.
  *
  * Pure functions. Threads: any; a map belongs to its caller.
  */
@@ -44,6 +48,7 @@
 
 struct buf;
 struct err;
+struct wire_reader;
 
 enum map_drive_state {
     MAP_DRIVE_UP,
@@ -58,18 +63,25 @@ struct map_drive {
     uint16_t zone;
     uint8_t state;   /* enum map_drive_state */
     uint32_t weight; /* proportional to capacity; 0 drains the drive */
+    /* The map_label_hash of its label if a class reserves it; otherwise 0. */
+    uint32_t reserved_for;
     /* A drive with no free bytes keeps its slots, but gets no new ones. */
     uint64_t free_bytes;
 };
 
 #define MAP_ZONES_MAX 16
+#define MAP_LABEL_MAX 32 /* bytes; a label fits in a column of a table */
 
-/* The zones to which a map's slots are restricted. The realm is a hash of the
- * zones' names, so a caller can refer to the set without having a map. */
+/* The drives to which a map's slots are restricted: those in some zones, or
+ * those with a label. The realm is a hash of the names, so a caller can refer
+ * to the set without having a map. A map without a label uses no reserved
+ * drive. */
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
-    uint16_t ids[MAP_ZONES_MAX]; /* in ascending order */
+    uint16_t ids[MAP_ZONES_MAX];   /* in ascending order */
+    char label[MAP_LABEL_MAX + 1]; /* "": the map is for zones */
+    bool reserves; /* false: the label is ignored, and any drive will do */
 };
 
 struct placement_map {
@@ -106,6 +118,18 @@ void map_encode(const struct placement_map *map, struct buf *out);
 int map_decode(const void *p, size_t len, struct placement_map *out,
                struct err *err);
 
+/* A label has 1 to MAP_LABEL_MAX lower-case letters, digits and hyphens, and
+ * begins with a letter, so it cannot be mistaken for a drive's id. */
+bool map_label_is_valid(const char *label);
+uint32_t map_label_hash(const char *label); /* never 0 */
+/* These write and read a label as u8 length and its bytes. Reading returns
+ * false unless the label is valid or empty. */
+void map_label_put(struct buf *out, const char *label);
+bool map_label_get(struct wire_reader *r, char out[MAP_LABEL_MAX + 1]);
+
+/* Returns how many of the @drives are up, and may hold a map for @zones. */
+size_t map_usable_drives(const struct map_zones *zones,
+                         const struct map_drive *drives, size_t count);
 /* Returns a copy of @drives in which those outside @zones are to be drained.
  * The caller frees it. */
 struct map_drive *map_drives(const struct map_zones *zones,

@@ -13,6 +13,8 @@
 #define VERSION_ONE_MAP 2
 #define VERSION_LIST 3
 #define VERSION_ZONES 4
+#define VERSION_LIST_LABELS 5
+#define VERSION_LABEL 6
 #define HEAD 12 /* bytes of a map's: k, m, l, epoch, groups */
 
 void map_list_free(struct map_list *l)
@@ -21,6 +23,9 @@ void map_list_free(struct map_list *l)
         map_free(&l->maps[i]);
     }
     l->count = 0;
+    free(l->labels);
+    l->labels = NULL;
+    l->label_count = 0;
 }
 
 /* ---- bytes ---- */
@@ -28,13 +33,13 @@ void map_list_free(struct map_list *l)
 void map_list_encode(const struct map_list *l, struct buf *out)
 {
     CHECK(l->count >= 1 && l->count <= MAP_LIST_MAX);
-    if (l->count == 1) {
+    if (l->count == 1 && l->label_count == 0) {
         map_encode(&l->maps[0], out);
         return;
     }
-    put_u8(out, VERSION_LIST);
+    put_u8(out, l->label_count > 0 ? VERSION_LIST_LABELS : VERSION_LIST);
     put_u8(out, (uint8_t)l->count);
-    put_u16(out, 0);
+    put_u16(out, (uint16_t)l->label_count);
     for (unsigned i = 0; i < l->count; i++) {
         struct buf map = {0};
         map_encode(&l->maps[i], &map);
@@ -42,6 +47,41 @@ void map_list_encode(const struct map_list *l, struct buf *out)
         buf_append(out, map.data, map.len);
         buf_free(&map);
     }
+    for (size_t i = 0; i < l->label_count; i++) {
+        put_u16(out, l->labels[i].drive);
+        map_label_put(out, l->labels[i].name);
+    }
+}
+
+int map_list_change(struct map_list *l, map_list_edit *edit, void *arg,
+                    const struct map_drive *drives, size_t count,
+                    struct buf *out, struct err *err)
+{
+    struct buf before = {0};
+    int rc;
+
+    map_list_encode(l, &before);
+    rc = edit(arg, l, drives, count, err);
+    if (rc == 0) {
+        map_list_encode(l, out);
+        if (out->len == before.len &&
+            memcmp(out->data, before.data, before.len) == 0) {
+            buf_clear(out);
+        }
+    }
+    buf_free(&before);
+    return rc;
+}
+
+bool map_list_has_labels(const void *p, size_t len)
+{
+    return len > 0 && *(const uint8_t *)p == VERSION_LIST_LABELS;
+}
+
+static bool is_list(const void *p, size_t len)
+{
+    return map_list_has_labels(p, len) ||
+           (len > 0 && *(const uint8_t *)p == VERSION_LIST);
 }
 
 static int corrupt(struct err *err, const char *why)
@@ -56,7 +96,8 @@ static int decode_map(struct map_list *l, const uint8_t *p, size_t len,
     struct placement_map map = {0};
     int rc;
 
-    if (len < 1 || (p[0] != VERSION_ONE_MAP && p[0] != VERSION_ZONES)) {
+    if (len < 1 || (p[0] != VERSION_ONE_MAP && p[0] != VERSION_ZONES &&
+                    p[0] != VERSION_LABEL)) {
         return corrupt(err, "a map has an unknown version");
     }
     rc = map_decode(p, len, &map, err);
@@ -74,14 +115,34 @@ static int decode_map(struct map_list *l, const uint8_t *p, size_t len,
     return 0;
 }
 
+static int decode_labels(struct wire_reader *r, size_t count,
+                         struct map_list *l, struct err *err)
+{
+    l->labels = mem_calloc(count, sizeof *l->labels);
+    l->label_count = count;
+    for (size_t i = 0; i < count; i++) {
+        struct map_label *label = &l->labels[i];
+        label->drive = get_u16(r);
+        if (!map_label_get(r, label->name) ||
+            label->drive == PLACEMENT_NO_DRIVE ||
+            (i > 0 && label->drive <= label[-1].drive)) {
+            return corrupt(err, "the label of a drive is invalid");
+        }
+    }
+    return 0;
+}
+
 static int decode_list(struct wire_reader *r, struct map_list *out,
                        struct err *err)
 {
     struct map_list l = {0};
+    bool labelled = get_u8(r) == VERSION_LIST_LABELS;
     unsigned count = get_u8(r);
+    size_t labels = get_u16(r);
     int rc = 0;
 
-    if (get_u16(r) != 0 || !wire_ok(r) || count < 2 || count > MAP_LIST_MAX) {
+    if ((labels > 0) != labelled || !wire_ok(r) ||
+        count < (labelled ? 1u : 2u) || count > MAP_LIST_MAX) {
         return corrupt(err, "its header is damaged");
     }
     for (unsigned i = 0; i < count && rc == 0; i++) {
@@ -89,6 +150,9 @@ static int decode_list(struct wire_reader *r, struct map_list *out,
         const uint8_t *p = get_bytes(r, len);
         rc = wire_ok(r) ? decode_map(&l, p, len, err)
                         : corrupt(err, "a map is truncated");
+    }
+    if (rc == 0 && labelled) {
+        rc = decode_labels(r, labels, &l, err);
     }
     if (rc == 0 && !wire_done(r)) {
         rc = corrupt(err, "extra bytes follow the last map");
@@ -109,7 +173,7 @@ int map_list_decode(const void *p, size_t len, struct map_list *out,
     int rc;
 
     wire_init(&r, p, len);
-    if (get_u8(&r) == VERSION_LIST && wire_ok(&r)) {
+    if (is_list(p, len)) {
         return decode_list(&r, out, err);
     }
     rc = map_decode(p, len, &l.maps[0], err);
@@ -137,7 +201,7 @@ int map_list_find(const struct map_list *l, struct ec_policy policy,
 static bool look(const uint8_t *p, size_t len, uint32_t *groups,
                  uint32_t *realm)
 {
-    bool zones = len > 0 && p[0] == VERSION_ZONES;
+    bool zones = len > 0 && (p[0] == VERSION_ZONES || p[0] == VERSION_LABEL);
 
     if (len < HEAD + (zones ? sizeof *realm : 0)) {
         return false;
@@ -151,13 +215,16 @@ bool map_list_realm(const void *p, size_t len, uint32_t group, uint32_t *realm)
 {
     struct wire_reader r;
     uint32_t first = 0, groups = 0;
+    unsigned maps;
 
     wire_init(&r, p, len);
-    if (get_u8(&r) != VERSION_LIST || !wire_ok(&r)) {
+    if (!is_list(p, len)) {
         return look(p, len, &groups, realm) && group < groups;
     }
-    get_bytes(&r, 3);
-    while (wire_ok(&r) && r.left > 0) {
+    get_u8(&r);
+    maps = get_u8(&r);
+    get_u16(&r);
+    while (wire_ok(&r) && maps-- > 0) {
         uint32_t bytes = get_u32(&r);
         const uint8_t *map = get_bytes(&r, bytes);
         if (map == NULL || !look(map, bytes, &groups, realm)) {
@@ -230,7 +297,7 @@ static bool is_taken(const struct map_list *l, const struct map_zones *zones)
     for (unsigned i = 0; i < l->count; i++) {
         const struct map_zones *z = &l->maps[i].zones;
         if (z->realm == zones->realm &&
-            (z->count != zones->count ||
+            (z->count != zones->count || strcmp(z->label, zones->label) != 0 ||
              memcmp(z->ids, zones->ids, z->count * sizeof z->ids[0]) != 0)) {
             return true;
         }
@@ -307,19 +374,6 @@ uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives)
                : (uint32_t)((SLOTS_WANTED * drives + slots - 1) / slots);
 }
 
-static size_t count_up(const struct map_zones *zones,
-                       const struct map_drive *drives, size_t count)
-{
-    struct map_drive *all = map_drives(zones, drives, count);
-    size_t n = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        n += all[i].state == MAP_DRIVE_UP && all[i].weight > 0;
-    }
-    free(all);
-    return n;
-}
-
 /* So many groups more should be there for the policy and zones of map @i; 0
  * also when another map before it has asked. */
 static uint32_t missing_groups(const struct map_list *l, unsigned i,
@@ -338,7 +392,7 @@ static uint32_t missing_groups(const struct map_list *l, unsigned i,
         }
     }
     return map_groups_wanted(have, map_slots(map),
-                             count_up(&map->zones, drives, count)) -
+                             map_usable_drives(&map->zones, drives, count)) -
            have;
 }
 
@@ -355,6 +409,26 @@ bool map_list_grow(struct map_list *l, const struct map_drive *drives,
         }
     }
     return false;
+}
+
+size_t map_list_play(struct map_list *l, const struct map_drive *drives,
+                     size_t count)
+{
+    size_t homeless = 0;
+
+    for (unsigned i = 0; i < l->count; i++) {
+        struct map_plan plan = {0};
+        /* With too few drives there is no plan, and nothing moves. */
+        if (map_plan(&l->maps[i], drives, count, &plan, NULL) != 0) {
+            continue;
+        }
+        for (size_t n = 0; n < plan.count; n++) {
+            map_apply(&l->maps[i], &plan.moves[n], NULL);
+        }
+        homeless += plan.homeless;
+        map_plan_free(&plan);
+    }
+    return homeless;
 }
 
 static unsigned least(unsigned a, unsigned b)

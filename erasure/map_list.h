@@ -17,8 +17,14 @@
  *     u8 version (3), u8 maps, u16 0,
  *     then for each map: u32 length, and the map in version 2 or 4
  *
- * A list is valid if it has 2 to MAP_LIST_MAX valid maps, with at most
- * PLACEMENT_GROUPS_MAX groups in total, and no bytes follow them.
+ * Once a drive was labelled (map_label.h), the list has version 5. It may then
+ * have a single map, and maps of version 6:
+ *
+ *     u8 version (5), u8 maps, u16 labels (not 0), the maps as above,
+ *     then for each label, by ascending drive: u16 drive, u8 length, the label
+ *
+ * A list is valid if it has at most MAP_LIST_MAX valid maps, with at most
+ * PLACEMENT_GROUPS_MAX groups in total, and no bytes follow its last field.
  *
  * Pure functions. Threads: any; a list belongs to its caller.
  */
@@ -30,10 +36,30 @@
 #define MAP_LIST_MAX 32
 #define MAP_GROUPS_FOUNDED 256 /* placement groups in a new cluster */
 
+/* A drive keeps its entry, with an empty name, when its label is removed. So
+ * the layout still names every drive while one is between two maps. */
+struct map_label {
+    uint16_t drive;
+    char name[MAP_LABEL_MAX + 1];
+};
+
 struct map_list {
     unsigned count; /* 0: empty */
     struct placement_map maps[MAP_LIST_MAX];
+    struct map_label *labels; /* by ascending drive */
+    size_t label_count;
 };
+
+/* A function that changes the layout @l, given the current @drives. If it
+ * returns an error, the change is abandoned. */
+typedef int map_list_edit(void *arg, struct map_list *l,
+                          const struct map_drive *drives, size_t count,
+                          struct err *err);
+/* Calls @edit. If that succeeds and has changed @l, encodes the new list into
+ * the empty @out. */
+int map_list_change(struct map_list *l, map_list_edit *edit, void *arg,
+                    const struct map_drive *drives, size_t count,
+                    struct buf *out, struct err *err);
 
 void map_list_free(struct map_list *l); /* make it empty */
 
@@ -41,6 +67,9 @@ void map_list_encode(const struct map_list *l, struct buf *out);
 /* Decodes any known version, with the errors of map_decode. */
 int map_list_decode(const void *p, size_t len, struct map_list *out,
                     struct err *err);
+
+/* Returns true if the encoded list has labels, without decoding it. */
+bool map_list_has_labels(const void *p, size_t len);
 
 /* Returns the index of the first map for @policy and @realm, or -1. */
 int map_list_find(const struct map_list *l, struct ec_policy policy,
@@ -73,6 +102,11 @@ uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives);
  * false if no code needs one or the list is full. */
 bool map_list_grow(struct map_list *l, const struct map_drive *drives,
                    size_t count);
+
+/* Applies the moves that the planner wants for @drives, as if their shards had
+ * been copied. Returns the number of slots that have no drive to move to. */
+size_t map_list_play(struct map_list *l, const struct map_drive *drives,
+                     size_t count);
 
 /* Returns the worst case over all maps, with the group counts summed. */
 struct map_survival map_list_survives(const struct map_list *l,

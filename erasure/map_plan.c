@@ -419,15 +419,15 @@ int map_plan(const struct placement_map *map, const struct map_drive *drives,
              size_t count, struct map_plan *out, struct err *err)
 {
     struct map_drive *all = map_drives(&map->zones, drives, count);
-    bool any = map->zones.realm == 0;
+    bool restricted = map->zones.realm != 0;
     int rc = 0;
 
     for (size_t i = 0; i < count; i++) {
-        any = any || (all[i].state == MAP_DRIVE_UP && all[i].weight > 0);
+        restricted = restricted || drives[i].reserved_for != 0;
     }
-    if (any) {
+    if (!restricted || map_usable_drives(&map->zones, drives, count) > 0) {
         rc = plan_over(map, all, count, out, err);
-    } else { /* its zones are away, which must not hold up other maps */
+    } else { /* its drives are away, which must not hold up other maps */
         *out = (struct map_plan){.homeless = map->count * map_slots(map)};
     }
     free(all);
