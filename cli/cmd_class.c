@@ -23,9 +23,10 @@ static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "ec", STRING, ec, NULL, 0, 0, "CODE",
             "add: the erasure code, K+M or K+L+G."),
-    CLI_ROW(struct options, "drives", STRING, drives, NULL, 0, 0, "ZONES",
-            "add: use only the drives of the servers in these zones, separated "
-            "by commas."),
+    CLI_ROW(struct options, "drives", STRING, drives, NULL, 0, 0, "LABEL",
+            "add: reserve the drives with this label (godwit drive label) for "
+            "the class. If no drive has it, it names zones, separated by "
+            "commas, whose drives the class shares with other objects."),
     CLI_ROW(struct options, "remote", STRING, remote, NULL, 0, 0, "NAME",
             "add: store the objects at this remote (godwit remote)."),
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
@@ -54,9 +55,13 @@ static const struct config_row table[] = {
 static char *place_of(const char *item, bool remote)
 {
     char *first = json_text(item, remote ? "remote" : "ec");
-    char *second = json_text(item, remote ? "bucket" : "drives");
+    bool labelled = !json_is(item, "label", "");
+    char *second = json_text(item, remote     ? "bucket"
+                                   : labelled ? "label"
+                                              : "drives");
     char *place = mem_printf("%s%s%s", first,
                              remote              ? "/"
+                             : labelled          ? " on "
                              : second[0] != '\0' ? " in "
                                                  : "",
                              second);
@@ -114,6 +119,22 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
+/* Sends a change, and prints the server's warning if there is one. */
+static int order(const struct options *o, const char *method, const char *path,
+                 const char *const *pairs, struct err *err)
+{
+    struct buf json = {0};
+    int rc = cli_ask(&o->common, o->data, method, path, pairs, &json, err);
+
+    if (rc == 0 && !json_is((const char *)json.data, "warning", "")) {
+        char *warning = json_text((const char *)json.data, "warning");
+        fprintf(stderr, "warning: %s\n", warning);
+        free(warning);
+    }
+    buf_free(&json);
+    return rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     static const struct {
@@ -140,8 +161,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
             "read-max",    o->read_max,    "check-every", o->check_every,
             "piece-bytes", o->piece_bytes, NULL};
         if (strcmp(argv[1], changes[i].word) == 0) {
-            int rc = cli_order(&o->common, o->data, changes[i].method,
-                               changes[i].path, pairs, err);
+            int rc = order(o, changes[i].method, changes[i].path, pairs, err);
             if (rc == 0 && changes[i].said != NULL) {
                 puts(changes[i].said);
             }
@@ -163,7 +183,8 @@ const struct cli_command cli_class = {
     "class",
     "ls | add NAME [options] | check NAME | empty NAME | rm NAME",
     "manage storage classes",
-    "A storage class is an erasure code (--ec), the drives of some zones "
+    "A storage class is an erasure code (--ec), labelled drives or those of "
+    "some zones "
     "(--drives), or a bucket of a remote (--remote and --bucket). Lifecycle "
     "rules and the header x-amz-storage-class name it. Repeat add to change "
     "its other settings, or to reopen it.\n\n"

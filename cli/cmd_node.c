@@ -1,4 +1,5 @@
 /* godwit node and godwit drive: what a cluster is made of. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,27 +65,29 @@ static void print_drives(const char *json)
 {
     size_t count = json_count(json, "cluster.drives");
 
-    printf("%-5s %-6s %-10s %-9s %8s %8s %10s %10s %10s\n", "DRIVE", "NODE",
-           "ZONE", "STATE", "SLOTS", "SHARDS", "USED", "FREE", "SIZE");
+    printf("%-5s %-6s %-10s %-9s %8s %8s %10s %10s %10s  %s\n", "DRIVE", "NODE",
+           "ZONE", "STATE", "SLOTS", "SHARDS", "USED", "FREE", "SIZE", "LABEL");
     for (size_t i = 0; i < count; i++) {
         const char *d = json_item(json, "cluster.drives", i);
         char *zone = json_text(d, "zone"), *state = json_text(d, "state");
-        char *reason = json_text(d, "reason");
+        char *reason = json_text(d, "reason"), *label = json_text(d, "label");
         char used[24], room[24], size[24];
-        printf("%-5llu %-6llu %-10s %-9s %8llu %8llu %10s %10s %10s\n",
+        printf("%-5llu %-6llu %-10s %-9s %8llu %8llu %10s %10s %10s  %s\n",
                (unsigned long long)json_u64(d, "id"),
                (unsigned long long)json_u64(d, "server"), zone, state,
                (unsigned long long)json_u64(d, "slots"),
                (unsigned long long)json_u64(d, "shards"),
                cli_size(json_u64(d, "used_bytes"), true, used),
                cli_size(json_u64(d, "free_bytes"), true, room),
-               cli_size(json_u64(d, "size_bytes"), true, size));
+               cli_size(json_u64(d, "size_bytes"), true, size),
+               label[0] != '\0' ? label : "-");
         if (reason[0] != '\0') {
             printf("      %s\n", reason);
         }
         free(zone);
         free(state);
         free(reason);
+        free(label);
     }
 }
 
@@ -110,6 +113,16 @@ static int list(const struct options *o, bool nodes, struct err *err)
     return rc;
 }
 
+static void print_warning(const char *json)
+{
+    char *warning = json_text(json, "warning");
+
+    if (warning[0] != '\0') {
+        fprintf(stderr, "warning: %s\n", warning);
+    }
+    free(warning);
+}
+
 static int act(const struct options *o, bool node, const char *action,
                const char *which, struct err *err)
 {
@@ -123,14 +136,9 @@ static int act(const struct options *o, bool node, const char *action,
                                  o->accept_loss ? "true" : NULL,
                                  NULL};
     struct buf json = {0};
-    char *warning = NULL;
     int rc = cli_ask(&o->common, o->data, "POST",
                      node ? "/-/servers" : "/-/drives", pairs, &json, err);
 
-    if (rc == 0) {
-        warning = json_text((char *)json.data, "warning");
-    }
-    buf_free(&json);
     if (rc == 0 && strcmp(action, "drain") == 0) {
         printf("%s %s is being emptied; godwit status shows the progress\n",
                node ? "server" : "drive", which);
@@ -139,10 +147,32 @@ static int act(const struct options *o, bool node, const char *action,
                strcmp(action, "remove") == 0 ? "was removed"
                                              : "accepts new data again");
     }
-    if (warning != NULL && warning[0] != '\0') {
-        fprintf(stderr, "warning: %s\n", warning);
+    if (rc == 0) {
+        print_warning((char *)json.data);
     }
-    free(warning);
+    buf_free(&json);
+    return rc;
+}
+
+/* Gives @label to the @count drives @ids; "" removes their label. */
+static int set_label(const struct options *o, const char *label, char **ids,
+                     int count, struct err *err)
+{
+    const char *pairs[] = {"drive", NULL,  "action", "label",
+                           "label", label, NULL};
+    struct buf drives = {0}, json = {0};
+    int rc;
+
+    for (int i = 0; i < count; i++) {
+        buf_printf(&drives, "%s%s", i > 0 ? "," : "", ids[i]);
+    }
+    pairs[1] = (const char *)drives.data;
+    rc = cli_ask(&o->common, o->data, "POST", "/-/drives", pairs, &json, err);
+    if (rc == 0) {
+        print_warning((char *)json.data);
+    }
+    buf_free(&drives);
+    buf_free(&json);
     return rc;
 }
 
@@ -164,6 +194,17 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
     }
     if (is_action(argv[1]) && rest == 2) {
         return act(o, node, argv[1], argv[2], err);
+    }
+    if (!node && strcmp(argv[1], "label") == 0) {
+        return rest >= 3 && argv[2][0] != '\0'
+                   ? set_label(o, argv[2], argv + 3, rest - 2, err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "label: expected a label, and the ids of drives");
+    }
+    if (!node && strcmp(argv[1], "unlabel") == 0) {
+        return rest >= 2 ? set_label(o, "", argv + 2, rest - 1, err)
+                         : err_set(err, ERR_BAD_INPUT,
+                                   "unlabel: expected the ids of drives");
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected list, or drain, resume or remove followed by %s",
@@ -191,7 +232,7 @@ static int run_drive(int argc, char **argv)
 {
     struct options o;
 
-    return cli_do(&cli_drive, &o, argc, argv, 1, 2, act_on_drive);
+    return cli_do(&cli_drive, &o, argc, argv, 1, INT_MAX, act_on_drive);
 }
 
 const struct cli_command cli_node = {
@@ -208,12 +249,17 @@ const struct cli_command cli_node = {
 
 const struct cli_command cli_drive = {
     "drive",
-    "list|drain|resume|remove [options] [DRIVE]",
-    "list, drain and remove the drives of a cluster",
+    "list | drain DRIVE | resume DRIVE | remove DRIVE [options] | label LABEL "
+    "DRIVE... | unlabel DRIVE...",
+    "list, label, drain and remove drives",
     "list shows the drives of all servers. drain moves all data off a drive, "
     "and resume cancels that. remove permanently removes a drive that is empty "
     "or, with --force, lost. To add a drive, restart its server with one more "
-    "--drive.",
+    "--drive.\n\n"
+    "label gives drives a label such as hdd, and unlabel removes it. Both work "
+    "on a single server too, and godwit status shows the labels. A storage "
+    "class can reserve the drives of a label (godwit class add --drives). "
+    "After that, changing a drive's label moves its data.",
     table,
     run_drive,
 };

@@ -79,6 +79,37 @@ static size_t print_drives(const char *json)
     return bad;
 }
 
+static void print_labels(const char *json)
+{
+    for (const char *label = json_item(json, "labels", 0); label != NULL;
+         label = json_next(label)) {
+        char *name = json_text(label, "name");
+        const char *first = json_item(label, "drives", 0);
+        printf("Label      %s: %s", name,
+               json_count(label, "drives") > 1 ? "drives" : "drive");
+        for (const char *id = first; id != NULL; id = json_next(id)) {
+            printf(" %lu", strtoul(id, NULL, 10));
+        }
+        puts(json_true(label, "reserved") ? ", reserved by a storage class"
+                                          : "");
+        free(name);
+    }
+}
+
+/* Returns false if slots must still move. */
+static bool print_moves(uint64_t moves, uint64_t eta_s)
+{
+    if (moves > 0) {
+        printf("Moving     %llu placement group slots are left to move",
+               (unsigned long long)moves);
+        if (eta_s > 0) {
+            printf(", about %llu s left", (unsigned long long)eta_s);
+        }
+        putchar('\n');
+    }
+    return moves == 0;
+}
+
 /* A line for each server; gives how many are not heard. */
 static size_t print_servers(const char *json)
 {
@@ -220,16 +251,8 @@ static bool print_layout(const char *json)
             "           %llu groups are missing shards, %llu CANNOT BE READ\n",
             (unsigned long long)degraded, (unsigned long long)lost);
     }
-    if (moves > 0) {
-        printf("Moving     %llu placement group slots are left to move",
-               (unsigned long long)moves);
-        if (eta > 0) {
-            printf(", about %llu s left", (unsigned long long)eta);
-        }
-        putchar('\n');
-    }
     free(survives);
-    return degraded == 0 && lost == 0 && moves == 0;
+    return print_moves(moves, eta) && degraded == 0 && lost == 0;
 }
 
 /* While a cluster is being upgraded: who is not yet of the newest format. */
@@ -362,6 +385,8 @@ static bool print_status(const char *endpoint, const char *json)
     print_clock(json);
     print_limits(json);
     bad = print_drives(json);
+    print_labels(json);
+    well = print_moves(json_u64(json, "moves_left"), 0) && well;
     printf(
         "\nCatalogue  %llu buckets, %llu objects, %llu uploads, %llu chunks "
         "awaiting garbage collection\n",

@@ -13,7 +13,7 @@
 #include "meta/meta.h"
 
 #define REPLAN_TIMEOUT_MS 5000
-#define ADD_TRIES 20 /* the mover writes layouts, too */
+#define EDIT_TRIES 20 /* the mover writes layouts, too */
 
 /* ---- commands ---- */
 
@@ -99,7 +99,58 @@ int cluster_token_revoke(struct cluster *c, const char *id,
     return rc == 0 ? propose(c, &command, by, err) : rc;
 }
 
-/* ---- policies ---- */
+/* ---- the layout ---- */
+
+/* Sets *@raced if the layout or the drives changed meanwhile. */
+static int edit_once(struct cluster *c, map_list_edit *edit, void *arg,
+                     bool look_only, bool *raced, struct err *err)
+{
+    struct buf layout = {0}, command = {0};
+    struct plan_drives now = {0};
+    struct meta_registry r = {0};
+    struct map_list maps = {0};
+    int rc = meta_registry_get(c->meta, &r, err);
+
+    *raced = false;
+    if (rc == 0) {
+        rc = cluster_layout_read(&r, &maps, err);
+    }
+    if (rc == 0 && maps.count == 0) {
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
+    }
+    if (rc == 0) {
+        plan_drives_look(&now, &r, c->drive_peers, c->repair_after_ms,
+                         clock_mono_ms());
+        rc = map_list_change(&maps, edit, arg, now.list, now.count, &layout,
+                             err);
+    }
+    if (layout.len > 0 && !look_only) {
+        command_layout_change(&command, r.epoch + 1, r.cluster.revision,
+                              layout.data, layout.len);
+        rc = propose(c, &command, NULL, err);
+        *raced = rc == ERR_PRECONDITION;
+    }
+    plan_drives_free(&now);
+    buf_free(&layout);
+    map_list_free(&maps);
+    meta_registry_free(&r);
+    return rc;
+}
+
+int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
+                        bool look_only, struct err *err)
+{
+    bool raced = true;
+    int rc = 0;
+
+    for (int i = 0; i < EDIT_TRIES && raced; i++) {
+        rc = edit_once(c, edit, arg, look_only, &raced, err);
+    }
+    return rc;
+}
+
+/* ---- zones ---- */
 
 static int by_id(const void *a, const void *b)
 {
@@ -128,57 +179,13 @@ static int find_zones(const struct meta_registry *r,
     return 0;
 }
 
-/* As ERR_PRECONDITION when the layout or the drives changed meanwhile. */
-static int add_policy_once(struct cluster *c, struct ec_policy policy,
-                           const struct cluster_zones *names, bool look_only,
-                           bool *raced, struct err *err)
+int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
+                       struct map_zones *out, struct err *err)
 {
-    struct map_zones zones;
-    struct buf layout = {0}, command = {0};
-    struct plan_drives now = {0};
     struct meta_registry r = {0};
-    struct map_list maps = {0};
     int rc = meta_registry_get(c->meta, &r, err);
 
-    *raced = false;
-    if (rc == 0) {
-        rc = cluster_layout_read(&r, &maps, err);
-    }
-    if (rc == 0 && maps.count == 0) {
-        rc =
-            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
-    }
-    if (rc == 0) {
-        rc = find_zones(&r, names, &zones, err);
-    }
-    if (rc == 0 && map_list_find(&maps, policy, zones.realm) < 0) {
-        plan_drives_look(&now, &r, c->drive_peers, c->repair_after_ms,
-                         clock_mono_ms());
-        rc = map_list_add(&maps, policy, &zones, now.list, now.count, err);
-        if (rc == 0 && !look_only) {
-            map_list_encode(&maps, &layout);
-            command_layout_change(&command, r.epoch + 1, r.cluster.revision,
-                                  layout.data, layout.len);
-            rc = propose(c, &command, NULL, err);
-            *raced = rc == ERR_PRECONDITION;
-        }
-    }
-    plan_drives_free(&now);
-    buf_free(&layout);
-    map_list_free(&maps);
+    rc = rc == 0 ? find_zones(&r, zones, out, err) : rc;
     meta_registry_free(&r);
-    return rc;
-}
-
-int cluster_add_policy(struct cluster *c, struct ec_policy policy,
-                       const struct cluster_zones *zones, bool look_only,
-                       struct err *err)
-{
-    bool raced = true;
-    int rc = 0;
-
-    for (int i = 0; i < ADD_TRIES && raced; i++) {
-        rc = add_policy_once(c, policy, zones, look_only, &raced, err);
-    }
     return rc;
 }

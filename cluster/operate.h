@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "erasure/geometry.h"
+#include "erasure/map_list.h"
 #include "meta/read/meta_cluster.h"
 
 struct cluster;
@@ -72,16 +72,15 @@ struct cluster_zones {
     size_t count;
 };
 
-/* Ensures that the layout has placement groups for the code @policy within
- * @zones. With @look_only, it only checks that this is possible. Returns
- * ERR_NOT_FOUND for an unknown zone, ERR_PRECONDITION if the drives cannot hold
- * the code (the message says which failures the code would survive). It can
- * also fail with ERR_LIMIT or ERR_UNAVAILABLE. */
-int cluster_add_policy(struct cluster *c, struct ec_policy policy,
-                       const struct cluster_zones *zones, bool look_only,
-                       struct err *err);
+/* Looks up the ids of @zones. Returns ERR_NOT_FOUND for an unknown zone. */
+int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
+                       struct map_zones *out, struct err *err);
 
-struct map_list;
+/* Lets @edit change the layout, and commits the result unless it is unchanged
+ * or @look_only is set. If the layout or the drives change meanwhile, @edit is
+ * called again. Returns an error of @edit or of the catalogue. */
+int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
+                        bool look_only, struct err *err);
 
 /* The current state of a drive, for display. @maps is the layout of @r, or
  * empty if there is none yet. */

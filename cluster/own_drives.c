@@ -18,6 +18,8 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "cluster/cluster_internal.h"
+#include "cluster/operate.h"
+#include "erasure/map_label.h"
 #include "meta/meta.h"
 #include "object/drives.h"
 
@@ -235,6 +237,44 @@ static void draw_anew(struct cluster *c, unsigned i, uint16_t was)
     }
 }
 
+struct heir {
+    uint16_t was, id;
+};
+
+static int inherit_label(void *arg, struct map_list *l,
+                         const struct map_drive *drives, size_t count,
+                         struct err *err)
+{
+    const struct heir *h = arg;
+    char label[MAP_LABEL_MAX + 1];
+
+    snprintf(label, sizeof label, "%s", map_label_of(l, h->was));
+    return map_label_of(l, h->id)[0] == '\0'
+               ? map_label_set(l, &h->id, 1, label, drives, count, err)
+               : 0;
+}
+
+/* Gives the new drive @id the label of the drive that it replaces. Returns
+ * false if that must be tried again before the drive is used. */
+static bool pass_label(struct cluster *c, const struct meta_registry *r,
+                       uint16_t was, uint16_t id)
+{
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (was != id && map_list_has_labels(r->layout.data, r->layout.len)) {
+        rc = cluster_edit_layout(c, inherit_label, &(struct heir){was, id},
+                                 false, &err);
+    }
+    if (rc == ERR_PRECONDITION) {
+        log_errf(LOG_WARN,
+                 "could not give a new drive the label of the one that it "
+                 "replaces",
+                 "drive %u: %s", (unsigned)id, err.text);
+    }
+    return rc == 0 || rc == ERR_PRECONDITION;
+}
+
 void cluster_place_drives(struct cluster *c, const struct meta_registry *r)
 {
     struct meta_registry now = {0};
@@ -258,7 +298,7 @@ void cluster_place_drives(struct cluster *c, const struct meta_registry *r)
         known = true;
         if (is_removed(&now, id)) {
             draw_anew(c, i, was);
-        } else {
+        } else if (pass_label(c, &now, was, id)) {
             drives_permit(c->own_drives, was, id);
             c->replaces[i] = JOIN_NO_DRIVE;
         }

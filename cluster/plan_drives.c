@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "erasure/map_label.h"
 #include "node/peers.h"
 
 static uint64_t *silence_of(struct plan_drives *p, uint16_t drive)
@@ -51,6 +52,18 @@ static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
     return out;
 }
 
+static void mark_reserved(const struct buf *layout, struct map_drive *list,
+                          size_t count)
+{
+    struct map_list maps = {0};
+
+    if (map_list_has_labels(layout->data, layout->len) &&
+        map_list_decode(layout->data, layout->len, &maps, NULL) == 0) {
+        map_label_mark(&maps, list, count);
+        map_list_free(&maps);
+    }
+}
+
 void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
                       struct peers *peers, uint64_t grace_ms, uint64_t now_ms)
 {
@@ -62,6 +75,7 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
             list[count++] = judge(p, &r->drives[i], peers, grace_ms, now_ms);
         }
     }
+    mark_reserved(&r->layout, list, count);
     p->changed = count != p->count || p->list == NULL ||
                  memcmp(list, p->list, count * sizeof *list) != 0;
     free(p->list);

@@ -2,7 +2,7 @@
  *
  * A drive that does not answer keeps what it has and is given nothing; after
  * the grace time it counts as gone. One that drains, or whose server does, is
- * to become empty.
+ * to become empty. The layout says which drives storage classes reserve.
  *
  * Threads: one.
  */

@@ -149,11 +149,13 @@ const map = (s) => [...new Set(s.cluster.servers.map((x) => x.zone))].sort()
 function drives(s) {
   const names = new Map(s.cluster?.servers.map((x) => [x.id, x.name]));
   const paths = new Map(s.drives.map((d) => [d.id, d.path]));
+  const labels = new Map(s.labels?.flatMap((l) => l.drives.map((id) => [id, l.name])));
   const columns = [["Drive"], ["Location", "long"], ["State"], ["Used", "number"],
     ["Free", "number"], ["Shards", "number"], ["", "do"]];
 
   return table("Drives", columns, drivesOf(s).map((d) => [h("b", {}, `Drive\u00a0${d.id}`),
-    [names.get(d.server), paths.has(d.id) && h("small", {}, ` ${paths.get(d.id)}`)],
+    [names.get(d.server), paths.has(d.id) && h("small", {}, ` ${paths.get(d.id)}`),
+      labels.has(d.id) && h("small", {}, ` (${labels.get(d.id)})`)],
     [badge(LEVELS[d.state] ?? "bad", STATES[d.state] ?? d.state),
       d.reason && d.state !== "silent" && h("small", {}, ` ${d.reason}`)],
     ...d.state === "silent" ? ["", "", ""]

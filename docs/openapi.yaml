@@ -204,10 +204,11 @@ paths:
     post:
       operationId: AdminDrive
       tags: [cluster]
-      summary: Empty a drive, use it again, remove it
+      summary: Empty a drive, use it again, remove it, label it
       parameters:
-        - {name: drive, in: query, required: true, schema: {type: integer}}
-        - {$ref: "#/components/parameters/action"}
+        - {name: drive, in: query, required: true, schema: {oneOf: [{type: integer}, {type: string}]}, description: "An id; for label, also several with commas"}
+        - {name: action, in: query, required: true, schema: {enum: [drain, resume, remove, forecast, label]}}
+        - {name: label, in: query, schema: {type: string}, description: "For label, which works on a single server too; an empty one removes the label"}
         - {$ref: "#/components/parameters/force"}
       responses:
         "200":
@@ -217,7 +218,7 @@ paths:
               schema:
                 type: object
                 properties:
-                  warning: {type: string, description: "Of drain: what the cluster will not bear once it is empty"}
+                  warning: {type: string, description: "For drain and label: which failures the data will no longer survive"}
                   now: {$ref: "#/components/schemas/Survival"}
                   stopped: {$ref: "#/components/schemas/Survival"}
                   moved: {$ref: "#/components/schemas/Survival"}
@@ -823,7 +824,7 @@ paths:
                         state: {enum: [open, emptying, empty]}
                         trouble: {type: string, description: "Why moves are failing, or empty"}
                       oneOf:
-                        - required: [ec, drives]
+                        - required: [ec, drives, label]
                         - required: [remote, bucket, prefix, piece_bytes, keep_ms, read_max, check_ms, checked_ms, runs, bytes, to_delete, missing]
     post:
       operationId: AdminClassPut
@@ -832,7 +833,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: ec, in: query, schema: {type: string}, description: "An erasure code, K+M or K+L+G"}
-        - {name: drives, in: query, schema: {type: string}, description: "Zones, separated by commas"}
+        - {name: drives, in: query, schema: {type: string}, description: "A label of drives, which the class reserves; otherwise zones, separated by commas"}
         - {name: remote, in: query, schema: {type: string}, description: "Instead of ec and drives"}
         - {name: bucket, in: query, schema: {type: string}, description: "The remote's bucket"}
         - {name: keep, in: query, schema: {type: string}, description: "How long unused data stays at the remote; default 7d"}
@@ -840,7 +841,14 @@ paths:
         - {name: check-every, in: query, schema: {type: string}, description: "Time between comparisons with the remote; default 7d"}
         - {name: piece-bytes, in: query, schema: {type: string}, description: "A power of two from 1MiB to 4GiB; default 128MiB"}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: It is done
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  warning: {type: string, description: "Which failures the data will no longer survive"}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
@@ -1523,6 +1531,17 @@ components:
         ec: {type: string, description: "The erasure code when a bucket says none, such as 4+2"}
         drives: {type: array, description: "Of this server", items: {$ref: "#/components/schemas/OwnDrive"}}
         cluster: {$ref: "#/components/schemas/Cluster"}
+        labels:
+          type: array
+          description: The labels of all drives, in name order
+          items:
+            type: object
+            required: [name, reserved, drives]
+            properties:
+              name: {type: string}
+              reserved: {type: boolean, description: "Does a storage class reserve these drives?"}
+              drives: {type: array, items: {type: integer}}
+        moves_left: {type: integer, description: "On a single server: slots that must still move to other drives"}
         recoding: {$ref: "#/components/schemas/Recoding"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         jobs:
@@ -1627,6 +1646,7 @@ components:
                 properties:
                   server: {type: integer}
                   zone: {type: string}
+                  label: {type: string, description: "Empty if it has none"}
                   slots: {$ref: "#/components/schemas/Count"}
                   draining: {type: boolean, description: "Is it being emptied by itself, not with its server?"}
                   holds: {type: string, description: "Why it cannot be removed without force; empty: it can"}

@@ -30,22 +30,27 @@ static uint32_t server_of(const struct peer_info *all, size_t count,
     return UINT32_MAX;
 }
 
-/* Is the drive in the zones of @realm? It is when one of its groups has a slot
- * there: none is ever put on another. */
+/* Returns true if the drive may hold shards of @realm. That is so if one of the
+ * realm's groups has a slot there. Realm 0 may also use a drive without any
+ * slot, but not one that only other realms use: a class has reserved that. */
 static bool is_in(const struct object_store *s, uint32_t realm, uint16_t drive)
 {
     const struct group_table *t = s->table;
+    bool unused = true;
 
-    for (uint32_t i = 0; i < t->count && realm != 0; i++) {
+    for (uint32_t i = 0; i < t->count; i++) {
         const struct placement_group *g = &t->groups[i];
         for (unsigned n = 0; n < (unsigned)g->policy.k + g->policy.m; n++) {
-            if (g->realm == realm &&
-                __atomic_load_n(&g->slots[n], __ATOMIC_RELAXED) == drive) {
+            if (__atomic_load_n(&g->slots[n], __ATOMIC_RELAXED) != drive) {
+                continue;
+            }
+            if (g->realm == realm) {
                 return true;
             }
+            unused = false;
         }
     }
-    return realm == 0;
+    return realm == 0 && unused;
 }
 
 uint16_t object_substitute(struct object_store *s, uint32_t group,

@@ -259,6 +259,7 @@ void admin_status(struct request *r)
     if (store->cluster != NULL) {
         admin_cluster_json(store, &registry, b);
     }
+    admin_labels_json(store, &registry, b);
     admin_recode_json(store, b);
     admin_jobs_json(store, b);
     admin_limits_json(store, b);

@@ -63,6 +63,18 @@ void admin_usage_metrics(struct store *store, struct buf *b);
  * cluster was made. */
 void admin_cluster_json(struct store *store, const struct meta_registry *r,
                         struct buf *b);
+/* Replies 200 with a JSON object that has @warning, unless that is empty. */
+void admin_reply_warning(struct request *r, const char *warning);
+
+/* ---- admin_labels.c ---- */
+
+/* Appends the member "labels" of /-/status and, on a single server,
+ * "moves_left", each with a comma. @r is as above. */
+void admin_labels_json(struct store *store, const struct meta_registry *r,
+                       struct buf *b);
+/* Labels the drives that the request names, as labels_set does. The caller
+ * replies. */
+int admin_label_drives(struct request *r, char *warning, struct err *err);
 
 /* ---- control.c ---- */
 

@@ -17,6 +17,7 @@
 #include "store/documents/s3_names.h"
 #include "store/objects/away_put.h"
 #include "store/objects/storage_class.h"
+#include "store/open/labels.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/store.h"
@@ -152,10 +153,10 @@ static int take_zones(const char *list, struct storage_class *c,
             "\"residency\":{\"data\":[");
     while (more && rc == 0) {
         char *zone = mem_strndup(list, strcspn(list, ","));
-        rc = command_is_zone(zone)
-                 ? 0
-                 : err_set(err, ERR_BAD_INPUT,
-                           "expected names of zones, separated by commas");
+        rc = command_is_zone(zone) ? 0
+                                   : err_set(err, ERR_BAD_INPUT,
+                                             "expected a label, or names of "
+                                             "zones separated by commas");
         list += strlen(zone);
         more = *list++ == ',';
         put_json_text(&doc, zone);
@@ -173,9 +174,31 @@ static int take_zones(const char *list, struct storage_class *c,
     return rc == 0 ? 0 : err_wrap(err, ERR_BAD_INPUT, "drives");
 }
 
+/* Takes @drives as a label if a drive has it, and otherwise as zones. For a
+ * class that exists as @old, the name keeps the meaning that it had. */
+static int take_drives(struct store *store, const char *drives,
+                       const struct storage_class *old, struct storage_class *c,
+                       struct store_policy **zones, struct err *err)
+{
+    bool is_label = drives[0] != '\0' && strcmp(drives, old->label) == 0;
+    int rc = 0;
+
+    if (!is_label && map_label_is_valid(drives) &&
+        strcmp(drives, old->zones) != 0) {
+        rc = labels_have(store, drives, &is_label, err);
+    }
+    if (rc != 0 || !is_label) {
+        return rc == 0 ? take_zones(drives, c, zones, err) : rc;
+    }
+    snprintf(c->label, sizeof c->label, "%s", drives);
+    c->realm = map_class_realm(&(struct map_class){c->label, c->policy});
+    return 0;
+}
+
 /* Takes where the class stores its objects. The caller frees *@zones. */
-static int take_place(const struct request *r, struct storage_class *c,
-                      struct store_policy **zones, struct err *err)
+static int take_place(const struct request *r, const struct storage_class *old,
+                      struct storage_class *c, struct store_policy **zones,
+                      struct err *err)
 {
     const char *ec = request_param(r, "ec"),
                *drives = request_param(r, "drives");
@@ -193,23 +216,32 @@ static int take_place(const struct request *r, struct storage_class *c,
     if (ec != NULL && ec_policy_parse(ec, &c->policy, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "ec");
     }
-    return drives != NULL ? take_zones(drives, c, zones, err) : 0;
+    return drives != NULL ? take_drives(r->store, drives, old, c, zones, err)
+                          : 0;
 }
 
 /* ---- the changes; ERR_BUCKET_STATE refuses one with a message ---- */
+
+/* What a change tells the caller. */
+struct outcome {
+    struct err err;
+    char warning[LABELS_WARNING_MAX]; /* "": none */
+};
 
 static bool is_same_place(const struct storage_class *a,
                           const struct storage_class *b)
 {
     return ec_policy_same(a->policy, b->policy) &&
-           strcmp(a->zones, b->zones) == 0 &&
+           strcmp(a->zones, b->zones) == 0 && strcmp(a->label, b->label) == 0 &&
            strcmp(a->remote, b->remote) == 0 &&
            strcmp(a->bucket, b->bucket) == 0;
 }
 
-/* Makes sure that objects can be stored in the class. */
+/* Makes sure that objects can be stored in the class. Labelled drives are only
+ * checked; they are reserved once the class is stored. */
 static int prepare(struct store *store, const struct storage_class *c,
-                   const struct store_policy *zones, struct err *err)
+                   const struct store_policy *zones, char *warning,
+                   struct err *err)
 {
     int rc;
 
@@ -224,17 +256,31 @@ static int prepare(struct store *store, const struct storage_class *c,
                                   c->bucket, c->remote);
     }
     rc = store_check_segments(store, c->policy, err);
-    rc = rc == 0 ? layout_add_policy(store, c->policy, zones, false, err) : rc;
+    if (rc == 0) {
+        rc = c->label[0] != '\0'
+                 ? labels_check_class(store,
+                                      &(struct map_class){c->label, c->policy},
+                                      warning, err)
+                 : layout_add_policy(store, c->policy, zones, false, err);
+    }
+    if (rc == ERR_NOT_FOUND && map_label_is_valid(c->zones)) {
+        struct err zone = *err;
+        err_set(
+            err, rc,
+            "drives: no drive has the label %s (godwit drive label), and %s",
+            c->zones, zone.text);
+    }
     return rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION ? ERR_BUCKET_STATE
                                                          : rc;
 }
 
 /* @c has only its name if the class is new. */
-static int add(struct request *r, struct storage_class *c, struct err *err)
+static int add(struct request *r, struct storage_class *c, struct outcome *out)
 {
     struct storage_class asked = {.state = CLASS_OPEN};
     struct store_policy *zones = NULL;
-    int rc = take_place(r, &asked, &zones, err);
+    struct err *err = &out->err;
+    int rc = take_place(r, c, &asked, &zones, err);
 
     memcpy(asked.name, c->name, sizeof asked.name);
     if (rc == 0 && c->document == NULL) {
@@ -248,23 +294,25 @@ static int add(struct request *r, struct storage_class *c, struct err *err)
     }
     c->state = CLASS_OPEN;
     rc = rc == 0 ? take_settings(r, c, err) : rc;
-    rc = rc == 0 ? prepare(r->store, c, zones, err) : rc;
+    rc = rc == 0 ? prepare(r->store, c, zones, out->warning, err) : rc;
     store_policy_free(zones);
     return rc;
 }
 
-static int empty(struct request *r, struct storage_class *c, struct err *err)
+static int empty(struct request *r, struct storage_class *c,
+                 struct outcome *out)
 {
     c->state = c->state == CLASS_OPEN ? CLASS_EMPTYING : c->state;
-    return take_settings(r, c, err);
+    return take_settings(r, c, &out->err);
 }
 
-static int check(struct request *r, struct storage_class *c, struct err *err)
+static int check(struct request *r, struct storage_class *c,
+                 struct outcome *out)
 {
     (void)r;
     c->checked_ms = 0;
     return class_is_remote(c) ? 0
-                              : err_set(err, ERR_BUCKET_STATE,
+                              : err_set(&out->err, ERR_BUCKET_STATE,
                                         "%s is not at a remote", c->name);
 }
 
@@ -293,10 +341,11 @@ static int refuse_if_named(void *arg, const char *bucket, struct err *err)
 }
 
 static int may_remove(struct request *r, struct storage_class *c,
-                      struct err *err)
+                      struct outcome *out)
 {
     struct search s = {r->store, c->name};
     struct meta_away_count count;
+    struct err *err = &out->err;
     int rc = meta_away_count(r->store->meta, c->name, false, &count, err);
 
     if (rc != 0) {
@@ -324,11 +373,12 @@ static int may_remove(struct request *r, struct storage_class *c,
 }
 
 typedef int change_fn(struct request *r, struct storage_class *c,
-                      struct err *err);
+                      struct outcome *out);
 
 static int try_change(struct request *r, const char *name, change_fn *fn,
-                      struct err *err)
+                      struct outcome *out)
 {
+    struct err *err = &out->err;
     struct storage_class made = {.state = CLASS_OPEN};
     struct classes all = {0};
     int rc = classes_read(r->store, false, &all, err);
@@ -342,11 +392,15 @@ static int try_change(struct request *r, const char *name, change_fn *fn,
     } else if (rc == 0) {
         snprintf(made.name, sizeof made.name, "%s", name);
         c = c != NULL ? c : &made;
-        rc = fn(r, c, err);
+        rc = fn(r, c, out);
         if (rc == 0) {
             buf_clear(&r->command);
             class_command(c, fn == may_remove, &r->command);
             rc = request_propose_wait(r, NULL, err);
+        }
+        /* If this fails, the job "transition" catches up on it. */
+        if (rc == 0 && c->label[0] != '\0') {
+            labels_follow_classes(r->store, NULL);
         }
     }
     classes_free(&all);
@@ -356,7 +410,7 @@ static int try_change(struct request *r, const char *name, change_fn *fn,
 static void change(struct request *r, change_fn *fn)
 {
     const char *name = request_param(r, "name");
-    struct err err = {{0}};
+    struct outcome out = {.warning = ""};
     int rc = ERR_PRECONDITION;
 
     if (!admin_is_ready(r)) {
@@ -370,17 +424,16 @@ static void change(struct request *r, change_fn *fn)
         return;
     }
     for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
-        rc = try_change(r, name, fn, &err);
+        rc = try_change(r, name, fn, &out);
     }
     if (rc == ERR_BUCKET_STATE) {
-        reply_error(r, S3_PreconditionFailed, "%s", err.text);
+        reply_error(r, S3_PreconditionFailed, "%s", out.err.text);
     } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err.text);
+        reply_error(r, S3_NotFound, "%s", out.err.text);
     } else if (rc != 0) {
-        reply_err(r, rc, &err);
+        reply_err(r, rc, &out.err);
     } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
+        admin_reply_warning(r, out.warning);
     }
 }
 

@@ -10,13 +10,14 @@
 #include "cluster/cluster.h"
 #include "cluster/forecast.h"
 #include "cluster/operate.h"
-#include "erasure/map_list.h"
+#include "erasure/map_label.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/read/meta_cluster.h"
 #include "object/drives.h"
+#include "store/open/labels.h"
 #include "store/store.h"
 
 #define HOUR_S 3600
@@ -157,6 +158,7 @@ static void drives_json(struct store *store, struct buf *b,
         put_json_u64(b, "id", d.row->id, false);
         put_json_u64(b, "server", d.row->server, false);
         put_json_member(b, "zone", zone_of(r, d.row->server), false);
+        put_json_member(b, "label", map_label_of(maps, d.row->id), false);
         put_json_member(b, "state", drive_state_text(&d), false);
         put_json_member(b, "reason", d.reason, false);
         put_json_bool(b, "draining", d.row->state == META_DRIVE_DRAINING,
@@ -255,20 +257,24 @@ static bool in_cluster(struct request *r)
     return true;
 }
 
-/* @warning: of what was done; "" for none. */
-static void reply_warning(struct request *r, int rc, const char *warning,
-                          const struct err *err)
+void admin_reply_warning(struct request *r, const char *warning)
 {
-    if (rc != 0) {
-        fail(r, rc, err);
-        return;
-    }
     reply_json(r);
     buf_char(&r->reply_body, '{');
     if (warning[0] != '\0') {
         put_json_member(&r->reply_body, "warning", warning, true);
     }
     buf_str(&r->reply_body, "}\n");
+}
+
+static void reply_warning(struct request *r, int rc, const char *warning,
+                          const struct err *err)
+{
+    if (rc != 0) {
+        fail(r, rc, err);
+    } else {
+        admin_reply_warning(r, warning);
+    }
 }
 
 static void reply_done(struct request *r, int rc, const struct err *err)
@@ -481,6 +487,17 @@ static void remove_alone(struct request *r, uint64_t id)
                 (unsigned long long)id);
 }
 
+static void label_drives(struct request *r)
+{
+    char warning[LABELS_WARNING_MAX] = "";
+    struct err err = {{0}};
+
+    if (admin_is_ready(r)) {
+        int rc = admin_label_drives(r, warning, &err);
+        reply_warning(r, rc, warning, &err);
+    }
+}
+
 void admin_drive(struct request *r)
 {
     const char *action = param_or(r, "action", "");
@@ -491,6 +508,10 @@ void admin_drive(struct request *r)
     uint64_t id;
     int rc;
 
+    if (strcmp(action, "label") == 0) {
+        label_drives(r);
+        return;
+    }
     if (!request_param_u64(r, "drive", UINT16_MAX, 0, UINT16_MAX, &id)) {
         return;
     }

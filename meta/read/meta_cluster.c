@@ -263,6 +263,28 @@ int meta_registry_local(struct meta *m, struct meta_registry *out,
     return rc;
 }
 
+int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
+                      struct err *err)
+{
+    struct meta_registry r = {.epoch = 0};
+    struct meta_db *db;
+    int rc = meta_readers_take(meta_readers_of(m), &db, err);
+
+    if (rc == 0) {
+        rc = layout_on(db, &r, err);
+        meta_read_end(m, db);
+    }
+    if (rc == 0 && r.epoch == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no data layout yet");
+    }
+    if (rc == 0) {
+        *epoch = r.epoch;
+        buf_append(out, r.layout.data, r.layout.len);
+    }
+    meta_registry_free(&r);
+    return rc;
+}
+
 void meta_registry_free(struct meta_registry *r)
 {
     free(r->servers);

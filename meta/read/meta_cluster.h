@@ -88,6 +88,10 @@ int meta_registry_get(struct meta *m, struct meta_registry *out,
  * server uses it to find their addresses. */
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
+/* Like meta_layout (meta/meta.h), but reads the local, possibly stale copy. It
+ * works on a single server too, which has no registry. */
+int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
+                      struct err *err);
 /* @r may be zeroed or already freed. */
 void meta_registry_free(struct meta_registry *r);
 

@@ -29,6 +29,7 @@
 #include "store/objects/away.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/class_move.h"
+#include "store/open/labels.h"
 #include "store/store.h"
 
 #define MOVERS 4 /* transfers at once; they hide the remote's latency */
@@ -55,7 +56,9 @@ struct outcome {
 struct transition {
     struct store *store;
     struct job *job;
-    uint64_t digest; /* of the classes, when the lifecycle job was last woken */
+    uint64_t digest;        /* of the classes that the last round read */
+    bool reserved;          /* the reserved drives match those classes */
+    uint64_t reserve_at_ms; /* after a failure: when to try again */
     uint64_t tick_at_ms;
     struct metric *moved, *failed;
 
@@ -212,7 +215,7 @@ static bool stops(void *arg)
     struct store *store = w->t->store;
     struct classes now = {0};
     bool same = classes_read(store, true, &now, NULL) == 0 &&
-                classes_digest(&now) == classes_digest(&w->t->classes);
+                classes_digest(&now) == w->t->digest;
 
     classes_free(&now);
     return !same || !job_goes_on(w->t->job) || !store_leads(store) ||
@@ -383,18 +386,35 @@ static bool has_trouble(const struct classes *all)
     return false;
 }
 
+/* The request that adds or removes a class also changes the reserved drives,
+ * but its server may stop between the two steps. */
+static void reserve_drives(struct transition *t, bool changed)
+{
+    struct err err = {{0}};
+
+    if (changed || (!t->reserved && clock_mono_ms() >= t->reserve_at_ms)) {
+        t->reserved = labels_follow_classes(t->store, &err) == 0;
+        t->reserve_at_ms = clock_mono_ms() + tick_ms(t);
+        if (!t->reserved && job_goes_on(t->job)) {
+            log_errf(LOG_WARN, "could not reserve drives for storage classes",
+                     "%s", err.text);
+        }
+    }
+}
+
 static uint64_t transition_round(void *state)
 {
     struct transition *t = state;
-    uint64_t now_ms = clock_mono_ms();
+    uint64_t now_ms = clock_mono_ms(), before = t->digest;
 
-    if (classes_read(t->store, true, &t->classes, NULL) == 0 &&
-        t->classes.count > 0) {
-        bool ticks =
-            now_ms >= t->tick_at_ms || classes_digest(&t->classes) != t->digest;
+    if (classes_read(t->store, true, &t->classes, NULL) == 0) {
+        t->digest = classes_digest(&t->classes);
+        reserve_drives(t, t->digest != before);
+    }
+    if (t->classes.count > 0) {
+        bool ticks = now_ms >= t->tick_at_ms || t->digest != before;
         bool moves = lifecycle_take_moves(t->store->lifecycle);
         if (ticks) {
-            t->digest = classes_digest(&t->classes);
             t->tick_at_ms = now_ms + tick_ms(t);
             lifecycle_wake(t->store->lifecycle);
         }

@@ -1,6 +1,7 @@
 /* Shards on the drives of this server that the layout has elsewhere are handed
  * on (object/object_move.h). A thread of its own, as each is read whole where
  * it belongs before it is deleted here: after a large move that takes hours.
+ * On a single server, this thread also moves the slots (layout_move.h).
  */
 #include <stdlib.h>
 
@@ -10,6 +11,7 @@
 #include "cluster/cluster.h"
 #include "object/object_move.h"
 #include "store/jobs/jobs.h"
+#include "store/open/layout_move.h"
 #include "store/store.h"
 
 #define LOOK_EVERY_MS ((uint64_t)60000)
@@ -20,6 +22,7 @@ struct strays {
     struct job *job;
     uint64_t look_at_ms;
     uint32_t settled_epoch; /* of the layout that has no strays here */
+    uint32_t moved_epoch;   /* for layout_move */
 };
 
 static uint32_t epoch_of(struct store *store)
@@ -66,6 +69,14 @@ static void settle(struct strays *w, bool anyway)
     }
 }
 
+static bool on_copied(void *arg, uint64_t bytes)
+{
+    struct strays *w = arg;
+
+    (void)bytes;
+    return job_goes_on(w->job);
+}
+
 static uint64_t strays_round(void *state)
 {
     struct strays *w = state;
@@ -74,6 +85,11 @@ static uint64_t strays_round(void *state)
 
     if (anyway) { /* as often as for orphans */
         w->look_at_ms = now + (age < LOOK_EVERY_MS ? age + 1 : LOOK_EVERY_MS);
+        w->moved_epoch = 0;
+    }
+    if (w->store->cluster == NULL &&
+        layout_move(w->store, &w->moved_epoch, on_copied, w)) {
+        anyway = true;
     }
     settle(w, anyway);
     return ROUND_EVERY_MS;

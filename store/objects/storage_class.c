@@ -40,6 +40,7 @@ static void parse(const char *json, struct storage_class *c)
     take_text(json, "ec", ec, sizeof ec);
     ec_policy_parse(ec, &c->policy, NULL);
     take_text(json, "drives", c->zones, sizeof c->zones);
+    take_text(json, "label", c->label, sizeof c->label);
     c->realm = (uint32_t)json_u64(json, "realm");
     take_text(json, "remote", c->remote, sizeof c->remote);
     take_text(json, "bucket", c->bucket, sizeof c->bucket);
@@ -60,6 +61,7 @@ void class_put_members(const struct storage_class *c, struct buf *out)
     if (!class_is_remote(c)) {
         put_json_member(out, "ec", ec_policy_text(c->policy, ec), false);
         put_json_member(out, "drives", c->zones, false);
+        put_json_member(out, "label", c->label, false);
         put_json_u64(out, "realm", c->realm, false);
         return;
     }
@@ -128,6 +130,7 @@ uint64_t classes_digest(const struct classes *all)
         const struct storage_class *c = &all->items[i];
         sum = crc64nvme(sum, c->name, strlen(c->name) + 1);
         sum = crc64nvme(sum, c->prefix, strlen(c->prefix) + 1);
+        sum = crc64nvme(sum, c->label, strlen(c->label));
         sum = crc64nvme(sum, c->state == CLASS_OPEN ? "o" : "c", 1);
     }
     return sum | 1;

@@ -1,9 +1,9 @@
 /* storage_class.h: the storage classes that an operator has defined.
  *
  * A class stores its objects either on the drives, with its own erasure code
- * and optionally only in some zones, or in a bucket of a remote. The location
- * of a class never changes. The catalogue holds each class as a JSON document
- * (docs/DISK.md).
+ * and optionally only in some zones or on labelled drives, or in a bucket of a
+ * remote. The location of a class never changes. The catalogue holds each class
+ * as a JSON document (docs/DISK.md).
  *
  * Threads: any; reading may block unless it is local.
  */
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "erasure/geometry.h"
+#include "erasure/map.h"
 #include "meta/command/command_away.h"
 
 struct buf;
@@ -39,7 +39,8 @@ struct storage_class {
     /* These fields are for a class on the drives. */
     struct ec_policy policy;
     char zones[CLASS_ZONES_MAX + 1]; /* sorted, with commas; "": any */
-    uint32_t realm; /* identifies this set of zones (erasure/map.h) */
+    char label[MAP_LABEL_MAX + 1];   /* of the drives that it reserves, or "" */
+    uint32_t realm; /* identifies the zones or the label (erasure/map.h) */
 
     /* These fields are for a class at a remote. Otherwise @remote is "". */
     char remote[META_REMOTE_NAME_MAX + 1];

@@ -11,8 +11,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/cluster.h"
 #include "cluster/operate.h"
-#include "erasure/map_list.h"
+#include "erasure/map_label.h"
 #include "erasure/map_plan.h"
 #include "meta/meta.h"
 #include "meta/meta_rebuild.h"
@@ -38,17 +39,24 @@ static void describe(struct map_drive *list, unsigned drives)
     }
 }
 
-static int write_down(struct meta *m, uint32_t epoch,
-                      const struct map_list *maps, struct err *err)
+size_t layout_own_drives(const struct store *store, const struct map_list *maps,
+                         struct map_drive *out)
 {
-    struct buf layout = {0};
+    unsigned count = (unsigned)drives_count(store->drives);
+
+    describe(out, count);
+    map_label_mark(maps, out, count);
+    return count;
+}
+
+static int write_down(struct meta *m, uint32_t epoch, const struct buf *layout,
+                      struct err *err)
+{
     struct buf command = {0};
     int rc;
 
-    map_list_encode(maps, &layout);
-    command_layout_set(&command, epoch, layout.data, layout.len);
+    command_layout_set(&command, epoch, layout->data, layout->len);
     rc = meta_propose_wait(m, &command, NULL, err);
-    buf_free(&layout);
     buf_free(&command);
     return rc;
 }
@@ -58,6 +66,7 @@ static int make(struct meta *m, struct ec_policy policy, unsigned drives,
 {
     struct map_drive list[DRIVES_MAX] = {{0}};
     struct map_list maps = {.count = 1};
+    struct buf layout = {0};
     uint32_t groups =
         map_groups_wanted(LAYOUT_GROUPS, policy.k + policy.m, drives);
     int rc;
@@ -67,7 +76,9 @@ static int make(struct meta *m, struct ec_policy policy, unsigned drives,
     if (rc != 0) {
         return err_wrap(err, rc, "layout");
     }
-    rc = write_down(m, maps.maps[0].epoch, &maps, err);
+    map_list_encode(&maps, &layout);
+    rc = write_down(m, maps.maps[0].epoch, &layout, err);
+    buf_free(&layout);
     if (rc != 0) {
         map_list_free(&maps);
         return err_wrap(err, rc, "layout");
@@ -92,10 +103,14 @@ int layout_check_policy(const struct store *store, struct ec_policy made,
 
 /* Every drive that a group names must be here, and each drive here be named:
  * one more or less than the store was made with is a mistake. */
-static int check_drives(const struct placement_map *map, unsigned drives,
+static int check_drives(const struct map_list *maps, unsigned drives,
                         struct err *err)
 {
-    unsigned had = 0;
+    const struct placement_map *map = &maps->maps[0];
+    /* A drive that has left the first map has a label, or had one. */
+    unsigned had = maps->label_count > 0
+                       ? maps->labels[maps->label_count - 1].drive + 1u
+                       : 0;
 
     for (uint32_t i = 0; i < map->count; i++) {
         for (unsigned n = 0; n < map_slots(map); n++) {
@@ -144,7 +159,7 @@ int layout_check_drives(const struct store *store, size_t drives,
         rc = map_list_decode(layout.data, layout.len, &maps, err);
     }
     if (rc == 0) {
-        rc = check_drives(&maps.maps[0], (unsigned)drives, err);
+        rc = check_drives(&maps, (unsigned)drives, err);
         map_list_free(&maps);
     }
     buf_free(&layout);
@@ -208,7 +223,7 @@ int layout_load(struct store *store, struct map_list *out, struct err *err)
     return rc;
 }
 
-/* ---- one more policy ---- */
+/* ---- changes ---- */
 
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err)
@@ -221,11 +236,9 @@ int layout_use(struct object_store *objects, const struct map_list *maps,
     return rc;
 }
 
-static int add_alone(struct store *store, struct ec_policy policy,
-                     bool look_only, struct err *err)
+static int edit_alone(struct store *store, map_list_edit *edit, void *arg,
+                      bool look_only, struct err *err)
 {
-    static const struct map_zones anywhere;
-    unsigned drives = (unsigned)drives_count(store->drives);
     struct map_drive list[DRIVES_MAX] = {{0}};
     struct buf layout = {0};
     struct map_list maps = {0};
@@ -235,50 +248,84 @@ static int add_alone(struct store *store, struct ec_policy policy,
     if (rc == 0) {
         rc = map_list_decode(layout.data, layout.len, &maps, err);
     }
-    buf_free(&layout);
-    if (rc == 0 && map_list_find(&maps, policy, 0) < 0) {
-        describe(list, drives);
-        rc = map_list_add(&maps, policy, &anywhere, list, drives, err);
-        if (rc == 0 && !look_only) {
-            rc = write_down(store->meta, epoch + 1, &maps, err);
-        }
+    buf_clear(&layout);
+    if (rc == 0) {
+        size_t count = layout_own_drives(store, &maps, list);
+        rc = map_list_change(&maps, edit, arg, list, count, &layout, err);
+    }
+    if (layout.len > 0 && !look_only) {
+        rc = write_down(store->meta, epoch + 1, &layout, err);
     }
     if (rc == 0 && !look_only) {
         rc = layout_use(store->objects, &maps, err);
     }
+    buf_free(&layout);
     map_list_free(&maps);
     return rc;
+}
+
+int layout_edit(struct store *store, map_list_edit *edit, void *arg,
+                bool look_only, struct err *err)
+{
+    static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
+    int rc;
+
+    pthread_mutex_lock(&one_at_a_time);
+    rc = store->cluster != NULL
+             ? cluster_edit_layout(store->cluster, edit, arg, look_only, err)
+             : edit_alone(store, edit, arg, look_only, err);
+    pthread_mutex_unlock(&one_at_a_time);
+    if (rc == 0 && !look_only && store->cluster != NULL) {
+        /* If this fails, the server follows the layout a moment later. */
+        cluster_follow_now(store->cluster, NULL);
+    }
+    return rc;
+}
+
+/* ---- one more policy ---- */
+
+struct new_map {
+    struct ec_policy policy;
+    struct map_zones zones;
+};
+
+static int add_map(void *arg, struct map_list *l,
+                   const struct map_drive *drives, size_t count,
+                   struct err *err)
+{
+    const struct new_map *m = arg;
+
+    return map_list_find(l, m->policy, m->zones.realm) < 0
+               ? map_list_add(l, m->policy, &m->zones, drives, count, err)
+               : 0;
 }
 
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err)
 {
-    struct cluster_zones zones = {.realm = 0};
-    static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
+    uint32_t realm = demands != NULL ? demands->realm : 0;
     uint64_t end = clock_mono_ms() + HEARD_MS;
-    int rc;
+    struct new_map m = {.policy = policy};
+    int rc = 0;
 
-    if (demands != NULL && demands->realm != 0) {
-        zones = (struct cluster_zones){demands->realm,
-                                       (const char *const *)demands->data.names,
-                                       demands->data.count};
-    }
-    if (zones.realm != 0 && store->cluster == NULL) {
+    if (realm != 0 && store->cluster == NULL) {
         return err_set(
             err, ERR_NOT_FOUND,
             "a single server has no zones; zones require --cluster and --zone");
     }
-    if (object_store_knows(store->objects, policy, zones.realm)) {
+    if (object_store_knows(store->objects, policy, realm)) {
         return 0;
     }
-    pthread_mutex_lock(&one_at_a_time);
-    rc = store->cluster != NULL ? cluster_add_policy(store->cluster, policy,
-                                                     &zones, look_only, err)
-                                : add_alone(store, policy, look_only, err);
-    pthread_mutex_unlock(&one_at_a_time);
+    if (realm != 0) {
+        const struct cluster_zones names = {
+            realm, (const char *const *)demands->data.names,
+            demands->data.count};
+        rc = cluster_find_zones(store->cluster, &names, &m.zones, err);
+    }
+    rc = rc == 0 ? layout_edit(store, add_map, &m, look_only, err) : rc;
     while (rc == 0 && !look_only &&
-           !object_store_knows(store->objects, policy, zones.realm) &&
+           !object_store_knows(store->objects, policy, realm) &&
            clock_mono_ms() < end) {
         clock_sleep_ms(20);
     }

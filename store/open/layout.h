@@ -8,10 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "erasure/geometry.h"
+#include "erasure/map_list.h"
 
 struct err;
-struct map_list;
 struct object_store;
 struct store;
 struct store_policy;
@@ -30,6 +29,15 @@ int layout_check_drives(const struct store *store, size_t drives,
 /* Makes the object store use the layout @maps. */
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err);
+/* Describes the drives of a single server for the planner, with the
+ * reservations of @maps. @out needs DRIVES_MAX entries. Returns the count. */
+size_t layout_own_drives(const struct store *store, const struct map_list *maps,
+                         struct map_drive *out);
+/* Lets @edit change the layout, and commits the result unless it is unchanged
+ * or @look_only is set. @edit may be called more than once. Returns an error of
+ * @edit or of the catalogue. */
+int layout_edit(struct store *store, map_list_edit *edit, void *arg,
+                bool look_only, struct err *err);
 /* Ensures that the layout supports the code @policy in the zones of @demands,
  * which may be NULL. This server can use it on return, and others once they
  * have the change. With @look_only, it only checks. Returns ERR_NOT_FOUND for

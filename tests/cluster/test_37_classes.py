@@ -1,9 +1,12 @@
 """Goal: in a cluster a class keeps to its zones, a move outlasts the death of the
-leader, and a residency rule brings back what is at a remote.
+leader, and a residency rule brings back what is at a remote. A class on labelled drives
+stays on them when one is drained, lost or replaced.
 
 Method: three servers on loopback, where they may use the remote without TLS.
 """
 import json
+import os
+import shutil
 
 import pytest
 
@@ -23,7 +26,7 @@ FLAGS = ["--drives", "2", "--ec", "1+1", "--segment-bytes", "16MiB",
 
 
 def wait(check):
-    return eventually(check, timeout=120)
+    return eventually(check, timeout=120, every=0.3)
 
 
 @pytest.fixture
@@ -84,3 +87,48 @@ def test_classes_in_a_cluster(tmp_path, monkeypatch, vault):
             wait(lambda: where(leader, key) == ({"fast", "slow-1"}, 0))
             assert persist(lambda: leader.raw().get("photos", key)).body == DATA
         wait(lambda: not vault.objects)
+
+
+def test_labelled_drives_in_a_cluster(monkeypatch):
+    monkeypatch.setenv("GODWIT_LOOPBACK", "1")
+    with Cluster(3, flags=[*FLAGS, "--drives", "3"]) as c:
+        first, second, _ = c.members
+        keys = [f"{kind}{i}" for kind in ("warm", "cold") for i in range(6)]
+
+        def godwit(*arguments):
+            wait(lambda: first.cli(*map(str, arguments)).returncode == 0)
+
+        def shards():
+            """Returns the drives' own counts, by label, once no slot must move."""
+            told = first.status()["cluster"]
+            return told["layout"]["moves_left"] == 0 and {
+                label: sum(d["shards"] for d in told["drives"] if d["label"] == label)
+                for label in ("", "hdd")}
+
+        def drive(number):
+            return next(d for d in first.status()["cluster"]["drives"]
+                        if d["id"] == number)
+
+        persist(lambda: first.raw().request("PUT", "photos"), wanted=(200, 409))
+        for key in keys[:6]:
+            put(first, key, "STANDARD")
+        hdds = [member.status()["drives"][2]["id"] for member in c.members]
+        godwit("drive", "label", "hdd", *hdds)
+        godwit("class", "add", "COLD", "--drives", "hdd")
+        wait(lambda: shards() == {"": 12, "hdd": 0})
+        for key in keys[6:]:
+            put(second, key, "COLD")
+        wait(lambda: shards() == {"": 12, "hdd": 12})
+        wait(lambda: second.cli("drive", "list").stdout.count(" hdd\n") == 3)
+
+        # One of the class's drives is replaced, and another one is drained.
+        folder = os.path.join(second.data, "drives", "2")
+        shutil.rmtree(folder)
+        godwit("drive", "remove", hdds[1], "--force")
+        os.makedirs(folder, exist_ok=True)
+        wait(lambda: len(first.status()["labels"][0]["drives"]) == 3 and
+             hdds[1] not in first.status()["labels"][0]["drives"])
+        godwit("drive", "drain", hdds[0])
+        wait(lambda: drive(hdds[0])["shards"] == 0 and shards() == {"": 12, "hdd": 12})
+        for key in keys:
+            assert persist(lambda: second.raw().get("photos", key)).body == DATA

@@ -564,7 +564,8 @@ def test_limits(machines):
 def test_classes(machines):
     ran.add("classes")
     m = machines()
-    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin")
+    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin",
+             {"--minio-admin": "--drives 12"})
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     keys = secrets(m, "D/credentials")
@@ -575,6 +576,8 @@ def test_classes(machines):
          "--accept ids,times")
     m.run("CLASSES.md", "godwit class add WIDE")
     m.run("CLASSES.md", "godwit class add VAULT")
+    m.run("CLASSES.md", "godwit drive label")
+    m.run("CLASSES.md", "godwit class add COLD")
     assert "aws/vault" in m.run("CLASSES.md", "godwit class ls")
     m.run("CLASSES.md", "godwit class empty")
 

@@ -1,0 +1,125 @@
+/* Drive labels: the member "labels" of /-/status, and POST /-/drives with the
+ * action label. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/admin/admin.h"
+#include "gateway/http/request.h"
+#include "meta/read/meta_cluster.h"
+#include "store/open/labels.h"
+#include "store/open/layout_move.h"
+#include "store/store.h"
+
+/* ---- status ---- */
+
+/* @r is empty on a single server, which removes no drives. */
+static bool is_removed(const struct meta_registry *r, uint16_t drive)
+{
+    for (size_t i = 0; i < r->drive_count; i++) {
+        if (r->drives[i].id == drive) {
+            return r->drives[i].state == META_DRIVE_REMOVED ||
+                   r->drives[i].server_state == META_SERVER_REMOVED;
+        }
+    }
+    return false;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct map_label *x = a, *y = b;
+    int order = strcmp(x->name, y->name);
+
+    return order != 0 ? order : x->drive - y->drive;
+}
+
+static void put_labels(const struct map_list *maps,
+                       const struct meta_registry *r, struct buf *b)
+{
+    struct map_label *all = mem_calloc(maps->label_count + 1, sizeof *all);
+    size_t n = 0;
+
+    for (size_t i = 0; i < maps->label_count; i++) {
+        const struct map_label *l = &maps->labels[i];
+        if (l->name[0] != '\0' && !is_removed(r, l->drive)) {
+            all[n++] = *l;
+        }
+    }
+    qsort(all, n, sizeof *all, by_name);
+    buf_str(b, "\"labels\":[");
+    for (size_t i = 0; i < n; i++) {
+        const char *name = all[i].name;
+        if (i == 0 || strcmp(name, all[i - 1].name) != 0) {
+            buf_str(b, i > 0 ? "]},{" : "{");
+            put_json_member(b, "name", name, false);
+            put_json_bool(b, "reserved", map_label_is_reserved(maps, name),
+                          false);
+            buf_str(b, "\"drives\":[");
+        } else {
+            buf_char(b, ',');
+        }
+        buf_printf(b, "%u", (unsigned)all[i].drive);
+    }
+    buf_str(b, n > 0 ? "]}]," : "],");
+    free(all);
+}
+
+void admin_labels_json(struct store *store, const struct meta_registry *r,
+                       struct buf *b)
+{
+    struct map_list maps = {0};
+    struct buf layout = {0};
+    uint32_t epoch;
+
+    if (meta_layout_local(store->meta, &epoch, &layout, NULL) == 0) {
+        map_list_decode(layout.data, layout.len, &maps, NULL);
+    }
+    put_labels(&maps, r, b);
+    if (store->cluster == NULL) {
+        put_json_u64(b, "moves_left", layout_moves_left(store, &maps), false);
+    }
+    map_list_free(&maps);
+    buf_free(&layout);
+}
+
+/* ---- changing ---- */
+
+/* Parses ids that are separated by commas. The caller frees *@out, also after
+ * an error. */
+static int parse_ids(const char *text, uint16_t **out, size_t *count,
+                     struct err *err)
+{
+    *out = mem_calloc(strlen(text) / 2 + 1, sizeof **out);
+    do {
+        size_t len = strcspn(text, ",");
+        uint64_t id;
+        if (!text_u64_n(text, len, &id) || id > META_DRIVE_ID_MAX) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "drive: \"%.*s\" is not the id of a drive",
+                           len < 40 ? (int)len : 40, text);
+        }
+        (*out)[(*count)++] = (uint16_t)id;
+        text += len;
+    } while (*text++ == ',');
+    return 0;
+}
+
+int admin_label_drives(struct request *r, char *warning, struct err *err)
+{
+    const char *drives = request_param(r, "drive");
+    const char *label = request_param(r, "label");
+    uint16_t *ids = NULL;
+    size_t count = 0;
+    int rc;
+
+    if (label == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "label: is missing; an empty one removes the label");
+    }
+    rc = parse_ids(drives != NULL ? drives : "", &ids, &count, err);
+    rc = rc == 0 ? labels_set(r->store, ids, count, label, warning, err) : rc;
+    free(ids);
+    return rc;
+}
