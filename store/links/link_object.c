@@ -154,8 +154,9 @@ static struct s3_body sealed_body_of(struct source *s, uint8_t *manifest,
 struct said {
     struct http_header list[HEADERS_MAX];
     size_t count;
+    bool too_many; /* some did not fit into the list */
     char until[TEXT_TIME_MAX];
-    char *texts[HEADERS_MAX]; /* that the list has; free() */
+    char *texts[2 * HEADERS_MAX]; /* that the list has; free() */
     size_t text_count;
 };
 
@@ -163,6 +164,8 @@ static void say(struct said *s, const char *name, const char *value)
 {
     if (s->count < HEADERS_MAX) {
         s->list[s->count++] = (struct http_header){name, value};
+    } else {
+        s->too_many = true;
     }
 }
 
@@ -176,8 +179,14 @@ static bool is_own_class(const char *name, const char *value)
 /* @value is freed with @s. */
 static void say_text(struct said *s, const char *name, char *value)
 {
+    if (s->count == HEADERS_MAX) {
+        s->too_many = true;
+        free(value);
+        return;
+    }
+    s->texts[s->text_count++] = mem_strdup(name);
     s->texts[s->text_count++] = value;
-    say(s, name, value);
+    say(s, s->texts[s->text_count - 2], value);
 }
 
 static bool say_attr(void *arg, const char *name, const char *value)
@@ -186,13 +195,8 @@ static bool say_attr(void *arg, const char *name, const char *value)
 
     if (!text_starts(name, S3_ATTRS_HIDDEN) && strcmp(name, LINK_SOURCE) != 0 &&
         !is_own_class(name, value) && !text_starts(name, "x-amz-checksum-") &&
-        !text_starts(name, "x-amz-server-side-encryption") &&
-        s->text_count + 2 <= HEADERS_MAX) {
-        char **two = &s->texts[s->text_count];
-        two[0] = mem_strdup(name);
-        two[1] = mem_strdup(value);
-        s->text_count += 2;
-        say(s, two[0], two[1]);
+        !text_starts(name, "x-amz-server-side-encryption")) {
+        say_text(s, name, mem_strdup(value));
     }
     return true;
 }
@@ -530,8 +534,12 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
         }
         say_all(o, &said);
         p.header_count = said.count;
-        rc = o->parts > 0 ? put_parts(t, o, &p, &s, err)
-                          : put_whole(t, o, &p, &s, err);
+        rc = said.too_many
+                 ? err_set(err, ERR_LIMIT,
+                           "the object's metadata needs more than %d headers",
+                           HEADERS_MAX)
+             : o->parts > 0 ? put_parts(t, o, &p, &s, err)
+                            : put_whole(t, o, &p, &s, err);
         said_free(&said);
     }
     store_get_close(&s.reader);

@@ -311,6 +311,21 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     pair.here.cli("remote", "rm", "dr")
 
 
+def test_no_metadata_is_left_out_silently(pair):
+    """R3."""
+    pair.line.plain = False
+    pair.add()
+    pair.link()
+    many = {f"m{i}": "x" for i in range(60)}
+    pair.s3.put_object(Bucket="photos", Key="many", Body=b"x", Metadata=many, Tagging="a=b")
+    pair.s3.put_object(Bucket="photos", Key="more", Body=b"x",
+                       Metadata={f"m{i}": "x" for i in range(100)})
+    state = pair.wait(lambda state: state["owed"] == state["failed"])
+    got = pair.other.get_object(Bucket="copy", Key="many")
+    assert (got["Metadata"], got["TagCount"]) == (many, 1)
+    assert state["failed"] == 1 and "headers" in state["trouble"]
+
+
 def test_sse_c_objects_reach_a_godwit_as_they_are_encrypted(make_server, tmp):
     """R3. The remote's own default encryption must not be applied on top."""
     pair = Pair(lambda: make_server("--part-min", "1"), tmp)
