@@ -137,6 +137,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} changes are refused by another store (godwit link ls)"
+      - alert: GodwitSiteUnsettled
+        expr: max(godwit_site_unsettled) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "users or settings differ between the sites of a group (godwit site ls)"
       - alert: GodwitRemoteLostData
         expr: max(godwit_away_missing) > 0
         for: 1m
