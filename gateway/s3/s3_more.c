@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_replica.h"
 #include "store/documents/s3_tags.h"
 #include "store/store.h"
 
@@ -83,7 +84,10 @@ static bool take_retention(struct request *r, struct s3_more *m)
                     "format");
         return false;
     }
-    if (m->more.retain_ms <= r->time_ms) {
+    if (m->more.retain_ms <= r->time_ms && s3_replica_asked(r)) {
+        m->more.lock = META_LOCK_NONE; /* it has ended since it was set */
+        m->more.retain_ms = 0;
+    } else if (m->more.retain_ms <= r->time_ms) {
         reply_error(r, S3_InvalidArgument,
                     "The retain until date must be in the future!");
         return false;

@@ -11,7 +11,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
-#include "meta/command/command_link.h"
+#include "meta/read/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
@@ -25,12 +25,24 @@ bool s3_minio_asked(const struct request *r)
     return request_header(r, MINIO_REPLICATION) != NULL;
 }
 
+/* Returns false if an error reply was sent. */
+static bool judge_encryption(struct request *r)
+{
+    if (request_header(r, MINIO_SEALED_KEY) != NULL) {
+        reply_error(r, S3_NotImplemented,
+                    "objects that MinIO has encrypted with SSE-C cannot be "
+                    "replicated to Godwit");
+        return false;
+    }
+    return true;
+}
+
 bool s3_minio_take(struct request *r, const char *id, struct command_more *more)
 {
     const char *time = request_header(r, MINIO_TIME);
     uint64_t ms = 0, here;
 
-    if (!s3_replica_site(r, &here)) {
+    if (!judge_encryption(r) || !s3_replica_site(r, &here)) {
         return false;
     }
     if (time == NULL || !text_parse_iso8601(time, &ms) ||
@@ -50,6 +62,9 @@ bool s3_minio_upload_begin(struct request *r, struct buf *attrs)
     const char *id = request_param(r, "versionId");
     uint64_t name;
 
+    if (!judge_encryption(r)) {
+        return false;
+    }
     if (id == NULL || id[0] == '\0' || !s3_minio_asked(r)) {
         return true;
     }
@@ -119,29 +134,79 @@ static bool set(struct request *r, enum command_type type, const char *action,
     return rc == 0;
 }
 
+/* Returns the stamp for a value whose time MinIO gives in @header, or 0 if it
+ * must not replace the value with the stamp @last. That is so only while the
+ * later value is yet to be replicated, because the stores would otherwise stay
+ * different if MinIO's clock is slow. */
+static uint64_t stamp_of(struct request *r, const struct meta_object *o,
+                         const char *header, uint64_t last)
+{
+    const char *time = request_header(r, header);
+    uint64_t ms, stamp, walked;
+
+    if (time == NULL || !text_parse_iso8601(time, &ms)) {
+        ms = o->modified_ms;
+    }
+    ms = ms < r->time_ms ? ms : r->time_ms;
+    if (ms < last >> REPLICA_STAMP_SHIFT &&
+        meta_owed_of(r->store->meta, r->bucket, r->key, o->number, &walked) !=
+            META_OWED_NOTHING) {
+        return 0;
+    }
+    stamp = ms << REPLICA_STAMP_SHIFT;
+    return stamp > last ? stamp : last + 1;
+}
+
 /* Sets only what differs, or a change would go back and forth between two
- * stores that replicate to each other. A retention can only be extended. */
+ * stores that replicate to each other. The catalogue ignores a retention that
+ * is not stricter. */
 static bool set_changed(struct request *r, const struct meta_object *o,
+                        const struct meta_replica *last,
+                        const struct command_replica *name,
                         const struct command_more *m)
 {
-    const struct command_more tags = {
-        .version = o->version, .tags = m->tags, .tags_len = m->tags_len};
-    const struct command_more hold = {.version = o->version, .hold = m->hold};
+    struct command_more tags = {
+        .replica = *name, .tags = m->tags, .tags_len = m->tags_len};
+    struct command_more hold = {.replica = *name, .hold = m->hold};
     const struct command_more lock = {
-        .version = o->version, .lock = m->lock, .retain_ms = m->retain_ms};
-    bool same_tags =
-        m->tags_len == o->tags_len &&
-        (o->tags_len == 0 || memcmp(m->tags, o->tags, o->tags_len) == 0);
-    bool same_hold =
-        request_header(r, "x-amz-object-lock-legal-hold") == NULL ||
-        m->hold == o->hold;
+        .replica = *name, .lock = m->lock, .retain_ms = m->retain_ms};
 
-    return (same_tags ||
+    if (m->tags_len != o->tags_len ||
+        (o->tags_len > 0 && memcmp(m->tags, o->tags, o->tags_len) != 0)) {
+        tags.replica.stamp = stamp_of(r, o, MINIO_TAGS_TIME, last->tags_stamp);
+    }
+    if (request_header(r, "x-amz-object-lock-legal-hold") != NULL &&
+        m->hold != o->hold) {
+        hold.replica.stamp = stamp_of(r, o, MINIO_HOLD_TIME, last->hold_stamp);
+    }
+    return (tags.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_TAGS, "s3:ReplicateTags", &tags)) &&
-           (same_hold ||
+           (hold.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_HOLD, "s3:PutObjectLegalHold", &hold)) &&
-           (m->retain_ms <= o->retain_ms ||
+           ((m->retain_ms <= o->retain_ms && m->lock <= o->lock) ||
             set(r, COMMAND_OBJECT_RETAIN, "s3:PutObjectRetention", &lock));
+}
+
+/* Returns false if an error reply was sent. */
+static bool set_all(struct request *r, const struct meta_object *o,
+                    const struct command_more *m)
+{
+    struct command_replica name = {.modified_ms = o->modified_ms};
+    struct meta_replica last;
+    struct err err = {{0}};
+    int rc = meta_replica_of(r->store->meta, r->bucket, r->key, o->number,
+                             o->modified_ms, &last, &err);
+
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+        return false;
+    }
+    if (!s3_replica_site(r, &name.here)) {
+        return false;
+    }
+    name.site = last.site != 0 ? last.site : name.here;
+    name.origin = last.origin;
+    return set_changed(r, o, &last, &name, m);
 }
 
 void s3_minio_copy(struct request *r)
@@ -162,7 +227,7 @@ void s3_minio_copy(struct request *r)
                           &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
-    } else if (set_changed(r, &o, &more.more)) {
+    } else if (set_all(r, &o, &more.more)) {
         b = reply_xml(r, 200, "CopyObjectResult");
         s3_version_reply_read(r, &o);
         xml_time(b, "LastModified", o.modified_ms);

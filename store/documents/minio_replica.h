@@ -17,6 +17,11 @@
 /* If this header is "false", MinIO does not ask its own replication targets for
  * a version that it lacks. */
 #define MINIO_PROXY "x-minio-source-proxy-request"
+/* When the tags and the legal hold were last set. */
+#define MINIO_TAGS_TIME "x-minio-source-replication-tagging-timestamp"
+#define MINIO_HOLD_TIME "x-minio-source-replication-legalhold-timestamp"
+/* With this header, the body is an SSE-C object in MinIO's encrypted format. */
+#define MINIO_SEALED_KEY "x-minio-replication-server-side-encryption-sealed-key"
 #define MINIO_STATUS "x-amz-replication-status"
 
 #endif

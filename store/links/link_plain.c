@@ -152,20 +152,21 @@ static int send_lock(const struct link_transfer *t, const struct meta_object *o,
     char *document;
     int rc = 0;
 
-    if (mode != NULL) {
+    /* The hold comes first, because a remote refuses a shortened retention. */
+    if (o->hold_said) {
+        document = mem_printf("<LegalHold><Status>%s</Status></LegalHold>",
+                              o->hold ? "ON" : "OFF");
+        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
+                                    id, "legal-hold", document, err);
+        free(document);
+    }
+    if (rc == 0 && mode != NULL) {
         document = mem_printf(
             "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
             "</RetainUntilDate></Retention>",
             mode, text_iso8601(o->retain_ms, until));
         rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
                                     id, "retention", document, err);
-        free(document);
-    }
-    if (rc == 0 && o->hold_said) {
-        document = mem_printf("<LegalHold><Status>%s</Status></LegalHold>",
-                              o->hold ? "ON" : "OFF");
-        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
-                                    id, "legal-hold", document, err);
         free(document);
     }
     return rc;

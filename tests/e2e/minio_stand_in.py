@@ -79,6 +79,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif "tagging" in query:
             versions[key, name]["tags"] = body.decode()
             self.answer(200)
+        elif "retention" in query:  # as if it were shorter than before
+            self.answer(400, "<Error><Code>InvalidRequest</Code></Error>")
+        elif "legal-hold" in query:
+            versions[key, name]["hold"] = b">ON<" in body
+            self.answer(200)
         elif "uploads" in query:
             uploads[name] = {}
             self.answer(200, f"<InitiateMultipartUploadResult><UploadId>{name}</UploadId>"

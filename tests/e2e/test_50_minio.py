@@ -146,3 +146,88 @@ def test_a_minio_replicates_into_godwit(store):
     assert {send("PUT", new).status, send("POST", {**new, "uploads": ""}).status,
             send("DELETE", new, {"x-minio-source-deletemarker": "true"}).status,
             send("PUT", {"versionId": whole}, {"x-amz-copy-source": "into/k"}).status} == {403}
+
+
+def from_minio(store, bucket, version, more=(), body=b"", method="PUT", query=()):
+    return store.raw().request(method, bucket, "k", {"versionId": version, **dict(query)},
+                               {**FROM_MINIO, **dict(more)}, body).status
+
+
+def retention(mode, year):
+    return {"x-amz-object-lock-mode": mode,
+            "x-amz-object-lock-retain-until-date": f"{year}-01-01T00:00:00Z"}
+
+
+def test_what_minio_has_encrypted_with_sse_c_is_refused(store):
+    """MinIO sends the ciphertext, which must not pass for the object's bytes."""
+    s3, name = versioned(store, "cipher"), str(uuid.uuid4())
+    sealed = {"X-Minio-Replication-Server-Side-Encryption-Sealed-Key": "c2VhbGVk"}
+    assert from_minio(store, "cipher", name, sealed, b"ciphertext") == 501
+    assert from_minio(store, "cipher", name, sealed, method="POST", query={"uploads": ""}) == 501
+    assert rows(s3, "cipher") == []
+
+
+def test_a_retention_from_minio_counts_only_if_it_is_stricter(store):
+    """R3, R11. One that has ended is no reason to refuse the version."""
+    s3, name = versioned(store, "locks"), str(uuid.uuid4())
+
+    def after(mode, year):
+        assert from_minio(store, "locks", name, {"x-amz-copy-source": "locks/k",
+                                                 **retention(mode, year)}) == 200
+        head = s3.head_object(Bucket="locks", Key="k")
+        return head["ObjectLockMode"], head["ObjectLockRetainUntilDate"].year
+
+    assert from_minio(store, "locks", name, retention("COMPLIANCE", 2025), b"x") == 200
+    assert after("GOVERNANCE", 2099) == ("GOVERNANCE", 2099)
+    assert after("GOVERNANCE", 2098) == ("GOVERNANCE", 2099)
+    assert after("COMPLIANCE", 2099) == ("COMPLIANCE", 2099)
+    assert after("GOVERNANCE", 2025) == ("COMPLIANCE", 2099)
+
+
+def test_a_null_version_from_minio_replaces_none_that_is_held(store):
+    """R11."""
+    s3 = versioned(store, "held")
+    assert from_minio(store, "held", "null", {"x-amz-object-lock-legal-hold": "ON"}, b"1") == 200
+    assert from_minio(store, "held", "null", {"x-minio-source-mtime": "2025-01-01T00:00:00Z"},
+                      b"2") == 403
+    assert s3.get_object(Bucket="held", Key="k", VersionId="null")["Body"].read() == b"1"
+
+
+def test_an_older_change_from_minio_undoes_none_that_is_on_its_way_there(store, tmp_path):
+    """R4. MinIO sends tags and hold together, whichever of them has changed."""
+    s3, name = versioned(store, "cross"), str(uuid.uuid4())
+    where = {"Bucket": "cross", "Key": "k"}
+    stamp = "x-minio-source-replication-{}-timestamp".format
+    with StandIn() as minio:
+        add_remote(store, "cross", minio, tmp_path)
+        far = (datetime.datetime.now(datetime.timezone.utc).hour + 12) % 24
+        store.cli("link", "add", "cross", "cross", "--hours", f"{far}-{far + 1}")
+        assert from_minio(store, "cross", name, body=b"x") == 200
+        s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+        for value, second in (("first", 1), ("second", 2)):
+            assert from_minio(store, "cross", name, {
+                "x-amz-copy-source": "cross/k", "x-amz-tagging": f"a={value}",
+                stamp("tagging"): f"2025-01-01T00:00:0{second}.5Z",
+                "x-amz-object-lock-legal-hold": "OFF", stamp("legalhold"): TIME}) == 200
+        assert s3.head_object(**where)["ObjectLockLegalHoldStatus"] == "ON"
+        assert s3.get_object_tagging(**where)["TagSet"] == [{"Key": "a", "Value": "second"}]
+        store.cli("link", "rm", "cross")
+    # Nothing will correct MinIO now, so its word counts even if its clock is slow.
+    assert from_minio(store, "cross", name, {
+        "x-amz-copy-source": "cross/k", stamp("tagging"): TIME}) == 200
+    assert s3.get_object_tagging(**where)["TagSet"] == []
+
+
+def test_a_retention_that_minio_refuses_holds_up_no_legal_hold(store, tmp_path):
+    s3, where = versioned(store, "refused"), {"Bucket": "refused", "Key": "k"}
+    with StandIn() as minio:
+        add_remote(store, "refusing", minio, tmp_path)
+        store.cli("link", "add", "refused", "refusing")
+        name = s3.put_object(**where, Body=b"x")["VersionId"]
+        idle(store, "refused")
+        s3.put_object_retention(**where, Retention={
+            "Mode": "GOVERNANCE", "RetainUntilDate": datetime.datetime(2099, 1, 1)})
+        s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+        eventually(lambda: minio.versions["k", name].get("hold") and
+                   link(store, "refused")["failed"] == 1, timeout=120)
+        store.cli("link", "rm", "refused")
