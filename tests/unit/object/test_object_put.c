@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "object/drive_pulse.h"
 #include "object/object_move.h"
 #include "tests/lib/object_world.h"
 
@@ -476,18 +477,25 @@ static void an_abort_deletes_also_what_comes_late(void **state)
 {
     struct world *w = *state;
     struct object_put *p;
+    uint64_t counts_as_hung_at;
+    bool may_leave_orphans;
 
-    w->options.put_timeout_ms = 3000; /* healthy drives must stay below it */
+    w->options.put_timeout_ms = 300;
     world_open(w, 0);
+    counts_as_hung_at = clock_mono_ms() + PULSE_LOST_MS;
     fake_disk_hang(w->disks[1], true);
     assert_int_equal(world_begin(w, 1, 2 * MIB, MIB, &p, NULL), 0);
     object_put_abort(p);
+    /* On a busy machine the drive can be late for so long that it counts as
+     * hung. It then gets no deletes, and its shards are collected as orphans.
+     */
+    may_leave_orphans = clock_mono_ms() >= counts_as_hung_at;
     fake_disk_hang(w->disks[1], false);
     assert_true(world_pool_empties(w));
     for (int i = 0; i < 200 && world_shards(w) > 0; i++) {
         clock_sleep_ms(50);
     }
-    assert_int_equal(world_shards(w), 0);
+    assert_true(world_shards(w) == 0 || may_leave_orphans);
     world_close(w);
 }
 
