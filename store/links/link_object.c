@@ -79,7 +79,6 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
 {
     struct source *s = arg;
     struct object_bytes b;
-    int rc;
 
     if (s->shared->rate != 0 && atomic_load(&s->shared->ended)) {
         return err_set(err, ERR_PRECONDITION, "the link has changed");
@@ -91,9 +90,8 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     if (s->reader.offset != s->begin + at || at == 0) {
         open_at(s, at);
     }
-    rc = store_get_take(&s->reader, max, &b, err);
-    if (rc != 0) {
-        return rc;
+    if (store_get_take(&s->reader, max, &b, err) != 0) {
+        return ERR_IO; /* other codes would count as an outage of the remote */
     }
     memcpy(p, b.p, b.len);
     *len = b.len;

@@ -103,6 +103,13 @@ static int find_site(const struct link_transfer *t, uint64_t *site,
     return 0;
 }
 
+/* A lock or a policy can deny one object, which must not slow down the others.
+ * A wrong access key is noticed by find_site, at the next attempt. */
+static int of_one_key(int rc)
+{
+    return rc == ERR_DENIED ? ERR_PRECONDITION : rc;
+}
+
 static int send_removal(const struct link_transfer *t, struct err *err)
 {
     uint64_t site;
@@ -117,9 +124,7 @@ static int send_removal(const struct link_transfer *t, struct err *err)
         rc = site == LINK_SITE_PLAIN   ? link_plain_remove(t, err)
              : site == LINK_SITE_MINIO ? link_minio_remove(t, err)
                                        : link_site_remove(t, err);
-        /* A locked version is refused with AccessDenied. That must not slow
-         * down the other keys, as a wrong access key does. */
-        rc = rc == ERR_DENIED ? ERR_RETAINED : rc;
+        rc = of_one_key(rc);
     }
     /* In a site group, a bucket's deletion can overtake its last removals. */
     return rc == ERR_NO_BUCKET && t->rules->options.group ? 0 : rc;
@@ -140,9 +145,10 @@ static int send_version(const struct link_transfer *t,
     if (rc != 0) {
         return rc;
     }
-    return site == LINK_SITE_PLAIN   ? link_plain_send(t, o, err)
-           : site == LINK_SITE_MINIO ? link_minio_send(t, o, err)
-                                     : link_site_send(t, site, o, err);
+    rc = site == LINK_SITE_PLAIN   ? link_plain_send(t, o, err)
+         : site == LINK_SITE_MINIO ? link_minio_send(t, o, err)
+                                   : link_site_send(t, site, o, err);
+    return of_one_key(rc);
 }
 
 static int send_change(const struct link_transfer *t, struct err *err)

@@ -8,6 +8,8 @@ S3 store is. test_50_sites.py has what only two Godwits can do.
 import base64
 import json
 import os
+import sys
+import threading
 import time
 
 import pytest
@@ -16,6 +18,9 @@ from cut_line import CutLine
 from users import code
 from util import eventually
 from vault import Vault
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster"))
+import wall_clock  # noqa: E402
 
 RULE = {"ID": "all", "Priority": 1, "Status": "Enabled", "Filter": {},
         "DeleteMarkerReplication": {"Status": "Enabled"},
@@ -311,6 +316,25 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     pair.here.cli("remote", "rm", "dr")
 
 
+def test_objects_that_are_denied_or_unreadable_do_not_slow_the_link(pair):
+    """R7. If they counted as an outage, each would cost a pause of up to a minute."""
+    pair.line.plain = False
+    pair.add()
+    pair.other.put_bucket_policy(Bucket="copy", Policy=json.dumps({"Statement": [{
+        "Effect": "Deny", "Principal": "*", "Resource": "arn:aws:s3:::copy/denied*",
+        "Action": "s3:ReplicateObject"}]}))
+    pair.here.cli("kms", "create", "shut")
+    for i in range(30):
+        pair.s3.put_object(Bucket="photos", Key=f"denied{i}", Body=b"x")
+        pair.s3.put_object(Bucket="photos", Key=f"locked{i}", Body=b"x",
+                           ServerSideEncryption="aws:kms", SSEKMSKeyId="shut")
+    pair.s3.put_object(Bucket="photos", Key="readable", Body=b"x")
+    pair.here.cli("kms", "disable", "shut")
+    pair.here.cli("link", "add", "photos", "dr/copy")
+    pair.wait(lambda state: state["owed"] == state["failed"] == 60)
+    assert list(pair.versions(pair.other, "copy")) == ["readable"]
+
+
 def test_no_metadata_is_left_out_silently(pair):
     """R3."""
     pair.line.plain = False
@@ -320,10 +344,10 @@ def test_no_metadata_is_left_out_silently(pair):
     pair.s3.put_object(Bucket="photos", Key="many", Body=b"x", Metadata=many, Tagging="a=b")
     pair.s3.put_object(Bucket="photos", Key="more", Body=b"x",
                        Metadata={f"m{i}": "x" for i in range(100)})
-    state = pair.wait(lambda state: state["owed"] == state["failed"])
+    state = pair.wait(lambda state: state["owed"] == state["failed"] == 1)
     got = pair.other.get_object(Bucket="copy", Key="many")
     assert (got["Metadata"], got["TagCount"]) == (many, 1)
-    assert state["failed"] == 1 and "headers" in state["trouble"]
+    assert "headers" in state["trouble"]
 
 
 def test_sse_c_objects_reach_a_godwit_as_they_are_encrypted(make_server, tmp):
@@ -445,6 +469,36 @@ def test_bytes_in_a_remote_storage_class_are_replicated_too(make_server, tmp):
     assert pair.other.get_object(Bucket="copy", Key="k")["Body"].read() == body
     pair.line.close()
     vault.close()
+
+
+def test_an_upload_may_take_longer_than_a_signature_lasts(make_server, tmp):
+    """Both clocks jump by an hour while the line holds the answer to the first part."""
+    if wall_clock.why_not():
+        pytest.skip(wall_clock.why_not())
+    clock = wall_clock.WallClock(tmp)
+    pair = Pair(lambda: make_server("--part-min", "1", env=clock.env()), tmp)
+    pair.add()
+    upload = {"Bucket": "photos", "Key": "k"}
+    upload["UploadId"] = pair.s3.create_multipart_upload(**upload)["UploadId"]
+    pair.s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
+        {"PartNumber": n, "ETag": pair.s3.upload_part(**upload, PartNumber=n, Body=b"x")["ETag"]}
+        for n in (1, 2)]})
+    linked = threading.Event()
+
+    def jump(data, _, answers):
+        if answers and pair.line.requests and data.startswith(b"HTTP/1.1 200"):
+            linked.wait()
+            clock.set(3600)
+        return False
+
+    pair.line.is_cut = jump
+    pair.link({**RULE, "ExistingObjectReplication": {"Status": "Enabled"}})
+    linked.set()
+    eventually(lambda: pair.here.metrics()["godwit_link_sent_total"] == 1, timeout=120)
+    clock.set(0)
+    assert len(pair.line.requests) == 2
+    pair.assert_same()
+    pair.line.close()
 
 
 def test_what_cannot_be_is_refused(pair, tmp):
