@@ -7,6 +7,8 @@ tests build on each other. tests/soak/site_histories.py tries random histories.
 import base64
 import collections
 import json
+import struct
+import time
 
 import boto3
 import pytest
@@ -34,8 +36,8 @@ def add_user(site, name):
     return site.server.client(*KEYS[name])
 
 
-def iam(site):
-    return boto3.client("iam", endpoint_url=site.server.endpoint, region_name="us-east-1",
+def iam(site, service="iam"):
+    return boto3.client(service, endpoint_url=site.server.endpoint, region_name="us-east-1",
                         aws_access_key_id=site.server.credentials[0],
                         aws_secret_access_key=site.server.credentials[1])
 
@@ -97,6 +99,10 @@ def test_clusters_that_join_share_what_each_had(sites):
     assert code(b.server.client(*passing).list_buckets) == "InvalidAccessKeyId"
     assert b"permanent access key" in a.cli("site", "leave", "--force", check=False, env={
         "AWS_ACCESS_KEY_ID": passing[0], "AWS_SECRET_ACCESS_KEY": passing[1]}).stderr
+    session = iam(a, "sts").get_session_token()["Credentials"]
+    assert b"permanent access key" in a.cli("site", "leave", "--force", check=False, env={
+        "AWS_ACCESS_KEY_ID": session["AccessKeyId"], "AWS_SESSION_TOKEN": session["SessionToken"],
+        "AWS_SECRET_ACCESS_KEY": session["SecretAccessKey"]}).stderr
     reader = c.server.client(key["AccessKeyId"], key["SecretAccessKey"])
     assert reader.get_object(Bucket="shared", Key="b")["Body"].read() == b"b"
     assert code(reader.get_object, Bucket="hers", Key="k") == "AccessDenied"
@@ -202,3 +208,31 @@ def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
     assert b"no site group" in c.cli("site", "ls").stdout
     assert b"GODWITSITE" not in c.cli("key", "ls").stdout
     eventually(lambda: b"the group has removed the key BOBKEY" in c.join(a, check=False).stderr)
+
+
+def test_a_stamp_in_the_future_stops_no_later_change(sites):
+    """A site whose clock was once ten years ahead has removed a user."""
+    a, b, _ = sites
+    name, stamp = b"user\nghost", int(time.time() + 10 * 365 * 86400) * 1000
+    item = struct.pack("<I", len(name)) + name + struct.pack("<QIB", stamp, 0, 0)
+    assert a.server.raw().request("POST", path="/-/site/items", body=item).status == 200
+    eventually(lambda: item in b.server.raw().request("GET", path="/-/site/items").body,
+               timeout=120)
+    b.cli("user", "add", "ghost")
+    assert "ghost" in settle(a, b)
+
+
+def test_deleting_a_bucket_does_not_wait_for_a_site_that_is_down(sites):
+    """R7. If each request waited its five seconds, they would miss the deadline."""
+    a, b, _ = sites
+    a.s3.create_bucket(Bucket="emptied")
+    eventually(lambda: code(a.s3.get_bucket_replication, Bucket="emptied") == "OK", timeout=120)
+    version = a.s3.put_object(Bucket="emptied", Key="k", Body=b"x")["VersionId"]
+    eventually(lambda: code(b.s3.head_object, Bucket="emptied", Key="k") == "OK", timeout=120)
+    b.line.down = True
+    a.s3.delete_object(Bucket="emptied", Key="k", VersionId=version)
+    answers = []
+    eventually(lambda: answers.append(code(a.s3.delete_bucket, Bucket="emptied")) or
+               len(answers) == 30, timeout=120, every=0)
+    assert set(answers) == {"BucketNotEmpty"}
+    b.line.down = False

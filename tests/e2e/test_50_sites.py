@@ -259,21 +259,24 @@ def test_a_link_keeps_its_hours_and_its_rate_and_resumes_uploads(make_server, tm
 
 
 def test_history_from_before_the_link_keeps_its_ids(make_server, tmp):
-    """R3: also the null version, and what a delete marker hides."""
+    """R3: also the null version, and what a delete marker hides. R5: both sides scan,
+    and neither scan removes what only the other side has."""
     a, b = Site(make_server()), Site(make_server())
     for body in (b"1", b"2"):
         a.s3.put_object(Bucket="both", Key="k", Body=body)
     a.s3.delete_object(Bucket="both", Key="k")
+    b.s3.delete_object(Bucket="both", Key="marked")
     assert a.server.raw().request("PUT", "both", "old", body=b"x", headers={
         NAME: "1/1/3000", ID: "null"}).status == 200
     a.link_to(b, tmp)
     b.link_to(a, tmp)
     settle(a, b)
-    assert sorted(len(row["VersionId"]) for row in b.rows()) == [4, 16, 16, 16]
+    assert sorted(len(row["VersionId"]) for row in b.rows()) == [4, 16, 16, 16, 16]
     made = b.s3.delete_objects(Bucket="both", Delete={"Objects": [
         {"Key": "old"}, {"Key": "k"}]})["Deleted"]
     settle(a, b)
-    assert {(row["Key"], row["VersionId"]) for row in a.rows() if row["IsLatest"]} == \
+    assert {(row["Key"], row["VersionId"]) for row in a.rows()
+            if row["IsLatest"] and row["Key"] != "marked"} == \
         {(row["Key"], str(uuid.UUID(row["DeleteMarkerVersionId"]))) for row in made}
     a.line.close()
     b.line.close()

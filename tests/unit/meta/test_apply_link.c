@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -44,7 +45,7 @@ static int keep_versions(struct base *b, uint8_t state)
 }
 
 /* @remote NULL: no more. */
-static int link_to(struct base *b, const char *remote)
+static int link_bucket(struct base *b, const char *bucket, const char *remote)
 {
     struct buf value = {0};
     int rc;
@@ -53,12 +54,17 @@ static int link_to(struct base *b, const char *remote)
         command_link_begin(&value, remote);
         buf_str(&value, "<x/>");
     }
-    command_bucket_config(&b->command, "b", META_CONFIG_REPLICATION,
+    command_bucket_config(&b->command, bucket, META_CONFIG_REPLICATION,
                           value.data != NULL ? value.data : (uint8_t *)"",
                           value.len);
     rc = go(b);
     buf_free(&value);
     return rc;
+}
+
+static int link_to(struct base *b, const char *remote)
+{
+    return link_bucket(b, "b", remote);
 }
 
 static void begin(struct base *b)
@@ -363,6 +369,38 @@ static void what_cannot_be_linked_is_refused(void **state)
     base_close(&b);
 }
 
+static int keep_in_a_zone(struct base *b)
+{
+    static const char policy[] =
+        "{\"version\":1,\"bucket\":\"abc\",\"rules\":[{\"name\":\"all\"}],"
+        "\"residency\":{\"data\":[\"eu\"]}}";
+
+    command_bucket_config(&b->command, "abc", META_CONFIG_STORE_POLICY, policy,
+                          strlen(policy));
+    return go(b);
+}
+
+/* R11, whichever comes first. */
+static void data_that_must_stay_in_its_zones_is_not_linked(void **state)
+{
+    static const uint8_t enabled = META_VERSIONING_ENABLED;
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    command_bucket_create(&b.command, "abc", "me", 1);
+    assert_int_equal(go(&b), 0);
+    command_bucket_config(&b.command, "abc", META_CONFIG_VERSIONING, &enabled,
+                          1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(link_bucket(&b, "abc", "dr"), 0);
+    assert_int_equal(keep_in_a_zone(&b), ERR_POLICY);
+    assert_int_equal(link_bucket(&b, "abc", NULL), 0);
+    assert_int_equal(keep_in_a_zone(&b), 0);
+    assert_int_equal(link_bucket(&b, "abc", "dr"), ERR_POLICY);
+    base_close(&b);
+}
+
 static void it_waits_for_all_servers_to_know_it(void **state)
 {
     struct command c = {.type = COMMAND_BUCKET_CONFIG,
@@ -465,6 +503,7 @@ int main(void)
         cmocka_unit_test(of_a_removed_version_only_the_removal_is_owed),
         cmocka_unit_test(a_walk_takes_what_keys_still_name),
         cmocka_unit_test(what_cannot_be_linked_is_refused),
+        cmocka_unit_test(data_that_must_stay_in_its_zones_is_not_linked),
         cmocka_unit_test(it_waits_for_all_servers_to_know_it),
         cmocka_unit_test(every_change_gets_there_in_order),
     };
