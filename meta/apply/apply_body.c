@@ -291,6 +291,12 @@ int apply_body_release(struct step *s, uint64_t body)
     if (rc != 0) {
         return rc;
     }
+    q = meta_db_stmt(s->db, STMT_TWIN_REMOVE);
+    bind_u64(q, 1, body);
+    rc = step_run(s, STMT_TWIN_REMOVE, q);
+    if (rc != 0) {
+        return rc;
+    }
     q = meta_db_stmt(s->db, STMT_BODY_REMOVE);
     bind_u64(q, 1, body);
     return step_run(s, STMT_BODY_REMOVE, q);

@@ -157,7 +157,9 @@ static int keep_parts(struct step *s)
 }
 
 /* If a copy shares *@body, makes an equal body for the version alone, and sets
- * *@body to it. @old is the manifest that the command replaces. */
+ * *@body to it. @old is the manifest that the command replaces. The two bodies
+ * are recorded as twins, because an erasure must know that they still have the
+ * same data and key. */
 static int unshare(struct step *s, uint64_t *body, const uint8_t *old,
                    size_t old_len)
 {
@@ -173,6 +175,7 @@ static int unshare(struct step *s, uint64_t *body, const uint8_t *old,
         return rc;
     }
     rc = clone_rows(s, STMT_BODY_CLONE, *body);
+    rc = rc == 0 ? clone_rows(s, STMT_TWIN_INSERT, *body) : rc;
     if (rc == 0 && s->c->number > 0) {
         rc = clone_rows(s, STMT_PARTS_CLONE, *body);
         rc = rc == 0 ? keep_parts(s) : rc;

@@ -242,36 +242,50 @@ static int list_it(struct step *s, const struct row *r,
     return step_run(s, STMT_ERASED_INSERT, q);
 }
 
-/* The version is gone; does a copy of it still have its bytes? Then so it has
- * their key. */
-static int see_copies(struct step *s, uint64_t body, struct command_item *item)
+/* Sets *@found if the query @name returns a row for @body. */
+static int ask_of_body(struct step *s, enum meta_statement name, uint64_t body,
+                       bool *found)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_HEAD);
-    bool found;
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
     int rc;
 
     bind_u64(q, 1, body);
-    rc = step_find(s, q, &found);
-    meta_db_done(s->db, STMT_BODY_HEAD);
-    if (rc == 0 && found) {
-        item->how = META_ERASED_SHARED;
-    }
+    rc = step_find(s, q, found);
+    meta_db_done(s->db, name);
     return rc;
 }
 
-/* The version's key does not protect bytes that are still in an old store. */
-static int see_away(struct step *s, uint64_t body, struct command_item *item)
+/* Removes the version, and corrects @item->how to what really happened. */
+static int remove_erased(struct step *s, uint64_t bucket,
+                         struct command_item *item, const struct version_row *v)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_AWAY);
-    bool away;
-    int rc;
+    bool sees = s->c->sees_copies && item->how != META_ERASED_MARKER;
+    bool away = false, twin = false, shared = false;
+    int rc = 0;
 
-    bind_u64(q, 1, body);
-    rc = step_find(s, q, &away);
-    meta_db_done(s->db, STMT_BODY_AWAY);
-    if (rc == 0 && away) {
-        item->how = META_ERASED_BYTES;
+    /* The version's key does not protect bytes that are in another store. */
+    if (item->how == META_ERASED_KEY) {
+        rc = ask_of_body(s, STMT_BODY_AWAY, v->body, &away);
     }
+    /* A copy that moved to another class has its own bytes, but the same key.
+     */
+    if (rc == 0 && sees) {
+        rc = ask_of_body(s, STMT_TWIN_OTHER, v->body, &twin);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    /* A key that is destroyed makes bytes unreadable wherever they lie. */
+    s->erases = item->how != META_ERASED_KEY || away || twin;
+    rc = version_remove(s, bucket, &item->key, v);
+    s->erases = false;
+    /* If the body is still there, a copy has its bytes and their key. */
+    if (rc == 0 && sees) {
+        rc = ask_of_body(s, STMT_BODY_HEAD, v->body, &shared);
+    }
+    item->how = shared || twin ? META_ERASED_SHARED
+                : away         ? META_ERASED_BYTES
+                               : item->how;
     return rc;
 }
 
@@ -284,17 +298,7 @@ static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
     if (rc != 0 || !is_seen(&v, item) || is_kept(s, &v, r)) {
         return rc;
     }
-    rc = item->how == META_ERASED_KEY ? see_away(s, v.body, item) : 0;
-    if (rc != 0) {
-        return rc;
-    }
-    /* A key that is destroyed makes bytes unreadable wherever they lie. */
-    s->erases = item->how != META_ERASED_KEY;
-    rc = version_remove(s, bucket, &item->key, &v);
-    s->erases = false;
-    if (rc == 0 && s->c->sees_copies && item->how != META_ERASED_MARKER) {
-        rc = see_copies(s, v.body, item);
-    }
+    rc = remove_erased(s, bucket, item, &v);
     if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
         rc = list_it(s, r, item, &v);
     }

@@ -160,6 +160,9 @@ struct err;
     X(AWAY_COUNT_GET)         \
     X(BODY_AWAY)              \
     X(BODY_CLONE)             \
+    X(TWIN_INSERT)            \
+    X(TWIN_OTHER)             \
+    X(TWIN_REMOVE)            \
     X(PARTS_CLONE)            \
     X(VERSION_PLACE)          \
     X(HISTORY_PLACE)          \

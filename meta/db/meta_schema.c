@@ -373,7 +373,10 @@ static const char *const classes =
     "CREATE TABLE away_count ("
     " place TEXT PRIMARY KEY, runs INTEGER NOT NULL, bytes INTEGER NOT NULL,"
     " unused INTEGER NOT NULL, missing INTEGER NOT NULL)"
-    " STRICT, WITHOUT ROWID;";
+    " STRICT, WITHOUT ROWID;"
+    "CREATE TABLE twin ("
+    " body INTEGER PRIMARY KEY, family INTEGER NOT NULL) STRICT;"
+    "CREATE INDEX twin_family ON twin (family);";
 
 /* Format 12. The name of a version if that is not its number, and its id if the
  * name is a hash (meta/command/version_name.h). Shared: the site of a bucket

@@ -371,6 +371,14 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_BODY_CLONE] =
         "INSERT INTO body SELECT ?2, 1, kind, parts, content FROM body"
         " WHERE id = ?1",
+    [STMT_TWIN_INSERT] =
+        "INSERT OR IGNORE INTO twin VALUES"
+        " (?2, coalesce((SELECT family FROM twin WHERE body = ?1), ?1)),"
+        " (?1, ?1)",
+    [STMT_TWIN_OTHER] =
+        "SELECT 1 FROM twin WHERE body <> ?1"
+        " AND family = (SELECT family FROM twin WHERE body = ?1) LIMIT 1",
+    [STMT_TWIN_REMOVE] = "DELETE FROM twin WHERE body = ?1",
     [STMT_PARTS_CLONE] =
         "INSERT INTO part SELECT ?2, number, offset, size, etag, modified,"
         " checksum, kind, content FROM part WHERE body = ?1",

@@ -279,6 +279,7 @@ static const char *const dumps[] = {
     "SELECT 'class', * FROM class ORDER BY name",
     "SELECT 'away', * FROM away ORDER BY place, id",
     "SELECT 'away_count', * FROM away_count ORDER BY place",
+    "SELECT 'twin', * FROM twin ORDER BY body",
     "SELECT 'layout', * FROM layout ORDER BY epoch",
     "SELECT 'cluster', * FROM cluster",
     "SELECT 'zone', * FROM zone ORDER BY id",

@@ -13,7 +13,6 @@
 #include "store/documents/s3_attrs.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
-#include "store/objects/class_plan.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -73,16 +72,9 @@ static bool matches(const struct erase_walk *w,
 static enum meta_erased_how how_of(const struct meta_list_entry *e)
 {
     static const char *const keys[] = {"godwit-sse-key", "godwit-sse-c-key"};
-    struct class_marks marks;
 
     if (e->is_marker) {
         return META_ERASED_MARKER;
-    }
-    /* A copy from before the move has the same key but no longer the same body,
-     * so nobody can tell whether the key is destroyed. */
-    class_marks_read(e->attrs, e->attrs_len, &marks);
-    if (marks.placed[0] != '\0') {
-        return META_ERASED_BYTES;
     }
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         char *key = s3_attrs_get(e->attrs, e->attrs_len, keys[i]);

@@ -11,6 +11,7 @@ import datetime
 import glob
 import json
 import os
+import re
 import shutil
 import sqlite3
 import time
@@ -18,7 +19,7 @@ import time
 import botocore.exceptions
 import pytest
 
-from server import run_godwit
+from server import PARTITIONS, run_godwit
 from traces import files_with
 from util import MIB, blob, eventually, refused
 from vault import Vault
@@ -274,6 +275,38 @@ def test_a_backup_reads_what_was_deleted_and_an_erasure_leaves_no_key(
     vault.down = True  # the remote's bytes stay, but nothing can decrypt them
     server.cli("erase", "s3://photos/k", "--wait")
     assert vault.objects and not files_with(server.data, wrapped)
+
+
+@pytest.mark.skipif(PARTITIONS is not None,
+                    reason="a copy to another partition has a key of its own")
+def test_a_key_is_destroyed_only_with_the_last_copy_that_has_it(store):
+    s3 = store.s3
+    store.server.cli("class", "add", "COLD", "--ec", "4+1")
+    for key in "a", "b":
+        s3.put_object(Bucket="photos", Key=key, Body=blob(SIZE),
+                      ServerSideEncryption="AES256")
+        s3.copy_object(Bucket="photos", Key=f"moved/{key}", CopySource=f"photos/{key}")
+    s3.copy_object(Bucket="photos", Key="moved/c", CopySource="photos/a")
+    store.rules({"Filter": {"Prefix": "moved/"},
+                 "Transitions": [{"Date": PAST, "StorageClass": "COLD"}]})
+    wait(lambda: all(store.where(f"moved/{key}") == ({"4+1"}, 0) for key in "abc"))
+
+    def keys_destroyed(key):
+        said = store.server.cli("erase", f"s3://photos/{key}", text=True).stdout
+        number = re.search(r"erasure (\d+)", said)[1]
+
+        def erased():
+            shown = store.server.cli("erase", "show", number, "--json").stdout
+            return [e for e in json.loads(shown)["erasures"] if e["versions"] == 1]
+
+        return wait(erased)[0]["keys_destroyed"]
+
+    assert keys_destroyed("a") == 0
+    assert keys_destroyed("moved/a") == 0
+    assert store.get("moved/c") == blob(SIZE)
+    assert keys_destroyed("moved/c") == 1
+    s3.delete_object(Bucket="photos", Key="moved/b")
+    assert keys_destroyed("b") == 1
 
 
 def test_a_loss_at_the_remote_is_noticed(store, vault):
