@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_tree.h"
@@ -113,6 +114,7 @@ static int restore(struct request *r, const struct classes *all,
     const struct storage_class *c;
     struct class_marks marks;
     struct err err = {{0}};
+    struct command_actor who;
     uint64_t days = 0;
     bool restored;
     int rc;
@@ -137,7 +139,8 @@ static int restore(struct request *r, const struct classes *all,
     marks.restored_ms =
         restored ? s3_lifecycle_days_after(r->date_ms, (uint32_t)days) : 0;
     marks.restore_days = restored ? 0 : (uint32_t)days;
-    rc = class_mark(r->store, r->bucket, r->key, o, &marks, &err);
+    request_who(r, &who);
+    rc = class_mark(r->store, r->bucket, r->key, o, &marks, &who, &err);
     if (rc == 0) {
         reply(r, restored ? 200 : 202);
         s3_version_reply(r, o->version);

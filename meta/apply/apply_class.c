@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/apply/apply_away.h"
+#include "meta/command/event.h"
 
 /* ---- CLASS_PUT ---- */
 
@@ -216,6 +217,17 @@ static int replace_run(struct step *s, uint64_t bucket,
     return rc;
 }
 
+static int note_event(struct step *s, uint64_t bucket,
+                      const struct version_row *v)
+{
+    bool versioned =
+        (s->bucket_flags & (BUCKET_VERSIONED | BUCKET_SUSPENDED)) != 0;
+
+    s->version = versioned ? v->name : META_VERSION_CURRENT;
+    s->version_id = (struct command_bytes){(const uint8_t *)v->id, v->id_len};
+    return event_note_set(s, bucket, (enum event_type)s->c->state, v);
+}
+
 int apply_version_place(struct step *s)
 {
     const struct command *c = s->c;
@@ -241,5 +253,8 @@ int apply_version_place(struct step *s)
     bind_bytes(q, 5, c->attrs.p, c->attrs.len);
     s->body = body;
     rc = step_run(s, name, q);
+    if (rc == 0 && event_is_of_class(c->state)) {
+        rc = note_event(s, bucket, &v);
+    }
     return rc == 0 ? due_note(s, bucket, &c->key, true) : rc;
 }

@@ -113,6 +113,10 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
     if ((s->bucket_flags & BUCKET_TELLS) == 0) {
         return 0;
     }
+    if (event_is_of_class(type)) {
+        e.class = s->c->name;
+        e.expires_ms = s->c->expires_ms;
+    }
     if (command_read_actor(s->c, &server, who)) {
         e.request = who[0];
         e.user = who[1];

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
+#include "meta/command/event.h"
 
 /* Of a manifest: docs/DISK.md. */
 #define VERSION 4
@@ -149,6 +150,9 @@ void command_away_change(struct buf *out, const char *place,
     put_blob(out, ids, count * META_AWAY_ID);
 }
 
+/* This bit of the part's number says that an event follows the time. */
+#define PLACE_HAS_EVENT 0x80000000u
+
 void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms)
 {
@@ -163,11 +167,16 @@ void command_version_place(struct buf *out, const struct command_place *p,
     put_u64(out, p->body);
     put_blob(out, p->read_attrs.p, p->read_attrs.len);
     put_blob(out, p->attrs.p, p->attrs.len);
-    put_u32(out, p->part);
+    put_u32(out, p->part | (p->event != NULL ? PLACE_HAS_EVENT : 0));
     put_u64(out, load_u64(run + 8));
     put_u64(out, load_u64(run + 16) & ~(uint64_t)RUN_LOW_BITS);
     put_blob(out, p->manifest.p, p->manifest.len);
     put_u64(out, time_ms);
+    if (p->event != NULL) {
+        put_u8(out, (uint8_t)p->event->type);
+        put_text(out, p->event->class);
+        put_u64(out, p->event->expires_ms);
+    }
 }
 
 void command_class_put(struct buf *out, const char *name, const char *remote,
@@ -216,8 +225,22 @@ static void decode_change(struct decoder *d, struct command *c)
     }
 }
 
+/* The event's type goes to @c->state, and its class to @c->name. */
+static void decode_place_event(struct decoder *d, struct command *c)
+{
+    decode_note(d, "event");
+    c->state = get_u8(&d->r);
+    if (!event_is_of_class(c->state)) {
+        wire_fail(&d->r);
+    }
+    c->name = decode_text(d, "class", 0, META_CLASS_NAME_MAX, false);
+    c->expires_ms = get_u64(&d->r);
+}
+
 static void decode_place(struct decoder *d, struct command *c)
 {
+    bool has_event;
+
     c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
     c->key = decode_text(d, "key", 1, META_KEY_MAX, false);
     decode_note(d, "version");
@@ -227,6 +250,8 @@ static void decode_place(struct decoder *d, struct command *c)
     c->attrs = decode_blob(d, "attrs", META_ATTRS_MAX);
     decode_note(d, "part");
     c->number = get_u32(&d->r);
+    has_event = (c->number & PLACE_HAS_EVENT) != 0;
+    c->number &= ~PLACE_HAS_EVENT;
     c->run_hi = get_u64(&d->r);
     c->run_lo = get_u64(&d->r);
     if (c->number > META_PARTS_MAX) {
@@ -239,6 +264,9 @@ static void decode_place(struct decoder *d, struct command *c)
         wire_fail(&d->r);
     }
     decode_time(d, c);
+    if (has_event) {
+        decode_place_event(d, c);
+    }
 }
 
 static void decode_class(struct decoder *d, struct command *c)

@@ -110,6 +110,12 @@ void command_away_change(struct buf *out, const char *place,
                          enum meta_away_change change, const uint8_t *ids,
                          size_t count);
 
+struct command_place_event {
+    unsigned type;       /* an enum event_type for which event_is_of_class */
+    const char *class;   /* the version's class afterwards */
+    uint64_t expires_ms; /* of the restored copy; 0 if there is none */
+};
+
 /* A change of where one version is stored. The read_* fields hold the values
  * that the proposer read. */
 struct command_place {
@@ -122,6 +128,9 @@ struct command_place {
      * @part is not 0, in that part. */
     uint32_t part;
     struct command_bytes read_manifest, manifest;
+    /* The event to record with the change, or NULL. Apply cannot derive it,
+     * because it does not parse attributes. */
+    const struct command_place_event *event;
 };
 /* Makes the change @p. A version that shares its body with a copy first gets a
  * body of its own; the answer's body is the version's body afterwards. Fails

@@ -21,6 +21,11 @@ const char *event_name(enum event_type type)
     return names[type];
 }
 
+bool event_is_of_class(unsigned type)
+{
+    return type >= EVENT_RESTORE_ASKED && type <= EVENT_TRANSITION;
+}
+
 uint32_t event_set(const char *name)
 {
     size_t len = strlen(name);
@@ -32,13 +37,13 @@ uint32_t event_set(const char *name)
     }
     name += 3;
     len -= 3;
-    for (unsigned i = 0; i < EVENT_TEST; i++) {
+    for (unsigned i = 0; i < EVENT_TYPES; i++) {
         if (all ? strncmp(names[i], name, len - 1) == 0
                 : strcmp(names[i], name) == 0) {
             set |= 1u << i;
         }
     }
-    return set;
+    return set & ~(1u << EVENT_TEST);
 }
 
 static void put_run(struct buf *out, const struct command_bytes *b)
@@ -163,6 +168,10 @@ void event_put(struct buf *out, const struct event *e)
     put_run(out, &e->user);
     put_run(out, &e->access_key);
     put_run(out, &e->address);
+    if (event_is_of_class(e->type)) {
+        put_run(out, &e->class);
+        put_u64(out, e->expires_ms);
+    }
     if (e->id.len > 0) {
         put_run(out, &e->id);
     }
@@ -188,6 +197,12 @@ bool event_read(const void *p, size_t len, struct event *out)
     out->user = take_run(&r);
     out->access_key = take_run(&r);
     out->address = take_run(&r);
+    out->class = (struct command_bytes){NULL, 0};
+    out->expires_ms = 0;
+    if (event_is_of_class(type)) {
+        out->class = take_run(&r);
+        out->expires_ms = get_u64(&r);
+    }
     out->id = r.left > 0 ? take_run(&r) : (struct command_bytes){NULL, 0};
     return wire_done(&r) && version == VERSION && type < EVENT_TYPES;
 }

@@ -29,19 +29,23 @@ bool event_target_is_broker(const struct command *c);
 
 /* Each row has an event type and its S3 name without "s3:". The catalogue
  * stores a type by its index, so keep the order. */
-#define EVENT_TABLE(X)                                           \
-    X(PUT, "ObjectCreated:Put")                                  \
-    X(POST, "ObjectCreated:Post")                                \
-    X(COPY, "ObjectCreated:Copy")                                \
-    X(UPLOAD, "ObjectCreated:CompleteMultipartUpload")           \
-    X(DELETE, "ObjectRemoved:Delete")                            \
-    X(MARKER, "ObjectRemoved:DeleteMarkerCreated")               \
-    X(EXPIRED, "LifecycleExpiration:Delete")                     \
-    X(EXPIRED_MARKER, "LifecycleExpiration:DeleteMarkerCreated") \
-    X(TAGGED, "ObjectTagging:Put")                               \
-    X(UNTAGGED, "ObjectTagging:Delete")                          \
-    X(ACL, "ObjectAcl:Put")                                      \
-    X(TEST, "TestEvent") /* the bucket was set to use the target */
+#define EVENT_TABLE(X)                                              \
+    X(PUT, "ObjectCreated:Put")                                     \
+    X(POST, "ObjectCreated:Post")                                   \
+    X(COPY, "ObjectCreated:Copy")                                   \
+    X(UPLOAD, "ObjectCreated:CompleteMultipartUpload")              \
+    X(DELETE, "ObjectRemoved:Delete")                               \
+    X(MARKER, "ObjectRemoved:DeleteMarkerCreated")                  \
+    X(EXPIRED, "LifecycleExpiration:Delete")                        \
+    X(EXPIRED_MARKER, "LifecycleExpiration:DeleteMarkerCreated")    \
+    X(TAGGED, "ObjectTagging:Put")                                  \
+    X(UNTAGGED, "ObjectTagging:Delete")                             \
+    X(ACL, "ObjectAcl:Put")                                         \
+    X(TEST, "TestEvent") /* the bucket was set to use the target */ \
+    X(RESTORE_ASKED, "ObjectRestore:Post")                          \
+    X(RESTORED, "ObjectRestore:Completed")                          \
+    X(RESTORE_EXPIRED, "ObjectRestore:Delete")                      \
+    X(TRANSITION, "LifecycleTransition")
 
 enum event_type {
 #define X(name, text) EVENT_##name,
@@ -50,6 +54,8 @@ enum event_type {
         EVENT_TYPES
 };
 const char *event_name(enum event_type type);
+/* Returns true for the events of restores and transitions. */
+bool event_is_of_class(unsigned type);
 /* Returns the events that a name such as "s3:ObjectCreated:*" or
  * "s3:ObjectCreated:Put" matches, as bits 1 << type; 0 if it is not
  * supported. */
@@ -91,6 +97,9 @@ struct event {
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
     struct command_bytes id; /* the version's id, if its name is a hash */
+    /* These are for the events of storage classes. */
+    struct command_bytes class; /* the version's class afterwards */
+    uint64_t expires_ms;        /* of the restored copy; 0 if there is none */
 };
 void event_put(struct buf *out, const struct event *e);
 /* Decodes an event, which then points into @p. Returns false if malformed. */

@@ -76,18 +76,40 @@ static void put_object(struct buf *out, const struct event *e, uint64_t number)
     buf_char(out, '}');
 }
 
+/* Appends the member, after a comma, that AWS adds to these two events. */
+static void put_class_data(struct buf *out, const struct event *e)
+{
+    if (e->type == EVENT_RESTORED) {
+        buf_str(out, ",\"glacierEventData\":{\"restoreEventData\":{");
+        put_time(out, "lifecycleRestorationExpiryTime", e->expires_ms);
+        put_run(out, "lifecycleRestoreStorageClass", &e->class, true);
+        buf_str(out, "}}");
+    } else if (e->type == EVENT_TRANSITION) {
+        buf_str(out, ",\"lifecycleEventData\":{\"transitionEventData\":{");
+        put_run(out, "destinationStorageClass", &e->class, true);
+        buf_str(out, "}}");
+    }
+}
+
+/* What came to S3's events later has a later version of them. */
+static const char *version_of(enum event_type type)
+{
+    return type < EVENT_EXPIRED || type == EVENT_RESTORE_ASKED ||
+                   type == EVENT_RESTORED
+               ? "2.1"
+               : "2.3";
+}
+
 /* @prefix goes before the name of the event. */
 static void put_record(struct buf *out, const struct event *e, uint64_t number,
                        const char *region, const char *owner,
                        const char *prefix)
 {
-    /* What came to S3's events later has a later version of them. */
-    const char *version = e->type >= EVENT_EXPIRED ? "2.3" : "2.1";
     char *arn =
         mem_printf("arn:aws:s3:::%.*s", (int)e->bucket.len, e->bucket.p);
 
     buf_char(out, '{');
-    put_json_member(out, "eventVersion", version, false);
+    put_json_member(out, "eventVersion", version_of(e->type), false);
     put_json_member(out, "eventSource", "aws:s3", false);
     put_json_member(out, "awsRegion", region, false);
     put_time(out, "eventTime", e->time_ms);
@@ -109,7 +131,9 @@ static void put_record(struct buf *out, const struct event *e, uint64_t number,
     put_json_member(out, "arn", arn, true);
     buf_str(out, "},");
     put_object(out, e, number);
-    buf_str(out, "}}");
+    buf_char(out, '}');
+    put_class_data(out, e);
+    buf_char(out, '}');
     free(arn);
 }
 

@@ -36,8 +36,17 @@ static int commit(const struct class_move *m, const struct step *s,
         .version = o->version != 0 ? o->version : META_VERSION_NULL,
         .body = o->body,
         .read_attrs = {o->attrs, o->attrs_len}};
+    struct command_place_event event = {.class = marks->shown,
+                                        .expires_ms = marks->restored_ms};
+    struct class_marks before;
+    enum event_type type;
     int rc;
 
+    class_marks_read(o->attrs, o->attrs_len, &before);
+    if (class_marks_event(&before, marks, &type)) {
+        event.type = type;
+        p.event = &event;
+    }
     class_marks_write(o->attrs, o->attrs_len, marks, &attrs);
     p.attrs = (struct command_bytes){attrs.data, attrs.len};
     if (s != NULL) {
@@ -47,6 +56,9 @@ static int commit(const struct class_move *m, const struct step *s,
         p.manifest = (struct command_bytes){s->manifest.data, s->manifest.len};
     }
     command_version_place(&command, &p, clock_real_ms());
+    if (m->actor != NULL) {
+        command_add_actor(&command, 0, m->actor);
+    }
     rc = meta_propose_wait(m->store->meta, &command, &answer, err);
     if (rc == 0) {
         o->body = answer.body;
@@ -62,10 +74,13 @@ static int commit(const struct class_move *m, const struct step *s,
 
 int class_mark(struct store *store, const char *bucket, const char *key,
                struct meta_object *o, const struct class_marks *marks,
-               struct err *err)
+               const struct command_actor *actor, struct err *err)
 {
-    const struct class_move m = {
-        .store = store, .bucket = bucket, .key = key, .object = o};
+    const struct class_move m = {.store = store,
+                                 .bucket = bucket,
+                                 .key = key,
+                                 .object = o,
+                                 .actor = actor};
 
     return commit(&m, NULL, marks, err);
 }

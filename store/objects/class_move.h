@@ -14,6 +14,7 @@
 #include "store/objects/class_plan.h"
 
 struct away_pace;
+struct command_actor;
 
 struct class_move {
     struct store *store;
@@ -23,6 +24,7 @@ struct class_move {
     struct meta_object *object;
     const struct class_plan *plan;
     const struct away_pace *pace;
+    const struct command_actor *actor; /* who asked for it, or NULL */
 };
 
 /* Carries out the plan. Returns ERR_PRECONDITION if the version or its rules
@@ -32,10 +34,10 @@ struct class_move {
 int class_move(const struct class_move *m, struct err *err);
 
 /* Sets the storage class attributes of the version @o to @marks, without moving
- * its bytes. Returns ERR_PRECONDITION if the version has changed since it was
- * read. */
+ * its bytes. If that starts a restore, its event names @actor. Returns
+ * ERR_PRECONDITION if the version has changed since it was read. */
 int class_mark(struct store *store, const char *bucket, const char *key,
                struct meta_object *o, const struct class_marks *marks,
-               struct err *err);
+               const struct command_actor *actor, struct err *err);
 
 #endif

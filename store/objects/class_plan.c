@@ -70,6 +70,27 @@ void class_marks_write(const void *attrs, size_t len,
     }
 }
 
+bool class_marks_event(const struct class_marks *before,
+                       const struct class_marks *after, enum event_type *type)
+{
+    /* Only a lifecycle rule changes the shown class, except that emptying a
+     * class resets it to STANDARD. That has no event. */
+    if (strcmp(before->shown, after->shown) != 0) {
+        *type = EVENT_TRANSITION;
+        return after->shown[0] != '\0';
+    }
+    if (before->restore_days == 0 && after->restore_days > 0) {
+        *type = EVENT_RESTORE_ASKED;
+    } else if (before->restore_days > 0 && after->restored_ms > 0) {
+        *type = EVENT_RESTORED;
+    } else if (before->restored_ms > 0 && after->restored_ms == 0) {
+        *type = EVENT_RESTORE_EXPIRED;
+    } else {
+        return false;
+    }
+    return true;
+}
+
 /* ---- the plan ---- */
 
 struct choice {

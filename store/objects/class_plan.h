@@ -24,6 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/command/event.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/objects/storage_class.h"
 
@@ -44,6 +45,11 @@ void class_marks_read(const void *attrs, size_t len, struct class_marks *out);
  * attributes above from @marks. */
 void class_marks_write(const void *attrs, size_t len,
                        const struct class_marks *marks, struct buf *out);
+
+/* Returns true and sets *@type if S3 has an event for a version whose marks
+ * change from @before to @after. */
+bool class_marks_event(const struct class_marks *before,
+                       const struct class_marks *after, enum event_type *type);
 
 struct class_facts {
     struct s3_lifecycle_object object;

@@ -139,7 +139,7 @@ def test_what_cannot_be_is_refused(s3, bucket):
                         {f"{kind}Arn": arn, "Events": [event], **more}]})
 
     assert put() == "InvalidArgument"  # no such target
-    assert put(event="s3:ObjectRestore:Post") == "InvalidArgument"
+    assert put(event="s3:IntelligentTiering") == "InvalidArgument"
     assert put("none") == "InvalidArgument"
     assert put("arn:aws:sqs:us-east-1::none", kind="Topic") == \
         "InvalidArgument"

@@ -8,6 +8,7 @@ stores wrong bytes, hangs, freezes and loses objects, or a second Godwit.
 import base64
 import concurrent.futures
 import datetime
+import email.utils
 import glob
 import json
 import os
@@ -19,6 +20,7 @@ import time
 import botocore.exceptions
 import pytest
 
+from receiver import Receiver
 from server import PARTITIONS, run_godwit
 from traces import files_with
 from util import MIB, blob, eventually, refused
@@ -387,7 +389,7 @@ def test_a_frozen_object_is_read_after_its_restore(store, vault):
 
 @pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 def test_transitions_and_restored_copies_follow_the_calendar(tmp, vault):
-    year = Year(tmp)
+    year, receiver = Year(tmp), Receiver()
 
     def explain():
         reply = year.request("GET", path="/-/explain",
@@ -398,7 +400,16 @@ def test_transitions_and_restored_copies_follow_the_calendar(tmp, vault):
     try:
         store = Store(year.server, tmp, vault.url)
         year.server.cli("class", "add", "COLD", "--ec", "4+1")
-        store.s3.put_object(Bucket="photos", Key="k", Body=blob(SIZE))
+        year.server.cli("event", "target", "add", "hook", "--url",
+                        f"http://127.0.0.1:{receiver.port}/")
+        store.s3.put_bucket_notification_configuration(
+            Bucket="photos", NotificationConfiguration={"QueueConfigurations": [{
+                "QueueArn": "arn:aws:sqs:::hook",
+                "Events": ["s3:ObjectRestore:*", "s3:LifecycleTransition"]}]})
+        store.s3.put_bucket_versioning(
+            Bucket="photos", VersioningConfiguration={"Status": "Enabled"})
+        version = store.s3.put_object(Bucket="photos", Key="k",
+                                      Body=blob(SIZE))["VersionId"]
         store.rules({"Transitions": [{"Days": 30, "StorageClass": "COLD"},
                                      {"Days": 90, "StorageClass": "VAULT"}]})
         year.go_to(32)
@@ -410,13 +421,32 @@ def test_transitions_and_restored_copies_follow_the_calendar(tmp, vault):
             body=b"<RestoreRequest><Days>1</Days></RestoreRequest>").status == 202
         wait(lambda: explain() == (["4+2"], 1))
         pieces = dict(vault.objects)
+        expiry = email.utils.parsedate_to_datetime(
+            year.request("HEAD", "photos", "k").headers["x-amz-restore"].split('"')[3])
         year.go_to(95)
         wait(lambda: explain() == ([], 1))
         reply = year.request("GET", "photos", "k")
         assert reply.body == blob(SIZE) and "x-amz-restore" not in reply.headers
         assert vault.objects == pieces
+        receiver.wait(lambda: ("ObjectRestore:Delete", "k") in receiver.names(), 120)
     finally:
         year.server.close()
+        receiver.stop()
+
+    # An event may be delivered twice.
+    events = list({r["s3"]["object"]["sequencer"]: r for r in receiver.records()}.values())
+    assert [(r["eventName"], r["eventVersion"]) for r in events] == [
+        ("LifecycleTransition", "2.3"), ("LifecycleTransition", "2.3"),
+        ("ObjectRestore:Post", "2.1"), ("ObjectRestore:Completed", "2.1"),
+        ("ObjectRestore:Delete", "2.3")]
+    assert {(r["s3"]["object"]["versionId"], r["s3"]["object"]["size"])
+            for r in events} == {(version, SIZE)}
+    assert [r["lifecycleEventData"]["transitionEventData"]["destinationStorageClass"]
+            for r in events[:2]] == ["COLD", "VAULT"]
+    assert events[2]["requestParameters"] == {"sourceIPAddress": "127.0.0.1"}
+    assert events[3]["glacierEventData"] == {"restoreEventData": {
+        "lifecycleRestorationExpiryTime": expiry.strftime("%Y-%m-%dT%H:%M:%S.000Z"),
+        "lifecycleRestoreStorageClass": "VAULT"}}
 
 
 def test_a_hanging_remote_delays_no_other_read(make_server, tmp, vault):

@@ -31,7 +31,12 @@ static void names_make_sets(void **state)
     assert_int_equal(event_set("s3:ObjectAcl:Put"), 1 << EVENT_ACL);
     assert_int_equal(event_set("s3:*"), 0);
     assert_int_equal(event_set("s3:TestEvent"), 0);
-    assert_int_equal(event_set("s3:ObjectRestore:*"), 0);
+    assert_int_equal(event_set("s3:Replication:*"), 0);
+    assert_int_equal(event_set("s3:ObjectRestore:*"),
+                     1 << EVENT_RESTORE_ASKED | 1 << EVENT_RESTORED |
+                         1 << EVENT_RESTORE_EXPIRED);
+    assert_int_equal(event_set("s3:LifecycleTransition"),
+                     1 << EVENT_TRANSITION);
     assert_int_equal(event_set("ObjectCreated:Put"), 0);
 }
 

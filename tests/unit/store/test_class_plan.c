@@ -157,6 +157,32 @@ static void a_restored_version_stays_at_hand_for_its_days(void **state)
     }
 }
 
+static void only_transitions_and_restores_have_events(void **state)
+{
+    static const struct {
+        struct class_marks before, after;
+        int event; /* -1: none */
+    } cases[] = {
+        {{"", "", 0, 0}, {"COLD", "COLD", 0, 0}, EVENT_TRANSITION},
+        {{"COLD", "*", 0, 0}, {"VAULT", "VAULT", 0, 0}, EVENT_TRANSITION},
+        {{"", "", 0, 0}, {"", "*", 0, 0}, -1},            /* one of its parts */
+        {{"COLD", "", 0, 0}, {"COLD", "COLD", 0, 0}, -1}, /* put with a class */
+        {{"OLD", "OLD", 0, 9}, {"", "", 0, 0}, -1}, /* its class is emptied */
+        {{"V", "V", 0, 0}, {"V", "V", 2, 0}, EVENT_RESTORE_ASKED},
+        {{"V", "V", 0, 9}, {"V", "V", 2, 0}, EVENT_RESTORE_ASKED},
+        {{"V", "V", 2, 0}, {"V", "V", 2, 0}, -1}, /* one of its parts */
+        {{"V", "V", 2, 0}, {"V", "V", 0, 9}, EVENT_RESTORED},
+        {{"V", "V", 0, 9}, {"V", "V", 0, 99}, -1}, /* kept for longer */
+        {{"V", "V", 0, 9}, {"V", "V", 0, 0}, EVENT_RESTORE_EXPIRED}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        enum event_type type = EVENT_PUT;
+        bool has = class_marks_event(&cases[i].before, &cases[i].after, &type);
+        assert_int_equal(has ? (int)type : -1, cases[i].event);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +192,7 @@ int main(void)
         cmocka_unit_test(what_is_small_resident_or_retained_stays),
         cmocka_unit_test(a_class_that_is_emptied_keeps_nothing),
         cmocka_unit_test(a_restored_version_stays_at_hand_for_its_days),
+        cmocka_unit_test(only_transitions_and_restores_have_events),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -112,7 +112,7 @@ static void what_cannot_be_is_refused(void **state)
          S3_InvalidArgument},
         {DOC(QUEUE("<Queue>arn:aws:sns:::jobs</Queue>" PUT)),
          S3_InvalidArgument},
-        {DOC(QUEUE(TO "<Event>s3:ObjectRestore:Post</Event>")),
+        {DOC(QUEUE(TO "<Event>s3:IntelligentTiering</Event>")),
          S3_InvalidArgument},
         {DOC(QUEUE(TO PUT FILTER(RULE("infix", "a")))), S3_InvalidArgument},
         {DOC(QUEUE(TO PUT FILTER(RULE("prefix", "a") RULE("Prefix", "b")))),
