@@ -143,7 +143,7 @@ static int restore(struct request *r, const struct classes *all,
     rc = class_mark(r->store, r->bucket, r->key, o, &marks, &who, &err);
     if (rc == 0) {
         reply(r, restored ? 200 : 202);
-        s3_version_reply(r, o->version);
+        s3_version_reply_read(r, o);
         lifecycle_wake(r->store->lifecycle);
     } else if (rc != ERR_PRECONDITION) {
         reply_err(r, rc, &err);

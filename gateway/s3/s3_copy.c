@@ -51,7 +51,8 @@ struct source {
     uint64_t which; /* as asked: a version, or the current one */
     struct s3_reading reading;
     struct meta_object object;
-    bool away; /* some of its bytes are stored at a remote */
+    bool away;    /* some of its bytes are known to be at a remote */
+    bool refused; /* the catalogue has refused to share its bytes */
 };
 
 static void source_free(struct source *s)
@@ -128,6 +129,18 @@ static bool judge_source(struct request *r, const struct source *s)
     return true;
 }
 
+/* Sets @s->away, and asks the catalogue only where that is needed. A copy that
+ * shares its bytes need not know: the catalogue refuses it if they are away. */
+static int find_away(struct request *r, struct source *s, bool with_content,
+                     struct err *err)
+{
+    const struct meta_object *o = &s->object;
+    bool asks = with_content ? o->parts > 0 : s->refused || o->is_moved;
+
+    s->away = command_is_away(o->manifest, o->manifest_len);
+    return asks ? meta_body_is_away(r->store->meta, o->body, &s->away, err) : 0;
+}
+
 /* Read the source's row anew and judge it. False: a reply was made. */
 static bool read_source(struct request *r, struct source *s, bool with_content)
 {
@@ -144,7 +157,7 @@ static bool read_source(struct request *r, struct source *s, bool with_content)
         }
     }
     if (rc == 0 && !s->object.is_marker) {
-        rc = meta_body_is_away(r->store->meta, s->object.body, &s->away, &err);
+        rc = find_away(r, s, with_content, &err);
     }
     if (rc != 0) {
         reply_err(r, rc, &err);
@@ -449,6 +462,7 @@ static enum shared share(struct object_copy *c)
         reply_err(r, rc, &err);
         return SHARED_REPLIED;
     }
+    c->source.refused = true;
     if (!read_source(r, &c->source, false)) {
         return SHARED_REPLIED;
     }
