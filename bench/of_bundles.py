@@ -1,5 +1,5 @@
-"""PUTs of small objects with --bundle 256KiB and without, taking turns: on one
-server, and on three, where objects of 4 KiB share chunks, too."""
+"""PUTs of small objects with the default --bundle and without, taking turns: on
+one server, and on three, where objects of 4 KiB share chunks, too."""
 from __future__ import annotations
 
 import contextlib
@@ -10,7 +10,7 @@ import cluster
 from peers import bench
 from server import Server
 
-LIMITS = {"without": "0", "with": "256KiB"}
+LIMITS = {"without": "0", "with": "128KiB"}
 ONE = (("16 KiB", 32), ("16 KiB", 256), ("64 KiB", 32), ("64 KiB", 256))
 THREE = (("4 KiB", 256), ("64 KiB", 256))
 

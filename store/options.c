@@ -82,7 +82,7 @@ const struct config_row server_table[] = {
     ROW("recode-rate", UINT, recode_rate_mib, "64", 1, 1000000, "MIB",
         "MiB per second rewritten after a bucket's erasure code or compression "
         "changes."),
-    ROW("bundle", SIZE, bundle_bytes, "0", 0, 256 * KIB, "BYTES",
+    ROW("bundle", SIZE, bundle_bytes, "128KiB", 0, 256 * KIB, "BYTES",
         "Concurrent uploads up to this size share a chunk, which saves space; "
         "0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",

@@ -139,11 +139,10 @@ def settle(s3, writers, known, every):
                           if v is not ABSENT}
 
 
-@pytest.mark.parametrize("bundle, threads", (("0", 4), ("256KiB", 20)))
-def test_kill_9_under_load(make_server, bundle, threads):
+@pytest.mark.parametrize("threads", (4, 20))  # many share chunks
+def test_kill_9_under_load(make_server, threads):
     s = make_server("--part-min", "1", "--gc-interval", "300ms",
-                    "--gc-delay", "500ms", "--orphan-age", "3s",
-                    "--bundle", bundle)
+                    "--gc-delay", "500ms", "--orphan-age", "3s")
     keys = s.credentials
     s3 = S3("127.0.0.1", s.port, *keys)
     assert s3.request("PUT", "bkt").status == 200

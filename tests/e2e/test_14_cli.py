@@ -292,7 +292,7 @@ def on_disk():
 
 
 def test_bench_tells_what_a_request_costs_the_server(make_server, on_disk):
-    s = make_server(data=os.path.join(on_disk, "data"))
+    s = make_server("--bundle", "0", data=os.path.join(on_disk, "data"))
 
     def bench(*flags):
         figures = json.loads(s.cli(
