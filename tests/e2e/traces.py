@@ -1,9 +1,11 @@
 """Wrapped keys of objects: what the catalogue has, and in which files."""
 import base64
+import contextlib
 import glob
 import os
 import sqlite3
 import struct
+import time
 
 
 def attrs_of(attrs):
@@ -16,19 +18,32 @@ def attrs_of(attrs):
     return dict(zip(texts[::2], texts[1::2]))
 
 
+def rows_of(path, query, seconds=60):
+    """A read from outside can fail while the server wipes the database's
+    files, so it is repeated."""
+    end = time.monotonic() + seconds
+    while True:
+        try:
+            with contextlib.closing(
+                    sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as db:
+                return db.execute(query).fetchall()
+        except sqlite3.DatabaseError:
+            if time.monotonic() > end:
+                raise
+            time.sleep(0.1)
+
+
 def keys_in_catalogue(data, tables=("version", "history")):
     """(key of an object, its wrapped key in base64) of all that have one."""
     meta = os.path.join(data, "meta")
     out = []
     for path in [os.path.join(meta, "catalogue.db"),
                  *glob.glob(os.path.join(meta, "partition-*/catalogue.db"))]:
-        db = sqlite3.connect(f"file:{path}?mode=ro", uri=True)
         for table in tables:
-            for key, attrs in db.execute(f"SELECT key, attrs FROM {table}"):
+            for key, attrs in rows_of(path, f"SELECT key, attrs FROM {table}"):
                 wrapped = attrs_of(attrs).get(b"godwit-sse-key")
                 if wrapped:
                     out.append((key.decode(), wrapped.split()[-1]))
-        db.close()
     return out
 
 
