@@ -1836,12 +1836,13 @@ components:
     MoveTally:
       type: object
       description: Counts of versions and delete markers
-      required: [versions, bytes, equal, taken, removed, changed_here, deleted_here, only_here, away, missing, different, failed, problems]
+      required: [versions, bytes, equal, taken, only_listed, removed, changed_here, deleted_here, only_here, away, missing, different, failed, problems]
       properties:
         versions: {type: integer, description: "All that the old store has listed"}
         bytes: {type: integer, description: "Their size"}
         equal: {type: integer}
         taken: {type: integer, description: "Taken over by this pass"}
+        only_listed: {type: integer, description: "Taken from MinIO's listing, which omits Expires and checksums; the next pass copies these"}
         removed: {type: integer, description: "Removed by this pass, as the old store has deleted them"}
         changed_here: {type: integer, description: "Overwritten, tagged or locked by a client of this store"}
         deleted_here: {type: integer}

@@ -848,7 +848,7 @@ int apply_object_attrs(struct step *s)
     bool same;
     int rc = judge_set(s, &bucket, &v);
 
-    if (rc != 0 || s->status != 0) {
+    if (rc != 0 || s->status != 0 || !v.there) {
         return rc;
     }
     rc = policy_judge_attrs(s, bucket);
@@ -872,5 +872,5 @@ int apply_object_attrs(struct step *s)
         return 0;
     }
     s->version = name_of(s, &v);
-    return event_note_set(s, bucket, EVENT_ACL, &v);
+    return c->replica.moved ? 0 : event_note_set(s, bucket, EVENT_ACL, &v);
 }

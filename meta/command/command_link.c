@@ -174,6 +174,8 @@ static bool replica_fits(const struct command *c)
         case COMMAND_OBJECT_RETAIN:
         case COMMAND_OBJECT_HOLD:
             return c->replica.how == 0;
+        case COMMAND_OBJECT_ATTRS:
+            return c->replica.how == 0 && c->replica.moved;
         default:
             return false;
     }

@@ -14,9 +14,7 @@
 #ifndef GODWIT_META_COMMAND_MOVE_H
 #define GODWIT_META_COMMAND_MOVE_H
 
-#include <stdbool.h>
-
-struct buf;
+#include "meta/command/command.h"
 
 /* The tags stamp in the table replica of a version that a move has removed
  * because the old store had deleted it. A move may bring it again. */
@@ -26,5 +24,11 @@ struct buf;
  * removes a limited number of rows; the answer's body is 1 if the command must
  * be repeated. Fails with ERR_NO_BUCKET. */
 void command_move_watch(struct buf *out, const char *bucket, bool on);
+/* Like command_object_attrs, for the moved version that @r names. It causes no
+ * event, and does nothing if the version is no longer here. */
+void command_move_attrs(struct buf *out, const char *bucket, const char *key,
+                        const struct command_replica *r,
+                        const struct command_bytes *read,
+                        const struct buf *attrs, uint64_t time_ms);
 
 #endif

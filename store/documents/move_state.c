@@ -201,6 +201,12 @@ const char *move_state_name(const struct move_state *s)
                                                   : "ready";
 }
 
+/* What the first pass finds here may be from a page that was interrupted. */
+bool move_state_lacks_headers(const struct move_state *s)
+{
+    return s->last.done_ms == 0 || s->last.tally.count[MOVE_LISTED] > 0;
+}
+
 void move_walk_restart(struct move_walk *w)
 {
     *w = (struct move_walk){.number = w->number + 1};
@@ -246,6 +252,7 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms)
 {
     bool good = s->force || s->pass.tally.count[MOVE_FAILED] == 0;
+    bool at_once = s->last.done_ms == 0 && s->pass.tally.count[MOVE_LISTED] > 0;
     uint64_t began_ms = s->pass.began_ms;
     uint64_t rest_ms =
         now_ms > began_ms ? (now_ms - began_ms) * REST_FACTOR : 0;
@@ -255,8 +262,8 @@ void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms)
     s->last.reached[0] = '\0';
     move_walk_restart(&s->pass);
     rest_ms = rest_ms < REST_MIN_MS ? REST_MIN_MS : rest_ms;
-    s->pass.due_ms =
-        now_ms + (rest_ms < MOVE_REST_MAX_MS ? rest_ms : MOVE_REST_MAX_MS);
+    rest_ms = rest_ms < MOVE_REST_MAX_MS ? rest_ms : MOVE_REST_MAX_MS;
+    s->pass.due_ms = at_once ? 0 : now_ms + rest_ms;
     if (s->order == MOVE_SWITCH && good && s->switched_ms == 0) {
         s->switched_ms = now_ms;
     }

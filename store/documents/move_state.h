@@ -10,6 +10,10 @@
  * Until it is switched, passes also remove what the old store has deleted. The
  * state is stored as JSON in the bucket's record META_RECORD_MOVE.
  *
+ * The first pass takes versions from MinIO's listing alone, and counts them as
+ * MOVE_LISTED. That listing omits Expires and checksums, so the second pass
+ * follows at once and asks for each version.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_STORE_MOVE_STATE_H
@@ -24,6 +28,7 @@
     X(BYTES, "bytes")          \
     X(EQUAL, "equal")          \
     X(TAKEN, "taken")          \
+    X(LISTED, "only_listed")   \
     X(REMOVED, "removed")      \
     X(CHANGED, "changed_here") \
     X(DELETED, "deleted_here") \
@@ -88,6 +93,10 @@ void move_state_members(const struct move_state *s, struct buf *out);
 void move_tally_members(const struct move_tally *t, struct buf *out);
 /* Returns listing, incomplete, ready, switching, switched or ending. */
 const char *move_state_name(const struct move_state *s);
+
+/* Returns true if versions here may lack what a listing omits, so that the
+ * running pass must ask the old store for each. */
+bool move_state_lacks_headers(const struct move_state *s);
 
 /* Makes @w begin anew, so that what its running page finds is discarded. */
 void move_walk_restart(struct move_walk *w);

@@ -10,6 +10,7 @@
 #include "store/documents/s3_tags.h"
 
 #define LOCK "x-amz-object-lock-"
+#define CHECKSUM "x-amz-checksum-"
 #define NO_TYPE "binary/octet-stream" /* what S3 shows if none was given */
 #define ATTRS_ROOM 1024               /* for the checksum and the data key */
 
@@ -162,16 +163,38 @@ void move_facts_free(struct move_facts *f)
     memset(f, 0, sizeof *f);
 }
 
-void move_facts_attrs(const struct move_facts *f, struct buf *out)
+static void add_attrs(const struct move_facts *f, struct buf *out)
 {
-    s3_attrs_begin(out);
     for (size_t i = 0; i < f->header_count; i++) {
         s3_attrs_add(out, f->headers[i].name, f->headers[i].value);
     }
     if (f->checksum != NULL) {
         s3_attrs_add(out, f->checksum_name, f->checksum);
-        s3_attrs_add(out, "x-amz-checksum-type", "FULL_OBJECT");
+        s3_attrs_add(out, CHECKSUM "type", "FULL_OBJECT");
     }
+}
+
+void move_facts_attrs(const struct move_facts *f, struct buf *out)
+{
+    s3_attrs_begin(out);
+    add_attrs(f, out);
+}
+
+static bool keep_own(void *out, const char *name, const char *value)
+{
+    if (!s3_about_is_header(name) && strcmp(name, "content-type") != 0 &&
+        !text_starts(name, CHECKSUM)) {
+        s3_attrs_add(out, name, value);
+    }
+    return true;
+}
+
+void move_facts_amend(const struct move_facts *f, const struct meta_object *o,
+                      struct buf *out)
+{
+    s3_attrs_begin(out);
+    s3_attrs_each(o->attrs, o->attrs_len, keep_own, out);
+    add_attrs(f, out);
 }
 
 static bool same_headers(const struct move_facts *a, const struct move_facts *b)
@@ -195,6 +218,12 @@ unsigned move_facts_differ(const struct move_facts *there,
 
     set |= same_headers(there, here) ? 0 : MOVE_OTHER_HEADERS;
     set |= there->hold == here->hold ? 0 : MOVE_OTHER_HOLD;
+    if (there->checksum != NULL &&
+        (here->checksum == NULL ||
+         strcmp(there->checksum_name, here->checksum_name) != 0 ||
+         strcmp(there->checksum, here->checksum) != 0)) {
+        set |= MOVE_OTHER_CHECKSUM;
+    }
     if (there->tags.len != here->tags.len ||
         (here->tags.len > 0 &&
          memcmp(there->tags.data, here->tags.data, here->tags.len) != 0)) {

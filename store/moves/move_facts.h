@@ -36,6 +36,9 @@ void move_facts_free(struct move_facts *f); /* and zeroes it */
 
 /* Appends the attrs of the version (s3_attrs.h), without encryption. */
 void move_facts_attrs(const struct move_facts *f, struct buf *out);
+/* Appends the attrs of @o, but with the headers and the checksum of @f. */
+void move_facts_amend(const struct move_facts *f, const struct meta_object *o,
+                      struct buf *out);
 
 enum move_difference {
     MOVE_OTHER_HEADERS = 1,
@@ -43,6 +46,7 @@ enum move_difference {
     MOVE_OTHER_HOLD = 4,
     MOVE_WEAKER_LOCK = 8, /* the retention here ends earlier, or is milder */
     MOVE_STRICTER_LOCK = 16,
+    MOVE_OTHER_CHECKSUM = 32, /* the old store's checksum is not the one here */
 };
 /* Returns a set of enum move_difference. */
 unsigned move_facts_differ(const struct move_facts *there,

@@ -66,11 +66,13 @@ static int take(const struct move_key *k, const struct move_pair *pair,
     return rc == ERR_EXISTS ? 0 : rc;
 }
 
-/* Brings what the old store has changed of a version that is here. */
+/* Brings what the old store has changed of a version that is here, and what its
+ * listing had omitted. */
 static int refresh(const struct move_key *k, const struct move_pair *pair,
-                   const struct move_version *v, struct move_tally *t,
-                   struct err *err)
+                   const struct move_version *v, bool listed,
+                   struct move_tally *t, struct err *err)
 {
+    bool amends = !listed && move_state_lacks_headers(k->page->state);
     struct meta_object o = {0};
     struct move_facts here = {0};
     unsigned differ = 0;
@@ -82,9 +84,14 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0) {
         differ = move_facts_differ(&v->facts, &here);
     }
+    if (rc == 0 && amends && o.is_moved && move_is_described(v, pair->here) &&
+        (differ & (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)) != 0) {
+        rc = move_amend(k, pair, &o, &v->facts, err);
+        differ &= ~(unsigned)MOVE_OTHER_HEADERS;
+    }
     /* It was replaced by the same bytes, within the precision of its time. */
     if ((differ & MOVE_OTHER_HEADERS) != 0 && pair->name == META_VERSION_NULL &&
-        pair->there->headers.len == 0) {
+        !listed) {
         rc = take(k, pair, v, t, err);
     } else if (rc == 0) {
         rc = move_update(k, pair, &v->facts, differ, err);
@@ -95,19 +102,36 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
     return rc;
 }
 
+enum look { LOOK_NOT, LOOK_AT_LISTING, LOOK_BY_REQUEST };
+
 /* Tags and locks change without a trace in most listings. They are compared if
  * the listing has them, and for every version when clients are switched. */
-static bool needs_refresh(const struct move_state *s,
-                          const struct s3_version *v)
+static enum look how_to_look(const struct move_state *s,
+                             const struct move_pair *pair)
 {
-    return !v->is_marker && (s->order == MOVE_SWITCH ||
-                             (s->switched_ms == 0 && v->headers.len > 0));
+    bool listed = move_source_is_listed(pair->there);
+
+    if (pair->there->is_marker) {
+        return LOOK_NOT;
+    }
+    if (pair->standing != MOVE_IS_HERE) {
+        return listed && s->last.done_ms == 0 ? LOOK_AT_LISTING
+                                              : LOOK_BY_REQUEST;
+    }
+    if (move_state_lacks_headers(s) || (s->order == MOVE_SWITCH && !listed)) {
+        return LOOK_BY_REQUEST;
+    }
+    return listed && (s->order == MOVE_SWITCH || s->switched_ms == 0)
+               ? LOOK_AT_LISTING
+               : LOOK_NOT;
 }
 
 static int visit_pair(const struct move_key *k, const struct move_pair *pair,
                       struct move_tally *t, struct err *err)
 {
+    enum look look = how_to_look(k->page->state, pair);
     bool here = pair->standing == MOVE_IS_HERE;
+    bool listed = look == LOOK_AT_LISTING;
     struct move_version v = {0};
     int rc;
 
@@ -116,17 +140,16 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
         t->count[pair->here == NULL ? MOVE_DELETED : MOVE_CHANGED]++;
         return 0;
     }
-    if (here && !needs_refresh(k->page->state, pair->there)) {
-        t->count[MOVE_EQUAL]++;
-        return 0;
+    if (look == LOOK_NOT) {
+        t->count[MOVE_EQUAL] += here;
+        return here ? 0 : take(k, pair, NULL, t, err);
     }
-    if (pair->there->is_marker) {
-        return take(k, pair, NULL, t, err);
-    }
-    rc = move_source_describe(&k->page->source, pair->there,
-                              here && pair->there->headers.len > 0, &v, err);
-    if (rc == 0) {
-        rc = here ? refresh(k, pair, &v, t, err) : take(k, pair, &v, t, err);
+    rc = move_source_describe(&k->page->source, pair->there, listed, &v, err);
+    if (rc == 0 && here) {
+        rc = refresh(k, pair, &v, listed, t, err);
+    } else if (rc == 0) {
+        t->count[MOVE_LISTED] += listed;
+        rc = take(k, pair, &v, t, err);
     }
     move_facts_free(&v.facts);
     return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
@@ -167,6 +190,8 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
         /* A version that will never be readable holds up no newer one. */
         if (rc == ERR_BAD_INPUT || rc == ERR_DENIED) {
             move_tally_problem(t, MOVE_FAILED, k->name, err->text);
+            t->count[MOVE_LISTED] += k->pairs[i].standing == MOVE_IS_HERE &&
+                                     move_state_lacks_headers(k->page->state);
             rc = 0;
         }
     }

@@ -59,6 +59,10 @@ static int visit_item(void *arg, size_t i, struct move_tally *t,
     if (rc == 0) {
         rc = b->page->visit(&key, t, err);
     }
+    /* The next pass must ask for what this one could not complete. */
+    t->count[MOVE_LISTED] += rc != 0 && !b->page->is_proof &&
+                             (key.here.count > 0 || key.unread) &&
+                             move_state_lacks_headers(b->page->state);
     move_key_free(&key);
     job_did(b->page->job->job, item->count);
     if (rc == 0) {

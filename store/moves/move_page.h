@@ -42,6 +42,7 @@ struct move_key {
     struct move_pair *pairs; /* the oldest first */
     size_t count;
     struct meta_list here; /* all versions here, the newest first */
+    bool unread;           /* they could not be read */
     bool *paired;          /* for each of those: a pair refers to it */
 };
 
@@ -85,6 +86,9 @@ void move_key_free(struct move_key *k);
 /* Returns true if both have the same kind, size and ETag. */
 bool move_is_alike(const struct s3_version *there,
                    const struct meta_list_entry *here);
+/* The same, for what the old store has answered since it was listed. */
+bool move_is_described(const struct move_version *there,
+                       const struct meta_list_entry *here);
 
 /* ---- move_take.c ---- */
 
@@ -99,6 +103,11 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
 int move_update(const struct move_key *k, const struct move_pair *pair,
                 const struct move_facts *there, unsigned differ,
                 struct err *err);
+/* Gives the version @o of @pair the headers and the checksum of @there. Returns
+ * ERR_PRECONDITION if its attrs have changed since it was read. */
+int move_amend(const struct move_key *k, const struct move_pair *pair,
+               const struct meta_object *o, const struct move_facts *there,
+               struct err *err);
 /* Removes the version @e, which the old store has deleted. */
 int move_remove(const struct move_key *k, const struct meta_list_entry *e,
                 struct err *err);

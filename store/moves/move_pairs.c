@@ -66,6 +66,13 @@ bool move_is_alike(const struct s3_version *there,
                                  strcmp(there->etag, here->etag) == 0));
 }
 
+bool move_is_described(const struct move_version *there,
+                       const struct meta_list_entry *here)
+{
+    return there->size_bytes == here->size_bytes &&
+           strcmp(there->etag, here->etag) == 0;
+}
+
 /* A copy may be dated later than its source, but never earlier. */
 static bool is_copy(const struct move_pair *pair,
                     const struct meta_list_entry *e)
@@ -162,6 +169,7 @@ int move_key_pair(const struct move_page *p, const char *name,
                        "a key must be 1 to %d bytes of UTF-8", META_KEY_MAX);
     }
     rc = read_here(p, name, &out->here, err);
+    out->unread = rc != 0;
     out->pairs = mem_calloc(count + 1, sizeof *out->pairs);
     out->paired = mem_calloc(out->here.count + 1, sizeof *out->paired);
     for (size_t i = 0; rc == 0 && i < count; i++) {

@@ -10,6 +10,7 @@
 
 /* All versions of a key are held in memory, at about 200 bytes each. */
 #define KEY_VERSIONS_MAX 1000000
+#define REPLACEMENT_CHARACTER "\xef\xbf\xbd" /* U+FFFD */
 
 const char *move_source_id(const struct s3_version *v)
 {
@@ -176,15 +177,41 @@ static int take_etag(const char *etag, struct move_version *out,
     return good ? 0 : err_set(err, ERR_BAD_INPUT, "its ETag is not valid");
 }
 
+/* Returns the name of the listed header after @name, of the first one if that
+ * is NULL, or NULL at the end. Its value follows it. */
+static const char *next_listed(const struct s3_version *v, const char *name)
+{
+    const char *first = (const char *)v->headers.data;
+
+    if (name == NULL) {
+        return v->headers.len > 0 ? first : NULL;
+    }
+    name += strlen(name) + 1;
+    name += strlen(name) + 1;
+    return name < first + v->headers.len ? name : NULL;
+}
+
+/* MinIO lists a Content-Type for each version whose metadata the key may read.
+ * It replaces bytes that XML cannot carry, and it lists versions with SSE-C,
+ * which cannot be fetched. */
+bool move_source_is_listed(const struct s3_version *v)
+{
+    bool has_type = false;
+
+    for (const char *name = NULL; (name = next_listed(v, name)) != NULL;) {
+        if (strstr(name + strlen(name) + 1, REPLACEMENT_CHARACTER) != NULL ||
+            text_ieq(name, "x-amz-server-side-encryption-customer-algorithm")) {
+            return false;
+        }
+        has_type = has_type || text_ieq(name, "content-type");
+    }
+    return has_type;
+}
+
 static void take_listed(const struct s3_version *v, struct move_facts *out)
 {
-    const char *name = (const char *)v->headers.data;
-    const char *end = name + v->headers.len;
-
-    while (name < end) {
-        const char *value = name + strlen(name) + 1;
-        move_facts_add(out, name, value);
-        name = value + strlen(value) + 1;
+    for (const char *name = NULL; (name = next_listed(v, name)) != NULL;) {
+        move_facts_add(out, name, name + strlen(name) + 1);
     }
 }
 

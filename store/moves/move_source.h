@@ -28,10 +28,12 @@ struct move_version {
     char etag[META_ETAG_MAX + 1];
     struct move_facts facts; /* the caller frees them, even after a failure */
 };
+/* Returns true if the listing has told all about @v but Expires and its
+ * checksum. */
+bool move_source_is_listed(const struct s3_version *v);
 /* Describes @v, which is no delete marker, in the zeroed @out. Returns
  * ERR_NO_KEY if it has been deleted. With @listed it sends no request, and uses
- * the headers that MinIO has listed. They have tags and locks, but lack Expires
- * and checksums. */
+ * the headers that MinIO has listed. */
 int move_source_describe(const struct move_source *s,
                          const struct s3_version *v, bool listed,
                          struct move_version *out, struct err *err);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "meta/command/command_move.h"
 #include "meta/meta_limit.h"
 #include "store/documents/replica_name.h"
 #include "store/keys/master_keys.h"
@@ -283,6 +284,25 @@ int move_update(const struct move_key *k, const struct move_pair *pair,
         }
     }
     return rc;
+}
+
+int move_amend(const struct move_key *k, const struct move_pair *pair,
+               const struct meta_object *o, const struct move_facts *there,
+               struct err *err)
+{
+    const struct command_bytes read = {o->attrs, o->attrs_len};
+    struct buf attrs = {0}, command = {0};
+    struct command_replica replica;
+    int rc = name_version(k, pair->id, o->modified_ms, &replica, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    move_facts_amend(there, o, &attrs);
+    command_move_attrs(&command, k->page->bucket, k->name, &replica, &read,
+                       &attrs, store_date_ms(k->page->store));
+    buf_free(&attrs);
+    return propose(k, &command, NULL, err);
 }
 
 int move_remove(const struct move_key *k, const struct meta_list_entry *e,

@@ -1,7 +1,8 @@
 """A small S3 store in memory to move in from, which misbehaves as it is told.
 
 It has the one bucket "photos", checks no signature, and answers only what a move asks.
-Like MinIO, it has UUIDs as version ids and times in milliseconds.
+Like MinIO, it has UUIDs as version ids and times in milliseconds. MinIO 2025-01-20 lists
+all headers of a version but Expires and its checksum.
 """
 import hashlib
 import threading
@@ -11,8 +12,10 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import parse_qsl, quote, unquote, urlsplit
+from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 from xml.sax.saxutils import escape
+
+CAPITALISED = "x-amz-meta-", "x-amz-server-side-"  # in MinIO's listings
 
 
 @dataclass
@@ -34,8 +37,8 @@ class OldStore:
     before: called with the same before each answer; it may wait, or return a status
     ahead_ms: by how much its clock is wrong
     page: the most entries in a listing
-    like: "minio" lists tags if asked, "moto" lists delete markers last, and "garage"
-          cannot list versions
+    like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
+          markers last, and "garage" cannot list versions
     """
 
     credentials = "old-key", "old-secret"
@@ -80,9 +83,12 @@ class OldStore:
         if v.body is not None and self.like == "minio" and "metadata" in query:
             names = {"content-type": "binary/octet-stream", **v.headers}
             text += "<UserMetadata>" + "".join(
-                f"<{n}>{escape(t)}</{n}>" for n, t in names.items() if n != "expires")
-            text += "</UserMetadata><UserTags>" + "&amp;".join(
-                f"{k}={t}" for k, t in v.tags.items()) + "</UserTags>"
+                f"<{n}>{escape(t)}</{n}>" for name, t in names.items()
+                if name != "expires" and not name.startswith("x-amz-checksum-")
+                for n in [name.title() if name.startswith(CAPITALISED) else name])
+            text += "</UserMetadata>"
+            text += f"<UserTags>{escape(urlencode(v.tags))}</UserTags>" if v.tags else ""
+            text += "<Internal><K>1</K><M>0</M></Internal>"
         return f"<{kind}>{text}</{kind}>"
 
     def listing(self, query):
@@ -122,9 +128,11 @@ class OldStore:
             return 200, {}, "<Tagging><TagSet>" + "".join(
                 f"<Tag><Key>{k}</Key><Value>{t}</Value></Tag>"
                 for k, t in v.tags.items()) + "</TagSet></Tagging>"
+        if "x-amz-server-side-encryption-customer-algorithm" in v.headers:
+            return 400, {}, ""
         about = {"ETag": f'"{v.etag}"', "Last-Modified": formatdate(v.ms // 1000, usegmt=True),
                  **v.headers}
-        if self.like == "minio":
+        if self.like == "minio" and v.tags:
             about["x-amz-tagging-count"] = len(v.tags)
         if "partNumber" in query:  # only HEAD asks so
             return 206, {"x-amz-mp-parts-count": v.parts}, v.body[:len(v.body) // v.parts]
@@ -163,6 +171,8 @@ class Handler(BaseHTTPRequestHandler):
         status, headers, body = self.server.store.answer(self.command, self.path, self.headers)
         body = body.encode() if isinstance(body, str) else body
         self.send_response_only(status)
+        if self.server.store.like == "minio":
+            self.send_header("Server", "MinIO")
         for name, value in {**headers, "Content-Length": len(body)}.items():
             self.send_header(name, str(value))
         self.end_headers()

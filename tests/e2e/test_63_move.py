@@ -33,8 +33,8 @@ def from_godwit(make_server, tmp):
 def from_fake(make_server, tmp):
     made = []
 
-    def make(*flags, **how):
-        made.append(OldStore(**how))
+    def make(*flags, like="s3", **how):
+        made.append(OldStore(like=like, **how))
         return made[-1], Move(make_server(*flags), made[-1].endpoint, OldStore.credentials, tmp)
     yield make
     for old in made:
@@ -241,6 +241,45 @@ def test_random_histories_are_mirrored(from_fake, like, versioned):
     move.fetch()
     assert move.prove("--bytes") == {"equal": sum(map(len, old.versions.values()))}
     assert {method for method, _, _ in old.asked} == {"GET", "HEAD"}
+
+
+@pytest.mark.parametrize("versioned", [True, False])
+def test_minios_listing_gives_names_and_a_second_pass_the_rest(from_fake, versioned):
+    old, move = from_fake(like="minio", versioned=versioned)
+    unlisted = {"expires": "Tue, 01 Jan 2030 00:00:00 GMT", "x-amz-checksum-crc32": "NSRBwg=="}
+    for key in "flaky", "overwritten", "sealed":
+        old.put(key, b"abc", tags={"by": "A B"}, headers={
+            "x-amz-meta-by": "Ada & <x>", "content-type": "a/b", **unlisted})
+    old.versions["sealed"][0].headers["x-amz-server-side-encryption"] = "AES256"
+    old.put("secret", b"1", headers={"x-amz-server-side-encryption-customer-algorithm": "AES256"})
+    go_on = threading.Event()
+
+    def before(method, key, query):
+        if method == "HEAD" and key != "secret":
+            go_on.wait(300)
+            return 500 if key == "flaky" else None
+    old.before = before
+    move.hold_bytes()
+    move("start")
+    last = move.wait(lambda s: s["state"] != "listing")["last"]
+    assert (last["taken"], last["only_listed"], last["failed"]) == (3, 3, 1)
+    assert "still being copied" in move("status") and tags(move.s3, "flaky") == ["A B"]
+    eventually(lambda: ("HEAD", "overwritten") in [asked[:2] for asked in old.asked], timeout=300)
+    move.s3.put_object(**PHOTOS, Key="overwritten", Body=b"here")
+    go_on.set()
+    assert move.wait(lambda s: s["last"]["number"] >= 2)["last"]["only_listed"] == 1
+
+    old.before = lambda *_: None
+    old.remove(old.versions["secret"][0])
+    move("switch")
+    assert "still being copied" not in move("status")
+    move.fetch()
+    for key in "flaky", "sealed":
+        got = move.s3.get_object(**PHOTOS, Key=key, ChecksumMode="ENABLED")
+        headers = got["ResponseMetadata"]["HTTPHeaders"]
+        assert got["Body"].read() == b"abc" and old.versions[key][0].headers.items() <= headers.items()
+    got = move.s3.get_object(**PHOTOS, Key="overwritten", ChecksumMode="ENABLED")
+    assert got["Body"].read() == b"here" and "Expires" not in got
 
 
 @pytest.mark.parametrize("versioned", [True, False])
