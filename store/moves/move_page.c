@@ -12,6 +12,7 @@
 #include "store/store.h"
 
 #define PAGE 1000
+#define PAGES_A_TURN 16 /* then the next bucket has its turn */
 #define RETRY_MS 5000
 /* With fewer unanswered requests in a page, only their keys have failed. So one
  * object that hangs stops no other. */
@@ -30,11 +31,24 @@ struct batch {
     size_t count;
 };
 
+/* A page of the old store. A thread lists it while the previous page is
+ * visited, which takes about as long. */
+struct listing {
+    const struct move_source *source;
+    char after[META_KEY_MAX + 1];
+    bool running;
+    pthread_t thread;
+    struct s3_versions versions;
+    bool more;
+    int rc;
+    struct err err;
+};
+
 /* What one page has come to. */
 struct result {
     const struct move_page *page;
-    uint64_t number, began_ms; /* of its walk */
-    const char *from;          /* the key after which it began */
+    uint64_t number, began_ms;   /* of its walk */
+    char from[META_KEY_MAX + 1]; /* the key after which it began */
     char reached[META_KEY_MAX + 1];
     bool more;
     uint64_t away; /* bytes, after the last page */
@@ -152,23 +166,60 @@ static int visit_others(const struct batch *listed, struct result *r)
     return rc;
 }
 
-static int visit_page(struct move_page *p, struct result *r)
+static void *list_page(void *arg)
+{
+    struct listing *l = arg;
+
+    l->rc =
+        move_source_page(l->source, l->after, &l->versions, &l->more, &l->err);
+    return NULL;
+}
+
+/* Gets the page after r->from. With @ahead it begins to list the next one. */
+static int take_listing(struct listing *l, bool ahead, struct s3_versions *out,
+                        struct result *r)
+{
+    if (l->running) {
+        pthread_join(l->thread, NULL);
+        l->running = false;
+    } else {
+        strcpy(l->after, r->from);
+        list_page(l);
+    }
+    if (l->rc != 0) {
+        return err_set(&r->err, l->rc, "%s: %s", r->page->state->remote,
+                       l->err.text);
+    }
+    *out = l->versions;
+    l->versions = (struct s3_versions){0};
+    r->more = l->more;
+    strcpy(r->reached, r->more ? out->items[out->count - 1].key : "");
+    strcpy(l->after, r->reached);
+    l->running =
+        ahead && r->more && pthread_create(&l->thread, NULL, list_page, l) == 0;
+    return 0;
+}
+
+static int visit_page(struct move_page *p, struct listing *l, bool ahead,
+                      struct result *r)
 {
     struct s3_versions versions = {0};
+    struct meta_away_count away = {0};
     struct batch b = {.page = p};
-    int rc =
-        move_source_page(&p->source, r->from, &versions, &r->more, &r->err);
+    int rc = take_listing(l, ahead, &versions, r);
 
     if (rc != 0) {
-        return err_wrap(&r->err, rc, "%s", p->state->remote);
+        return rc;
     }
-    if (r->more) {
-        strcpy(r->reached, versions.items[versions.count - 1].key);
-    }
+    atomic_store(&p->silence, 0);
     group(&versions, &b);
     rc = visit_all(&b, r);
     if (rc == 0 && p->others != MOVE_NO_OTHERS) {
         rc = visit_others(&b, r);
+    }
+    if (rc == 0 && !r->more) {
+        rc = move_away(p->store, p->bucket, &away, &r->err);
+        r->away = away.bytes;
     }
     free(b.items);
     s3_versions_free(&versions);
@@ -194,28 +245,20 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
                   : 0;
 }
 
-static int open_and_visit(struct move_page *p, struct result *r)
+static int open_source(struct move_page *p, struct err *err)
 {
     struct meta_bucket bucket = {0};
-    struct meta_away_count away = {0};
-    int rc = meta_bucket_get(p->store->meta, p->bucket, &bucket, &r->err);
+    int rc = meta_bucket_get(p->store->meta, p->bucket, &bucket, err);
 
     if (rc == 0) {
-        rc = judge_link(p, &bucket, &r->err);
+        rc = judge_link(p, &bucket, err);
     }
     if (rc == 0) {
         p->site = replica_site(p->store->cluster_id, &bucket);
-        rc = move_job_connect(p->job, p->state->remote, &r->err);
+        rc = move_job_connect(p->job, p->state->remote, err);
     }
-    if (rc == 0) {
-        p->source = (struct move_source){p->job->client, p->bucket};
-        rc = visit_page(p, r);
-        move_job_disconnect(p->job);
-    }
-    if (rc == 0 && !r->more) {
-        rc = move_away(p->store, p->bucket, &away, &r->err);
-        r->away = away.bytes;
-    }
+    p->source =
+        (struct move_source){.client = p->job->client, .bucket = p->bucket};
     meta_bucket_free(&bucket);
     return rc;
 }
@@ -247,6 +290,17 @@ static bool save(void *arg, struct move_state *s)
     return true;
 }
 
+/* Returns 0, or ERR_NOT_FOUND if the walk has begun anew, or another error if
+ * it must wait. */
+static int save_page(struct move_page *p, struct result *r)
+{
+    int rc = move_job_goes_on(p->job)
+                 ? move_job_save(p->job, p->bucket, p->state, save, r, NULL)
+                 : ERR_CLOSED; /* its failures may only be due to that */
+
+    return rc == 0 && r->rc != 0 ? ERR_UNAVAILABLE : rc;
+}
+
 bool move_page_run(struct move_page *p)
 {
     const struct move_walk *w =
@@ -255,17 +309,29 @@ bool move_page_run(struct move_page *p)
         .page = p,
         .number = w->number,
         .began_ms = w->began_ms != 0 ? w->began_ms : clock_real_ms(),
-        .from = w->reached};
+        .more = true};
+    struct listing listing = {.source = &p->source};
     char task[JOB_TASK_MAX];
-    int saved;
+    int rc = 0;
 
     snprintf(task, sizeof task, "comparing %s", p->bucket);
     job_begin(p->job->job, task, 0);
     p->store = p->job->store;
-    r.rc = open_and_visit(p, &r);
-    if (!move_job_goes_on(p->job)) {
-        return false; /* its failures may only be due to that */
+    strcpy(r.reached, w->reached);
+    r.rc = open_source(p, &r.err);
+    for (unsigned i = 1; rc == 0 && r.more && i <= PAGES_A_TURN; i++) {
+        strcpy(r.from, r.reached);
+        r.tally = (struct move_tally){.count = {0}};
+        if (r.rc == 0) {
+            r.rc = visit_page(p, &listing, i < PAGES_A_TURN, &r);
+        }
+        rc = save_page(p, &r);
     }
-    saved = move_job_save(p->job, p->bucket, p->state, save, &r, NULL);
-    return saved == ERR_NOT_FOUND || (saved == 0 && r.rc == 0);
+    if (listing.running) {
+        s3_client_break(p->source.client);
+        pthread_join(listing.thread, NULL);
+        s3_versions_free(&listing.versions);
+    }
+    move_job_disconnect(p->job);
+    return rc == 0 || rc == ERR_NOT_FOUND;
 }

@@ -66,7 +66,7 @@ struct move_page {
     atomic_uint silence; /* how often a store has not answered */
 };
 
-/* Visits the next page of the walk, and saves the result.
+/* Visits the next few pages of the walk, and saves the result of each.
  * Returns true if it has got on. A page that cannot be listed, or during which
  * a store stops answering, is tried again later. */
 bool move_page_run(struct move_page *p);
