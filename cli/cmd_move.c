@@ -211,13 +211,18 @@ static int finish_prove(const struct run *r, const char *bucket,
     int rc =
         s3_client_ask(r->client, "GET", "/-/moves/proof", pairs, &token, err);
 
-    (void)move;
     if (rc == 0) {
         rc = write_proof(path, &token, err);
     }
     if (rc == 0) {
         rc = move_report_proof(&token, NULL, err);
         printf("Written to: %s\n", path);
+    }
+    /* New versions may have come, or another command may have begun a proof. */
+    if (rc == 0 && r->o->bytes &&
+        (!json_true(move, "proof_bytes") || json_u64(move, "proof.away") > 0)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "not all bytes were compared; try again");
     }
     buf_free(&token);
     free(path);

@@ -42,6 +42,7 @@ struct listing {
     void *items; /* struct s3_page or s3_versions */
     bool encoded;
     bool truncated, ended;
+    bool is_listing; /* the document has the root element of one */
 };
 
 static void take_ends(struct listing *l, const char *leaf, const char *text)
@@ -194,7 +195,9 @@ static int take_page(void *arg, const char *path, const char *text,
     struct s3_page *p = l->items;
 
     if (text == NULL) {
-        if (strcmp(path, contents) == 0) {
+        if (strcmp(path, "ListBucketResult") == 0) {
+            l->is_listing = true;
+        } else if (strcmp(path, contents) == 0) {
             p->objects = grow(p->objects, &p->object_count, sizeof *p->objects);
         } else if (strcmp(path, prefixes) == 0) {
             p->prefixes =
@@ -290,6 +293,9 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
         s3_query_u64(&k, "max-keys", l->max_keys);
     }
     rc = call_and_walk(c, &k, take_page, &listing, err);
+    if (rc == 0 && !listing.is_listing) {
+        rc = err_set(err, ERR_CORRUPT, "response: is not a listing");
+    }
     if (rc == 0 && !page_whole(&p)) {
         rc = err_set(err, ERR_CORRUPT, "response: an object has no key");
     }
@@ -384,6 +390,7 @@ static int take_versions(void *arg, const char *path, const char *text,
         return 0;
     }
     if (text == NULL) {
+        l->is_listing |= strcmp(path, "ListVersionsResult") == 0;
         return 0;
     }
     if (strcmp(path, "ListVersionsResult/NextKeyMarker") == 0) {
@@ -401,6 +408,11 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
 {
     int rc = 0;
 
+    /* A store that ignores "?versions" answers with a listing of objects. */
+    if (!l->is_listing) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "response: is not a listing of versions");
+    }
     for (size_t i = 0; i < v->count; i++) {
         if (v->items[i].key == NULL || v->items[i].version == NULL) {
             return err_set(err, ERR_CORRUPT,

@@ -1880,6 +1880,7 @@ components:
         last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
         proof: {$ref: "#/components/schemas/MoveWalk"}
         proof_bytes: {type: boolean}
+        proof_url: {type: string, description: "The address of the store that the proof compares"}
         fetched: {$ref: "#/components/schemas/MoveTally", description: "Failures to fetch bytes"}
     Survival:
       type: object

@@ -108,6 +108,7 @@ void move_state_members(const struct move_state *s, struct buf *out)
     put_walk("last", &s->last, out);
     put_walk("proof", &s->proof, out);
     put_json_bool(out, "proof_bytes", s->proof_bytes, false);
+    put_json_member(out, "proof_url", s->proof_url, false);
     buf_str(out, "\"fetched\":{");
     move_tally_members(&s->fetched, out);
     buf_char(out, '}');
@@ -184,6 +185,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     take_walk(member(json, "last"), &out->last);
     take_walk(member(json, "proof"), &out->proof);
     out->proof_bytes = json_true(json, "proof_bytes");
+    take_text(json, "proof_url", out->proof_url, sizeof out->proof_url);
     take_tally(member(json, "fetched"), &out->fetched);
     free(json);
     return out->started_ms != 0;

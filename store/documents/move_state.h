@@ -81,7 +81,8 @@ struct move_state {
     bool force;
     struct move_walk pass, last; /* the running one, and the last complete */
     struct move_walk proof;
-    bool proof_bytes;          /* the proof reads all bytes */
+    bool proof_bytes;                        /* the proof reads all bytes */
+    char proof_url[META_REMOTE_URL_MAX + 1]; /* of the store that it compares */
     struct move_tally fetched; /* the last complete attempt to fetch bytes */
 };
 

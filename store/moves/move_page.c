@@ -212,6 +212,7 @@ static int visit_page(struct move_page *p, struct listing *l, bool ahead,
         return rc;
     }
     atomic_store(&p->silence, 0);
+    move_source_try_rights(&p->source, &versions);
     group(&versions, &b);
     rc = visit_all(&b, r);
     if (rc == 0 && p->others != MOVE_NO_OTHERS) {
@@ -257,8 +258,10 @@ static int open_source(struct move_page *p, struct err *err)
         p->site = replica_site(p->store->cluster_id, &bucket);
         rc = move_job_connect(p->job, p->state->remote, err);
     }
-    p->source =
-        (struct move_source){.client = p->job->client, .bucket = p->bucket};
+    p->source = (struct move_source){
+        .client = p->job->client,
+        .bucket = p->bucket,
+        .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0};
     meta_bucket_free(&bucket);
     return rc;
 }

@@ -1,6 +1,7 @@
 /* The job that compares a moved bucket with the old store, and the proof that
  * tells the result (move.h). It asks the old store for every version, and
  * changes neither side. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +30,14 @@ struct verdict {
     const char *why;
 };
 
+static bool is_encrypted(const struct meta_object *o)
+{
+    struct sse_how how;
+
+    sse_how_of(o->attrs, o->attrs_len, &how);
+    return how.kind != SSE_NONE;
+}
+
 /* ---- bytes ---- */
 
 static int hash_here(const struct move_page *p, const struct meta_object *o,
@@ -37,11 +46,9 @@ static int hash_here(const struct move_page *p, const struct meta_object *o,
     struct store_get get = {
         .store = p->store, .object = o, .left = o->size_bytes};
     uint8_t key[AEAD_KEY];
-    struct sse_how how;
     int rc = 0;
 
-    sse_how_of(o->attrs, o->attrs_len, &how);
-    if (how.kind != SSE_NONE) {
+    if (is_encrypted(o)) {
         rc = sse_unwrap(p->store, o->attrs, o->attrs_len, NULL, true, key, err);
         get.key = key;
     }
@@ -107,8 +114,10 @@ static int judge_facts(const struct move_key *k, const struct meta_object *o,
                                    k->name, o->number, o->modified_ms, &r, err);
 
     out->kind = differ == 0 ? MOVE_EQUAL : MOVE_CHANGED;
-    if ((differ & MOVE_OTHER_HEADERS) != 0) {
-        out->why = "its metadata differs";
+    if ((differ & (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)) != 0) {
+        out->why = move_state_lacks_headers(k->page->state)
+                       ? "its metadata differs, or is still being copied"
+                       : "its metadata or checksum differs";
     } else if ((differ & MOVE_WEAKER_LOCK) != 0) {
         out->why = "its retention is weaker here";
     } else if ((differ & MOVE_OTHER_TAGS) != 0 &&
@@ -152,8 +161,12 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0 && p->state->proof_bytes && !away) {
         rc = compare_bytes(k, pair, &o, &same, err);
     }
-    if (rc == 0 && !same) {
+    if (rc == 0 && !move_is_described(&there, pair->here)) {
+        out->why = "its size or ETag differs"; /* though not in the listing */
+    } else if (rc == 0 && !same) {
         out->why = "its bytes differ";
+    } else if (rc == 0 && there.facts.encrypted && !is_encrypted(&o)) {
+        out->why = "it is not encrypted here";
     }
     t->count[MOVE_AWAY] += away;
     move_facts_free(&there.facts);
@@ -219,6 +232,28 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
 
 /* ---- the job ---- */
 
+static bool begin_at(void *url, struct move_state *s)
+{
+    move_walk_restart(&s->proof);
+    snprintf(s->proof_url, sizeof s->proof_url, "%s", (const char *)url);
+    return true;
+}
+
+/* A remote can be given another address at any time. Returns true if the proof
+ * is of the present one; otherwise it begins anew. */
+static bool has_same_url(struct move_job *j, const char *bucket,
+                         const struct move_state *s, bool *more)
+{
+    struct meta_remote r = {0};
+    bool found = meta_remote_get(j->store->meta, s->remote, &r, NULL) == 0;
+    bool same = found && strcmp(r.url, s->proof_url) == 0;
+
+    *more = found && !same &&
+            move_job_save(j, bucket, s, begin_at, r.url, NULL) == 0;
+    meta_remote_free(&r);
+    return same;
+}
+
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
@@ -230,8 +265,12 @@ static bool step(struct move_job *j, const char *bucket,
         .others = MOVE_ALL_OTHERS,
         .threads = s->proof_bytes ? THREADS_BYTES : THREADS,
         .visit = visit_key};
+    bool more = false;
 
-    return move_walk_is_due(&s->proof, clock_real_ms()) && move_page_run(&page);
+    return move_walk_is_due(&s->proof, clock_real_ms()) &&
+                   has_same_url(j, bucket, s, &more)
+               ? move_page_run(&page)
+               : more;
 }
 
 static uint64_t proof_round(void *state)
@@ -260,8 +299,7 @@ const struct job_kind move_proof_job = {
 /* ---- the document ---- */
 
 static void put_proof(const struct store *store, const char *bucket,
-                      const struct move_state *s, const char *url,
-                      struct buf *out)
+                      const struct move_state *s, struct buf *out)
 {
     const uint64_t *count = s->proof.tally.count;
     char text[2 * sizeof store->cluster_id + TEXT_TIME_MAX];
@@ -271,7 +309,7 @@ static void put_proof(const struct store *store, const char *bucket,
                     text_hex(store->cluster_id, sizeof store->cluster_id, text),
                     false);
     put_json_member(out, "bucket", bucket, false);
-    put_json_member(out, "old_store", url, false);
+    put_json_member(out, "old_store", s->proof_url, false);
     put_json_member(out, "began", text_iso8601(s->proof.began_ms, text), false);
     put_json_member(out, "done", text_iso8601(s->proof.done_ms, text), false);
     put_json_bool(out, "bytes_compared",
@@ -287,7 +325,6 @@ static void put_proof(const struct store *store, const char *bucket,
 int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
                       struct err *err)
 {
-    struct meta_remote remote = {0};
     struct buf payload = {0};
     struct move_state s;
     int rc = move_get(store, bucket, &s, err);
@@ -296,13 +333,9 @@ int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
         rc = err_set(err, ERR_PRECONDITION, "it has no finished proof");
     }
     if (rc == 0) {
-        rc = meta_remote_get(store->meta, s.remote, &remote, err);
-    }
-    if (rc == 0) {
-        put_proof(store, bucket, &s, remote.url, &payload);
+        put_proof(store, bucket, &s, &payload);
         rc = audit_sign_document(store, payload.data, payload.len, out, err);
     }
-    meta_remote_free(&remote);
     buf_free(&payload);
     return rc;
 }

@@ -27,14 +27,33 @@ static char *unquoted(const char *etag)
                                       : mem_strdup(len > 0 ? etag : "");
 }
 
+/* A listing of objects would hide the older versions of a versioned bucket. */
+static int refuse_versioned(const struct move_source *s, struct err *err)
+{
+    char *document = NULL;
+    int rc = s3_client_get_document(s->client, s->bucket, "versioning",
+                                    &document, err);
+
+    if (rc == 0 && (strstr(document, ">Enabled<") != NULL ||
+                    strstr(document, ">Suspended<") != NULL)) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "the bucket has versions, but its store cannot list them");
+    }
+    free(document);
+    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+}
+
 /* For stores without ListObjectVersions. */
 static int list_objects(const struct move_source *s, const char *after,
                         struct s3_versions *out, bool *more, struct err *err)
 {
     const struct s3_list l = {.bucket = s->bucket, .after = after};
     struct s3_page page;
-    int rc = s3_client_list_objects(s->client, &l, &page, err);
+    int rc = refuse_versioned(s, err);
 
+    if (rc == 0) {
+        rc = s3_client_list_objects(s->client, &l, &page, err);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -162,6 +181,56 @@ int move_source_page(const struct move_source *s, const char *after,
     return 0;
 }
 
+/* ---- what the remote's key may read ---- */
+
+/* Asks for the subresource @sub of @v, only to learn whether that is allowed.
+ */
+static int try_to_read(const struct move_source *s, const struct s3_version *v,
+                       const char *sub, struct err *err)
+{
+    const struct s3_put at = {
+        .bucket = s->bucket, .key = v->key, .version = move_source_id(v)};
+    const char *const pairs[] = {sub, NULL, NULL};
+    struct http_response r = {0};
+    int rc = s3_client_call(s->client, "GET", &at, pairs, &r, err);
+
+    if (rc == 0) {
+        http_response_free(&r);
+    } else if (rc == ERR_DENIED) {
+        err_wrap(err, rc, "the remote's key may not read its %s", sub);
+    }
+    /* These say that the version has no such thing. */
+    return rc == ERR_BAD_INPUT || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED
+               ? 0
+               : rc;
+}
+
+static int try_locks(const struct move_source *s, const struct s3_version *v,
+                     struct err *err)
+{
+    int rc = s->locked ? try_to_read(s, v, "retention", err) : 0;
+
+    return rc == 0 && s->locked ? try_to_read(s, v, "legal-hold", err) : rc;
+}
+
+void move_source_try_rights(struct move_source *s, struct s3_versions *page)
+{
+    const struct s3_version *v = page->items;
+    struct err err = {{0}};
+    size_t i = 0;
+
+    while (i < page->count && v[i].is_marker) {
+        i++;
+    }
+    s->doubts_rights =
+        i < page->count &&
+        (try_locks(s, &v[i], &err) != 0 ||
+         (v[i].headers.len > 0 && try_to_read(s, &v[i], "tagging", &err) != 0));
+    for (; s->doubts_rights && i < page->count; i++) {
+        buf_free(&page->items[i].headers);
+    }
+}
+
 /* ---- one version ---- */
 
 static int take_etag(const char *etag, struct move_version *out,
@@ -239,7 +308,12 @@ static int take_tags(const struct move_source *s, const struct s3_version *v,
         move_facts_add(out, about.headers[0].name, about.headers[0].value);
     }
     s3_about_free(&about);
-    return rc == 0 || rc == ERR_UNSUPPORTED ? 0 : err_wrap(err, rc, "tags");
+    return rc == 0 || rc == ERR_UNSUPPORTED
+               ? 0
+               : err_wrap(err, rc, "%s",
+                          rc == ERR_DENIED
+                              ? "the remote's key may not read its tags"
+                              : "tags");
 }
 
 static int ask_for(const struct move_source *s, const struct s3_version *v,
@@ -270,7 +344,7 @@ static int ask_for(const struct move_source *s, const struct s3_version *v,
         rc = take_tags(s, v, &out->facts, err);
     }
     s3_info_free(&info);
-    return rc;
+    return rc == 0 && s->doubts_rights ? try_locks(s, v, err) : rc;
 }
 
 /* A version that cannot be read must not pass for deleted while it is listed.

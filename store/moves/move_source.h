@@ -12,6 +12,8 @@
 struct move_source {
     struct s3_client *client;
     const char *bucket;
+    bool locked;        /* the bucket has Object Lock */
+    bool doubts_rights; /* see move_source_try_rights */
 };
 
 /* Lists the keys after @after, each with all its versions, the newest first.
@@ -20,6 +22,12 @@ struct move_source {
  * each the id "". Free @out with s3_versions_free. */
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err);
+
+/* Stores omit locks and tags from their answers, without an error, if the key
+ * may not read them. This asks for those of one version of @page. If that
+ * fails, it drops the listed headers, and move_source_describe asks for those
+ * of each version. Call it while no version is being described. */
+void move_source_try_rights(struct move_source *s, struct s3_versions *page);
 
 /* A version as the old store describes it now. A null version may have been
  * replaced since it was listed. */

@@ -16,6 +16,9 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 from xml.sax.saxutils import escape
 
 CAPITALISED = "x-amz-meta-", "x-amz-server-side-"  # in MinIO's listings
+# Without these rights, a HEAD succeeds but omits the header.
+LOCK_RIGHTS = {"x-amz-object-lock-mode": "retention", "x-amz-object-lock-legal-hold": "legal-hold",
+               "x-amz-object-lock-retain-until-date": "retention"}
 
 
 @dataclass
@@ -34,7 +37,8 @@ class Version:
 class OldStore:
     """versions: by key, the oldest first
     asked: (method, key, query) of each request
-    before: called with the same before each answer; it may wait, or return a status
+    before: called with the same before each answer; it may wait, or return a status or a body
+    denied: what its key may not read, of "tagging", "retention" and "legal-hold"
     ahead_ms: by how much its clock is wrong
     page: the most entries in a listing
     like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
@@ -43,8 +47,8 @@ class OldStore:
 
     credentials = "old-key", "old-secret"
 
-    def __init__(self, versioned=True, like="minio"):
-        self.versioned, self.like = versioned, like
+    def __init__(self, versioned=True, like="minio", locked=False):
+        self.versioned, self.like, self.locked, self.denied = versioned, like, locked, set()
         self.versions, self.asked = {}, []
         self.before = lambda method, key, query: None
         self.ahead_ms, self.last_ms, self.page = -86_400_000, 0, 1000
@@ -87,7 +91,8 @@ class OldStore:
                 if name != "expires" and not name.startswith("x-amz-checksum-")
                 for n in [name.title() if name.startswith(CAPITALISED) else name])
             text += "</UserMetadata>"
-            text += f"<UserTags>{escape(urlencode(v.tags))}</UserTags>" if v.tags else ""
+            text += f"<UserTags>{escape(urlencode(v.tags))}</UserTags>" if (
+                v.tags and "tagging" not in self.denied) else ""
             text += "<Internal><K>1</K><M>0</M></Internal>"
         return f"<{kind}>{text}</{kind}>"
 
@@ -113,6 +118,9 @@ class OldStore:
         if "versioning" in query:
             status = "<Status>Enabled</Status>" if self.versioned else ""
             return 200, {}, f"<VersioningConfiguration>{status}</VersioningConfiguration>"
+        if "object-lock" in query and self.locked:
+            return 200, {}, ("<ObjectLockConfiguration><ObjectLockEnabled>Enabled"
+                             "</ObjectLockEnabled></ObjectLockConfiguration>")
         if "versions" in query and self.like == "garage":
             return 501, {}, ""
         if "versions" in query or "list-type" in query:
@@ -124,6 +132,10 @@ class OldStore:
         if not found or found[-1].body is None:
             return 405 if found else 404, {}, ""
         v = found[-1]
+        if self.denied & set(query):
+            return 403, {}, ""
+        if "retention" in query or "legal-hold" in query:
+            return 400, {}, "<Error><Code>NoSuchObjectLockConfiguration</Code></Error>"
         if "tagging" in query:
             return 200, {}, "<Tagging><TagSet>" + "".join(
                 f"<Tag><Key>{k}</Key><Value>{t}</Value></Tag>"
@@ -131,7 +143,8 @@ class OldStore:
         if "x-amz-server-side-encryption-customer-algorithm" in v.headers:
             return 400, {}, ""
         about = {"ETag": f'"{v.etag}"', "Last-Modified": formatdate(v.ms // 1000, usegmt=True),
-                 **v.headers}
+                 **{name: text for name, text in v.headers.items()
+                    if LOCK_RIGHTS.get(name) not in self.denied}}
         if self.like == "minio" and v.tags:
             about["x-amz-tagging-count"] = len(v.tags)
         if "partNumber" in query:  # only HEAD asks so
@@ -148,7 +161,7 @@ class OldStore:
         query = dict(parse_qsl(url.query, keep_blank_values=True))
         self.asked.append((method, key, query))
         if status := self.before(method, key, query):
-            return status, {}, ""
+            return (200, {}, status) if isinstance(status, str) else (status, {}, "")
         with self.lock:
             if not bucket:
                 return 200, {}, ("<ListAllMyBucketsResult><Buckets><Bucket><Name>photos</Name>"

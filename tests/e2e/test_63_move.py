@@ -5,10 +5,12 @@ page, and a proof notices every difference.
 Method: a second Godwit as the old store, and old_store.py for one that misbehaves.
 """
 import base64
+import contextlib
 import json
 import os
 import random
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
 import jsonschema
@@ -460,6 +462,78 @@ def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
     with open(os.path.join(os.path.dirname(__file__), "../../docs/openapi.yaml")) as file:
         components = yaml.load(file, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["components"]
     jsonschema.validate(move.state(), {"$ref": "#/components/schemas/Move", "components": components})
+
+
+def test_a_proof_believes_no_listing_by_itself(from_fake):
+    old, move = from_fake(versioned=False)
+    made = {key: old.put(key, b"abc") for key in ("checksum", "encrypted", "replaced")}
+    move.look()
+    move.fetch()
+    move.new.cli("job", "pause", "move-names")
+    made["checksum"].headers["x-amz-checksum-crc32"] = "NSRBwg=="
+    made["encrypted"].headers["x-amz-server-side-encryption"] = "AES256"
+
+    def before(method, key, query):
+        if (method, key) == ("HEAD", "replaced"):
+            old.put(key, b"after the listing")
+    old.before = before
+    assert move.prove(ok=False) == {"different": 3}
+
+
+@pytest.mark.parametrize("answer", ["<html><p>Please sign in</p></html>", 501])
+def test_a_proof_needs_a_listing_of_all_versions(from_fake, answer):
+    old, move = from_fake()
+    old.put("a", b"1").id = "null"
+    move.look()
+    move.new.cli("job", "pause", "move-names")
+    old.put("a", b"2")
+    old.put("a", None)
+    old.before = lambda method, key, query: answer if "versions" in query else None
+    assert "cannot list" in move("prove", ok=False)
+
+
+@pytest.mark.parametrize("like, right", [("s3", "retention"), ("s3", "legal-hold"),
+                                         ("minio", "tagging")])
+def test_what_the_key_may_not_read_does_not_pass_for_absent(from_fake, like, right):
+    old, move = from_fake(like=like, locked=True)
+    old.denied = {right}
+    old.put("a", b"1", tags={"by": "Ada"}, headers={
+        "x-amz-object-lock-mode": "GOVERNANCE", "x-amz-object-lock-legal-hold": "ON",
+        "x-amz-object-lock-retain-until-date": "2099-01-01T00:00:00.000Z"})
+    last = move.look()
+    assert (last["taken"], last["failed"]) == (0, 1) and "may not read" in last["problems"]
+    old.denied = set()
+    move("switch")
+    assert move.prove()["equal"] == 1
+    old.denied = {right}
+    assert move.prove(ok=False) == {"failed": 1}
+
+
+def test_a_proof_names_the_store_that_it_has_compared(from_fake, tmp):
+    old, move = from_fake()
+    old.put("a", b"1")
+    move.look()
+    move.prove()
+    with contextlib.closing(OldStore()) as other:
+        Move(move.new, other.endpoint, other.credentials, tmp)
+        token = move.new.raw().request("GET", path="/-/moves/proof", query={"bucket": "photos"}).body
+    assert json.loads(base64.urlsafe_b64decode(token.split(b".")[1] + b"=="))["old_store"] == old.endpoint
+
+
+def test_a_proof_that_has_left_out_bytes_fails(from_fake):
+    old, move = from_fake()
+    old.put("a", b"1")
+    move.look()
+    move.fetch()
+    move.hold_bytes()
+    move.new.cli("job", "pause", "move-proof")
+    with ThreadPoolExecutor() as pool:
+        printed = pool.submit(move, "prove", "--bytes", ok=False)
+        move.wait(lambda s: s["proof_bytes"])
+        old.put("late", b"1")
+        move.look()
+        move.new.cli("job", "resume", "move-proof")
+        assert "not all bytes were compared" in printed.result()
 
 
 def test_bad_requests_change_nothing(from_godwit):
