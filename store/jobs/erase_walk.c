@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta.h"
@@ -13,6 +12,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
+#include "store/objects/upload_abort.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -252,14 +252,7 @@ static int walk_ended(const struct erase_walk *w, struct err *err)
 int erase_upload(const struct erase_walk *w, const struct meta_list_entry *e,
                  struct err *err)
 {
-    struct buf command = {0};
-    int rc;
-
-    command_upload_abort(&command, w->erase->bucket, e->name, e->upload,
-                         clock_real_ms());
-    rc = meta_propose_wait(w->store->meta, &command, NULL, err);
-    buf_free(&command);
-    return rc == ERR_NO_UPLOAD ? 0 : rc; /* it ended by itself */
+    return upload_abort(w->store, w->erase->bucket, e->name, e->upload, err);
 }
 
 int erase_walk(const struct erase_walk *w, struct err *err)

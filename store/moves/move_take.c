@@ -14,6 +14,7 @@
 #include "store/moves/move_page.h"
 #include "store/objects/away.h"
 #include "store/objects/sse.h"
+#include "store/objects/upload_abort.h"
 #include "store/store.h"
 
 /* The id of an upload that a move has begun has these bytes after the first. */
@@ -152,18 +153,6 @@ static int put_part(struct taking *t, const uint8_t *upload, uint32_t number,
     return propose(t->key, &command, NULL, err);
 }
 
-static int abort_upload(struct store *store, const char *bucket,
-                        const char *key, const uint8_t *upload, struct err *err)
-{
-    struct buf command = {0};
-    int rc;
-
-    command_upload_abort(&command, bucket, key, upload, store_date_ms(store));
-    rc = meta_propose_wait(store->meta, &command, NULL, err);
-    buf_free(&command);
-    return rc == ERR_NO_UPLOAD ? 0 : rc;
-}
-
 /* The version keeps its parts, so that clients can read them by number and its
  * bytes are fetched part by part. */
 static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
@@ -196,7 +185,7 @@ static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
         rc = propose(t->key, &command, &end, err);
     }
     if (rc != 0) {
-        abort_upload(t->store, t->bucket, t->key->name, upload, NULL);
+        upload_abort(t->store, t->bucket, t->key->name, upload, NULL);
     }
     free(parts);
     return rc;
@@ -341,7 +330,7 @@ int move_abort_uploads(struct store *store, const char *bucket, struct err *err)
         for (size_t i = 0; rc == 0 && i < l.count; i++) {
             const struct meta_list_entry *e = &l.entries[i];
             if (memcmp(e->upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN) == 0) {
-                rc = abort_upload(store, bucket, e->name, e->upload, err);
+                rc = upload_abort(store, bucket, e->name, e->upload, err);
             } else {
                 strcpy(after, e->name);
                 q.after_upload = memcpy(last, e->upload, sizeof last);

@@ -1,0 +1,17 @@
+#include "store/objects/upload_abort.h"
+
+#include "base/clock.h"
+#include "meta/meta.h"
+#include "store/store.h"
+
+int upload_abort(struct store *store, const char *bucket, const char *key,
+                 const uint8_t *upload, struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_upload_abort(&command, bucket, key, upload, clock_real_ms());
+    rc = meta_propose_wait(store->meta, &command, NULL, err);
+    buf_free(&command);
+    return rc == ERR_NO_UPLOAD ? 0 : rc;
+}
