@@ -147,6 +147,11 @@ static void print_dry_run(const char *json)
                (unsigned long long)json_u64(json, "held"),
                (unsigned long long)json_u64(json, "retained"));
     }
+    if (json_u64(json, "moves") > 0) {
+        printf(
+            "would keep out matching versions that have not been moved in "
+            "yet\n");
+    }
 }
 
 /* ---- showing ---- */
@@ -314,7 +319,7 @@ static int look_for_key(const struct options *o, struct asked *a,
                         const char *target, struct err *err)
 {
     static const char *const counts[] = {"versions", "uploads", "held",
-                                         "retained"};
+                                         "retained", "moves"};
     struct buf json = {0};
     size_t count = a->count;
     uint64_t there = 0;
@@ -541,6 +546,11 @@ static void print_receipt(const char *json, const char *key)
             "Versions whose key and bytes remain, because a copy shares them: "
             "%zu\n",
             shared);
+    }
+    if (json_is(json, "old_store", "not erased")) {
+        printf(
+            "The bucket was moved in from another store, whose copies were not "
+            "erased.\n");
     }
     if (reason[0] != '\0') {
         printf("Reason: %s\n", reason);

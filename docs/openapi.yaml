@@ -1165,6 +1165,7 @@ paths:
                   - {type: object, required: [id], properties: {id: {type: integer}}}
                   - type: object
                     required: [versions, keys_destroyed, bytes, held, retained, uploads]
+                    properties: {moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}}
                     additionalProperties: {type: integer}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1186,7 +1187,10 @@ paths:
         - {name: id, in: query, schema: {type: integer}}
       responses:
         "200":
-          description: A JWS in compact form, Ed25519; `godwit receipt verify` checks it
+          description: >-
+            A JWS in compact form, Ed25519; `godwit receipt verify` checks it. Its member old_store
+            is "not erased" if the bucket was ever moved in from another store, "none" if it never
+            was, and "unknown" if the bucket has been deleted since.
           content:
             application/jose: {}
             application/json:
@@ -1874,6 +1878,7 @@ components:
         started_ms: {$ref: "#/components/schemas/Ms"}
         switched_ms: {$ref: "#/components/schemas/Ms"}
         mirrors: {type: boolean, description: "The bucket was empty at the start, so deletions are followed until the switch"}
+        first_erasure: {type: integer, description: "Passes leave out what the bucket's erasures from this id on cover"}
         order: {type: string, enum: ["", switch, end, ending], description: "What is not yet carried out"}
         force: {type: boolean}
         pass: {$ref: "#/components/schemas/MoveWalk", description: "The running or next pass"}

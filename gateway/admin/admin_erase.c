@@ -283,25 +283,6 @@ static bool parse_subject(struct request *r, struct command_erase *e,
                                        "subject field; use FIELD=VALUE");
 }
 
-/* An erasure covers only what is here, and a move may bring more of the same.
- * Returns false if an error reply was sent. */
-static bool has_no_move(struct request *r, const char *bucket)
-{
-    struct move_state state;
-    struct err err = {{0}};
-    int rc = move_get(r->store, bucket, &state, &err);
-
-    if (rc == 0) {
-        reply_error(
-            r, S3_PreconditionFailed,
-            "bucket: it is being moved in, so more versions may arrive; "
-            "erase after godwit move end");
-    } else if (rc != ERR_NOT_FOUND) {
-        reply_err(r, rc, &err);
-    }
-    return rc == ERR_NOT_FOUND;
-}
-
 /* What a dry run finds. */
 struct tally {
     struct store *store;
@@ -369,6 +350,7 @@ static void dry_run(struct request *r, const struct command_erase *asked)
     struct tally t = {.store = r->store, .bucket = asked->bucket};
     struct meta_bucket bucket = {.owner = NULL};
     struct meta_stats stats;
+    struct move_state move;
     struct err err = {{0}};
     struct buf *b = &r->reply_body;
     int rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, &err);
@@ -400,6 +382,9 @@ static void dry_run(struct request *r, const struct command_erase *asked)
     put_json_u64(b, "bytes", t.bytes, false);
     put_json_u64(b, "held", t.held, false);
     put_json_u64(b, "retained", t.retained, false);
+    if (move_get(r->store, asked->bucket, &move, &err) == 0) {
+        put_json_u64(b, "moves", 1, false);
+    }
     put_json_u64(b, "uploads", t.uploads, true);
     buf_str(b, "}\n");
 }
@@ -431,8 +416,7 @@ void admin_erase(struct request *r)
     struct err err = {{0}};
     int rc;
 
-    if (!admin_is_ready(r) || !parse(r, &e) || !parse_subject(r, &e, field) ||
-        !has_no_move(r, e.bucket)) {
+    if (!admin_is_ready(r) || !parse(r, &e) || !parse_subject(r, &e, field)) {
         return;
     }
     if (request_param(r, "dry-run") != NULL) {
@@ -517,7 +501,8 @@ static int read_replicas(struct store *store, const struct meta_erase *e,
 
 static void receipt_json(struct buf *b, const struct meta_erase *e,
                          const struct cleanness *c, const char *replicas,
-                         const struct meta_erased *list, size_t count)
+                         const char *old_store, const struct meta_erased *list,
+                         size_t count)
 {
     buf_str(b, "{\"godwit\":\"erasure receipt\",\"format\":1,");
     put_time(b, "issued", clock_real_ms(), false);
@@ -527,6 +512,7 @@ static void receipt_json(struct buf *b, const struct meta_erase *e,
     buf_char(b, ',');
     put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
     put_json_member(b, "replicas", replicas, false);
+    put_json_member(b, "old_store", old_store, false);
     buf_str(b, "\"servers\":[");
     for (size_t i = 0; i < c->server_count; i++) {
         buf_printf(b, "%s%u", i > 0 ? "," : "", c->servers[i]);
@@ -570,7 +556,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     struct buf payload = {0};
     struct err err = {{0}};
     uint8_t seed[JWS_KEY];
-    const char *replicas;
+    const char *replicas, *old_store;
     size_t count = 0;
     int rc;
 
@@ -582,6 +568,9 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     }
     rc = read_replicas(r->store, e, &replicas, &err);
     if (rc == 0) {
+        rc = move_old_copies(r->store, e, &old_store, &err);
+    }
+    if (rc == 0) {
         rc = meta_erased_list(r->store->meta, e->id, &list, &count, &err);
     }
     if (rc != 0) {
@@ -589,7 +578,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
         return;
     }
     if (receipt_seed(r, seed)) {
-        receipt_json(&payload, e, c, replicas, list, count);
+        receipt_json(&payload, e, c, replicas, old_store, list, count);
         reply(r, 200);
         reply_header(r, "Content-Type", "application/jose");
         jws_sign(seed, payload.data, payload.len, &r->reply_body);

@@ -41,6 +41,25 @@ int move_note_gone(struct step *s, uint64_t bucket,
     return step_run(s, STMT_GONE_PUT, q);
 }
 
+static int judge_erasures(struct step *s)
+{
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_LIST);
+    const struct command_bytes *bucket = &s->c->bucket;
+    bool found = true;
+    int rc = 0;
+
+    bind_u64(q, 1, s->c->replica.stamp - 1);
+    bind_u64(q, 2, INT64_MAX);
+    while (rc == 0 && found && s->status == 0) {
+        rc = step_find(s, q, &found);
+        if (rc == 0 && found && column_is(q, 1, bucket)) {
+            s->status = ERR_PRECONDITION;
+        }
+    }
+    meta_db_done(s->db, STMT_ERASURE_LIST);
+    return rc;
+}
+
 int move_is_gone(struct step *s, uint64_t bucket, bool *gone)
 {
     const struct command *c = s->c;
@@ -48,6 +67,9 @@ int move_is_gone(struct step *s, uint64_t bucket, bool *gone)
     int rc = c->replica.moved ? find(s, bucket, 0, 0, &watched) : 0;
 
     *gone = false;
+    if (rc == 0 && c->replica.moved && c->replica.stamp != 0) {
+        rc = judge_erasures(s);
+    }
     return rc == 0 && watched
                ? find(s, bucket, command_replica_key(c->key.p, c->key.len),
                       c->replica.name, gone)

@@ -14,7 +14,7 @@ int move_note_gone(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, uint64_t which,
                    uint64_t modified_ms);
 /* Sets *@gone to whether the command moves in a version whose deletion is
- * recorded. */
+ * recorded. Sets a status if its proposer has not seen all erasures. */
 int move_is_gone(struct step *s, uint64_t bucket, bool *gone);
 /* Removes all rows of a bucket. */
 int move_forget(struct step *s, uint64_t bucket);

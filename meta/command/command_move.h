@@ -6,6 +6,10 @@
  * gets ERR_EXISTS for a version id that is gone, and for a null version that is
  * not newer than the deletion. Removals by the move itself are not recorded.
  *
+ * A moved version's stamp is the first id of an erasure that its proposer has
+ * not read. It gets ERR_PRECONDITION if the bucket has an erasure from that id
+ * on, which may cover it. A stamp of 0 is not checked.
+ *
  * A removed version's row in the table replica refuses it too, so that it stays
  * away during a move that begins within a week.
  *

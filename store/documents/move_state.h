@@ -77,6 +77,7 @@ struct move_state {
     /* The bucket was empty at the start, so all its moved versions are of this
      * move. Otherwise no pass removes anything. */
     bool mirrors;
+    uint64_t first_erasure; /* store/moves/move_erased.h */
     enum move_order order;
     bool force;
     struct move_walk pass, last; /* the running one, and the last complete */

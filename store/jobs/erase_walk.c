@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "policy/metadata.h"
@@ -46,14 +47,30 @@ static bool was_there(const struct erase_walk *w,
                       : entry->modified_ms <= e->created_ms;
 }
 
-static bool matches(const struct erase_walk *w,
-                    const struct meta_list_entry *entry)
+/* A move may bring a version after the request, and the old store's clock may
+ * be ahead. So either its time or its place is enough. */
+static int was_moved_in(const struct erase_walk *w,
+                        const struct meta_list_entry *entry, bool *out,
+                        struct err *err)
 {
     const struct meta_erase *e = w->erase;
+    struct meta_object o = {0};
+    int rc = 0;
 
-    if (!was_there(w, entry)) {
-        return false;
+    if (entry->is_replica &&
+        (entry->modified_ms <= e->created_ms ||
+         entry->order < meta_erase_place(w->store->meta, e, entry->name))) {
+        rc = meta_version_get(w->store->meta, e->bucket, entry->name,
+                              entry->version, false, &o, err);
     }
+    *out = o.is_moved;
+    meta_object_free(&o);
+    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+}
+
+bool erase_selects(const struct meta_erase *e,
+                   const struct meta_list_entry *entry)
+{
     switch (e->selector) {
         case META_ERASE_VERSION:
             return strcmp(entry->name, e->key) == 0 &&
@@ -61,7 +78,7 @@ static bool matches(const struct erase_walk *w,
         case META_ERASE_KEY:
             return strcmp(entry->name, e->key) == 0;
         case META_ERASE_PREFIX:
-            return true;
+            return text_starts(entry->name, e->key);
         case META_ERASE_SUBJECT:
             return has(entry, e->field, e->value);
         default:
@@ -101,8 +118,13 @@ static int see(const struct erase_walk *w, const struct meta_list *list,
 
     for (size_t i = 0; i < list->count && rc == 0 && !*past; i++) {
         const struct meta_list_entry *e = &list->entries[i];
+        bool covered = false;
         *past = is_past(w->erase, e->name);
-        if (!*past && matches(w, e)) {
+        if (!*past && erase_selects(w->erase, e)) {
+            covered = was_there(w, e);
+            rc = covered ? 0 : was_moved_in(w, e, &covered, err);
+        }
+        if (covered) {
             rc = w->version(w->arg, e, how_of(e), err);
         }
     }
@@ -163,7 +185,8 @@ static int walk_uploads(const struct erase_walk *w, struct err *err)
                  ? ERR_BUSY
                  : meta_list_uploads(w->store->meta, &q, &list, err);
         for (size_t i = 0; i < list.count && rc == 0; i++) {
-            if (matches(w, &list.entries[i])) {
+            if (erase_selects(w->erase, &list.entries[i]) &&
+                was_there(w, &list.entries[i])) {
                 rc = w->upload(w, &list.entries[i], err);
             }
         }

@@ -4,7 +4,8 @@
  * covers the versions that existed when it was requested, as decided by the
  * order of each partition's log. Deciding by time would let an object escape
  * that was dated by a fast clock. Only requests made by older releases, which
- * have no log position, go by the time.
+ * have no log position, go by the time. A version that was moved in is covered
+ * by either (store/moves/move_erased.h).
  *
  * Unfinished uploads are aborted before that position is taken, because they
  * would count as new objects if completed later.
@@ -39,6 +40,10 @@ struct erase_walk {
 
 /* Walks the covered versions. Returns ERR_BUSY if it was told to stop. */
 int erase_walk(const struct erase_walk *w, struct err *err);
+/* Returns true if @entry has the key, id or metadata that @e asks for, whenever
+ * it was written. */
+bool erase_selects(const struct meta_erase *e,
+                   const struct meta_list_entry *entry);
 /* Aborts an unfinished upload that the walk found. */
 int erase_upload(const struct erase_walk *w, const struct meta_list_entry *e,
                  struct err *err);

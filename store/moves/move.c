@@ -8,10 +8,10 @@
 #include "base/json.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
-#include "meta/read/meta_erase.h"
 #include "meta/read/meta_link.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/moves/move_erased.h"
 #include "store/moves/move_job.h"
 #include "store/store.h"
 
@@ -51,6 +51,26 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 }
 
 /* ---- the old store ---- */
+
+int move_old_copies(struct store *store, const struct meta_erase *e,
+                    const char **out, struct err *err)
+{
+    struct meta_bucket bucket = {0};
+    struct buf moved = {0};
+    int rc = meta_bucket_get(store->meta, e->bucket, &bucket, err);
+
+    if (rc == 0) {
+        rc = meta_record_get(store->meta, e->bucket, META_RECORD_MOVED, &moved,
+                             err);
+    }
+    /* A later bucket of that name tells nothing about the erased one. */
+    *out = moved.len > 0                                  ? "not erased"
+           : rc != 0 || bucket.created_ms > e->created_ms ? "unknown"
+                                                          : "none";
+    meta_bucket_free(&bucket);
+    buf_free(&moved);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
 
 static int put_buckets(struct s3_client *client, struct buf *out,
                        struct err *err)
@@ -119,9 +139,9 @@ const char *const move_verbs[MOVE_VERBS] = {"start", "switch", "prove", "end"};
 
 struct asked {
     const struct move_request *request;
-    uint64_t away;    /* bytes */
-    bool empty;       /* the bucket has no version */
-    uint64_t erasure; /* an unfinished one of the bucket, or 0 */
+    uint64_t away; /* bytes */
+    bool empty;    /* the bucket has no version */
+    uint64_t first_erasure;
 };
 
 static int apply_request(const struct asked *a, struct move_state *s,
@@ -167,15 +187,10 @@ static int change(void *arg, const struct buf *old, struct buf *out,
         if (r->verb != MOVE_DO_START) {
             return no_move(err);
         }
-        if (a->erasure != 0) {
-            return err_set(err, ERR_PRECONDITION,
-                           "its erasure %llu is unfinished and would miss what "
-                           "is moved in; wait, or cancel it",
-                           (unsigned long long)a->erasure);
-        }
         snprintf(s.remote, sizeof s.remote, "%s", r->remote);
         s.started_ms = clock_real_ms();
         s.mirrors = a->empty;
+        s.first_erasure = a->first_erasure;
         move_walk_restart(&s.pass);
     }
     rc = strcmp(s.remote, r->remote) != 0
@@ -201,25 +216,32 @@ static int is_empty(struct store *store, const char *bucket, bool *empty,
     return rc;
 }
 
-/* Erasures by the bucket's policy do not count, because they repeat for
- * whatever becomes due. */
-static int find_erasure(struct store *store, const char *bucket, uint64_t *id,
-                        struct err *err)
+static int set_moved(void *arg, const struct buf *old, struct buf *out,
+                     struct err *err)
 {
-    struct meta_erase *list = NULL;
-    size_t count = 0;
-    int rc = meta_erase_pending(store->meta, 0, META_ERASE_OPEN_MAX, &list,
-                                &count, err);
+    (void)arg;
+    (void)old;
+    (void)err;
+    buf_char(out, 1);
+    return 0;
+}
 
-    for (size_t i = 0; i < count; i++) {
-        if (list[i].selector != META_ERASE_POLICY &&
-            strcmp(list[i].bucket, bucket) == 0) {
-            *id = list[i].id;
-        }
-        meta_erase_free(&list[i]);
+static int prepare_start(struct store *store, struct asked *a, struct err *err)
+{
+    const struct move_request *r = a->request;
+    const struct meta_record_change moved = {
+        .bucket = r->bucket, .kind = META_RECORD_MOVED, .change = set_moved};
+    struct buf unused = {0};
+    /* The bucket must be in the old store too. */
+    int rc = move_ask_remote(store, r->remote, r->bucket, "versioning", &unused,
+                             err);
+
+    buf_free(&unused);
+    if (rc == 0) {
+        rc =
+            move_erasures_first(store->meta, r->bucket, &a->first_erasure, err);
     }
-    free(list);
-    return rc;
+    return rc == 0 ? meta_record_change(store->meta, &moved, err) : rc;
 }
 
 int move_request(struct store *store, const struct move_request *r,
@@ -238,18 +260,11 @@ int move_request(struct store *store, const struct move_request *r,
 
     snprintf(note, sizeof note, "move/%.64s/%s%s", r->remote,
              move_verbs[r->verb], r->force ? "/force" : "");
-    if (rc == 0 &&
-        r->verb == MOVE_DO_START) { /* the bucket must be there too */
-        struct buf unused = {0};
-        rc = move_ask_remote(store, r->remote, r->bucket, "versioning", &unused,
-                             err);
-        buf_free(&unused);
+    if (rc == 0 && r->verb == MOVE_DO_START) {
+        rc = prepare_start(store, &a, err);
     }
     if (rc == 0) {
         rc = move_away(store, r->bucket, &away, err);
-    }
-    if (rc == 0 && r->verb == MOVE_DO_START) {
-        rc = find_erasure(store, r->bucket, &a.erasure, err);
     }
     if (rc == 0) {
         a.away = away.bytes;

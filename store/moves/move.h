@@ -21,6 +21,7 @@
 #include "meta/read/meta_away.h"
 #include "store/documents/move_state.h"
 
+struct meta_erase;
 struct store;
 
 /* Gets the state of a bucket's move. Returns ERR_NO_BUCKET if there is no such
@@ -30,6 +31,12 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 /* Counts the bytes of @bucket that are still in the old store. */
 int move_away(struct store *store, const char *bucket,
               struct meta_away_count *out, struct err *err);
+
+/* Sets *@out to what the receipt of @e says about copies in an old store: "not
+ * erased" if the bucket was ever moved in, "none" if it was not, or "unknown"
+ * if it has been deleted. */
+int move_old_copies(struct store *store, const struct meta_erase *e,
+                    const char **out, struct err *err);
 
 /* Asks a remote for the document @setting of @bucket, or for its list of
  * buckets if @bucket is NULL, and appends the answer in the JSON form of
@@ -57,8 +64,8 @@ struct move_request {
 /* Records a request, which the jobs then carry out. Starting a running move
  * makes its next pass begin now. Returns ERR_NO_BUCKET if there is no such
  * bucket; ERR_NOT_FOUND if the bucket has no move; ERR_PRECONDITION if the move
- * is not ready for this request, is from another remote, or would begin during
- * an erasure; or, for a start, an error of move_ask_remote. */
+ * is not ready for this request or is from another remote; or, for a start, an
+ * error of move_ask_remote. */
 int move_request(struct store *store, const struct move_request *r,
                  struct err *err);
 

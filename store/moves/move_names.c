@@ -54,9 +54,15 @@ static int take(const struct move_key *k, const struct move_pair *pair,
                 const struct move_version *v, struct move_tally *t,
                 struct err *err)
 {
-    int rc = move_take(k, pair, v,
-                       time_of(pair, v != NULL ? v->modified_ms : 0), err);
+    bool erased = false;
+    int rc = move_is_erased(k, pair, v, &erased, err);
 
+    if (rc != 0 || erased) {
+        t->count[MOVE_DELETED] += erased;
+        return rc;
+    }
+    rc = move_take(k, pair, v, time_of(pair, v != NULL ? v->modified_ms : 0),
+                   err);
     if (rc == 0) {
         metric_add(((struct names *)k->page->job)->versions, 1);
         t->count[MOVE_TAKEN]++;

@@ -13,6 +13,8 @@
 
 #define PAGE 1000
 #define PAGES_A_TURN 16 /* then the next bucket has its turn */
+/* A page that erasures interrupt more often than this is left with failures. */
+#define VISITS_MAX 8
 #define RETRY_MS 5000
 /* With fewer unanswered requests in a page, only their keys have failed. So one
  * object that hangs stops no other. */
@@ -200,21 +202,47 @@ static int take_listing(struct listing *l, bool ahead, struct s3_versions *out,
     return 0;
 }
 
+/* Visits a page of the old store with the erasures that exist now. Sets *@again
+ * if another one has been requested meanwhile and may have caused failures. */
+static int visit_listed(struct batch *b, struct result *r, bool *again)
+{
+    struct move_page *p = b->page;
+    struct move_erasures later = {.list = NULL};
+    int rc = move_erasures_read(p->store->meta, p->bucket,
+                                p->state->first_erasure, &p->erasures, &r->err);
+
+    r->tally = (struct move_tally){.count = {0}};
+    atomic_store(&p->silence, 0);
+    if (rc == 0) {
+        rc = visit_all(b, r);
+    }
+    if (rc == 0 && !p->is_proof && r->tally.count[MOVE_FAILED] > 0) {
+        rc = move_erasures_read(p->store->meta, p->bucket, p->erasures.next,
+                                &later, &r->err);
+    }
+    *again = later.next > p->erasures.next;
+    move_erasures_free(&later);
+    move_erasures_free(&p->erasures);
+    return rc;
+}
+
 static int visit_page(struct move_page *p, struct listing *l, bool ahead,
                       struct result *r)
 {
     struct s3_versions versions = {0};
     struct meta_away_count away = {0};
     struct batch b = {.page = p};
+    bool again = true;
     int rc = take_listing(l, ahead, &versions, r);
 
     if (rc != 0) {
         return rc;
     }
-    atomic_store(&p->silence, 0);
     move_source_try_rights(&p->source, &versions);
     group(&versions, &b);
-    rc = visit_all(&b, r);
+    for (unsigned i = 0; rc == 0 && again && i < VISITS_MAX; i++) {
+        rc = visit_listed(&b, r, &again);
+    }
     if (rc == 0 && p->others != MOVE_NO_OTHERS) {
         rc = visit_others(&b, r);
     }
@@ -324,7 +352,6 @@ bool move_page_run(struct move_page *p)
     r.rc = open_source(p, &r.err);
     for (unsigned i = 1; rc == 0 && r.more && i <= PAGES_A_TURN; i++) {
         strcpy(r.from, r.reached);
-        r.tally = (struct move_tally){.count = {0}};
         if (r.rc == 0) {
             r.rc = visit_page(p, &listing, i < PAGES_A_TURN, &r);
         }

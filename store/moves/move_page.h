@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 
 #include "store/documents/version_id.h"
+#include "store/moves/move_erased.h"
 #include "store/moves/move_job.h"
 #include "store/moves/move_source.h"
 
@@ -62,6 +63,7 @@ struct move_page {
     /* move_page_run sets the rest. */
     struct store *store;
     struct move_source source;
+    struct move_erasures erasures;
     uint64_t site;       /* of the bucket here: replica_name.h */
     atomic_uint silence; /* how often a store has not answered */
 };
@@ -89,6 +91,12 @@ bool move_is_alike(const struct s3_version *there,
 /* The same, for what the old store has answered since it was listed. */
 bool move_is_described(const struct move_version *there,
                        const struct meta_list_entry *here);
+/* Sets *@erased if an erasure covers the version of @pair, which is not here.
+ * @v describes it; if @v is NULL, *@erased is set only if no description could
+ * change that. Returns ERR_DENIED if the version is covered but locked, because
+ * it may then be neither brought nor dropped. */
+int move_is_erased(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *v, bool *erased, struct err *err);
 
 /* ---- move_take.c ---- */
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
@@ -136,6 +137,24 @@ static void pair_renamed(struct move_key *k, struct move_pair *pair)
     }
 }
 
+int move_is_erased(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *v, bool *erased, struct err *err)
+{
+    const struct move_facts *f = v != NULL ? &v->facts : NULL;
+    uint64_t id = move_erasures_find(&k->page->erasures, k->name, pair->name,
+                                     pair->there->time_ms, f);
+
+    if (id != 0 && f != NULL && (f->hold || f->retain_ms > clock_real_ms())) {
+        return err_set(
+            err, ERR_DENIED,
+            "erasure %llu covers it, but the old store has locked it",
+            (unsigned long long)id);
+    }
+    *erased = id != 0 &&
+              (f != NULL || pair->there->is_marker || !k->page->source.locked);
+    return 0;
+}
+
 static int judge_absent(struct move_key *k, struct move_pair *pair,
                         struct err *err)
 {
@@ -148,6 +167,9 @@ static int judge_absent(struct move_key *k, struct move_pair *pair,
     if (pair->here == NULL) {
         rc = meta_move_is_gone(k->page->store->meta, k->page->bucket, k->name,
                                pair->name, pair->time_ms, &gone, err);
+    }
+    if (rc == 0 && pair->here == NULL && !gone) {
+        rc = move_is_erased(k, pair, NULL, &gone, err);
     }
     if (gone) {
         pair->standing = MOVE_IS_DELETED;

@@ -193,6 +193,28 @@ static const char *judge_entry(const struct move_pair *pair,
                : NULL;
 }
 
+/* Sets *@erased if the version is not here because an erasure covers it. */
+static int judge_erased(const struct move_key *k, const struct move_pair *pair,
+                        bool *erased, struct err *err)
+{
+    struct move_version v = {0};
+    int rc;
+
+    if (k->page->erasures.count == 0 ||
+        (pair->standing != MOVE_IS_ABSENT && pair->standing != MOVE_IS_STALE)) {
+        return 0;
+    }
+    if (pair->there->is_marker) {
+        return move_is_erased(k, pair, NULL, erased, err);
+    }
+    rc = move_source_describe(&k->page->source, pair->there, false, &v, err);
+    if (rc == 0) {
+        rc = move_is_erased(k, pair, &v, erased, err);
+    }
+    move_facts_free(&v.facts);
+    return rc;
+}
+
 static int visit_key(const struct move_key *k, struct move_tally *t,
                      struct err *err)
 {
@@ -205,13 +227,14 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
     for (size_t i = 0; rc == 0 && i < k->count; i++) {
         const struct move_pair *pair = &k->pairs[i];
         struct verdict v = {MOVE_EQUAL, NULL};
-        if (pair->standing == MOVE_IS_ABSENT) {
+        bool erased = false;
+        rc = judge_erased(k, pair, &erased, err);
+        if (rc != 0 || erased || pair->standing == MOVE_IS_DELETED) {
+            v.kind = MOVE_DELETED;
+        } else if (pair->standing == MOVE_IS_ABSENT) {
             move_tally_problem(t, MOVE_MISSING, k->name,
                                "a version is missing");
             continue;
-        }
-        if (pair->standing == MOVE_IS_DELETED) {
-            v.kind = MOVE_DELETED;
         } else if (pair->standing == MOVE_IS_CHANGED) {
             v.kind = MOVE_CHANGED;
         } else {

@@ -227,6 +227,7 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
     struct buf command = {0};
     int rc = name_version(k, pair->id, time_ms, &t.more.replica, err);
 
+    t.more.replica.stamp = k->page->erasures.next;
     if (rc == 0 && v != NULL) {
         rc = take_object(&t, pair->there, err);
     } else if (rc == 0) {
@@ -234,6 +235,9 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
         command_object_delete(&command, t.bucket, k->name, NULL,
                               store_date_ms(t.store));
         rc = propose(k, &command, &t.more, err);
+    }
+    if (rc == ERR_PRECONDITION) {
+        return err_set(err, rc, "an erasure was requested meanwhile");
     }
     return rc == ERR_BUCKET_STATE
                ? err_set(err, rc, "the bucket here needs versioning")

@@ -309,27 +309,73 @@ def test_what_is_deleted_during_its_arrival_never_returns(from_fake, versioned):
     assert move.prove() == {"deleted_here": 2}
 
 
-def test_erasures_and_moves_exclude_each_other(from_fake):
-    old, move = from_fake()
-    old.put("ann", b"1")
-    move.s3.create_bucket(**PHOTOS, ObjectLockEnabledForBucket=True)
-    move.s3.put_object(**PHOTOS, Key="held", Body=b"1", ObjectLockLegalHoldStatus="ON")
-    move.new.cli("erase", "s3://photos/held")
-    assert "erasure 1 is unfinished" in move("start", ok=False)
-    move.new.cli("erase", "cancel", "1")
+def erase(move, *words):
+    """Erases, and returns the receipt."""
+    move.new.cli("erase", *words, "--wait", timeout=300)
+    number = json.loads(move.new.raw().request("GET", path="/-/erasures").body)["erasures"][-1]["id"]
+    token = move.new.cli("receipt", "get", str(number)).stdout
+    return json.loads(base64.urlsafe_b64decode(token.split(b".")[1] + b"=="))
 
+
+@pytest.mark.parametrize("partitions, versioned", [("1", False), ("3", True)])
+def test_an_erasure_also_covers_what_has_not_arrived(from_fake, partitions, versioned):
+    old, move = from_fake("--partitions", partitions, versioned=versioned)
+    old.ahead_ms = 600_000
+    old.put("ann/ahead", b"1")
+    old.put("ann/in transfer", b"1")
+    old.ahead_ms = old.last_ms = -1000
+    waiting, go_on = set(), threading.Event()
+
+    def before(method, key, query):
+        if (method, key) == ("GET", "ann/in transfer") and "tagging" not in query or (
+                method == "HEAD" and key.startswith("racing")):
+            waiting.add(key)
+            go_on.wait(300)
+    old.before = before
     move.look()
-    begun = move.s3.create_multipart_upload(**PHOTOS, Key="ann")["UploadId"]
-    for more in (), ("--dry-run",):
-        done = move.new.cli("erase", "s3://photos/ann", *more, check=False, text=True)
-        assert done.returncode == 1 and "is being moved in" in done.stderr
-    move.s3.abort_multipart_upload(**PHOTOS, Key="ann", UploadId=begun)  # it is still there
-    move.fetch()
-    move("end", "--force")
+    with old.lock:
+        for i in range(6):  # some in each partition
+            old.put(f"racing {i}", b"1", headers={"x-amz-meta-patient": "ann" if i else "bob"})
+    move("start")
+    eventually(lambda: len(waiting) == 7, timeout=300)
+    old.put("ann/unseen", b"1")
+    old.put("carol", b"1")
+    erase(move, "s3://photos/carol")
+    erased = erase(move, "s3://photos/ann/", "--recursive")["erased"]
+    assert {"ann/ahead", "ann/in transfer"} <= {version["key"] for version in erased}
+    assert erase(move, "s3://photos", "--subject", "patient=ann")["old_store"] == "not erased"
+    go_on.set()
+    assert move.look()["failed"] == 0 and keys(move.s3) == ["racing 0"]
 
-    move.new.cli("erase", "s3://photos/ann", "--wait", timeout=300)
-    assert move.look()["deleted_here"] == 1
-    assert keys(move.s3) == ["held"]
+    old.ahead_ms = 600_000
+    old.put("ann/later", b"1")
+    move.new.restart(kill=True)
+    move.s3 = move.new.client()
+    move("switch")
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 2, "deleted_here": 9}
+    move("end")
+    assert keys(move.s3) == ["ann/later", "racing 0"]
+    assert erase(move, "s3://photos/ann/later")["old_store"] == "not erased"
+    move.new.stop()
+    move.new.verify()
+
+
+def test_an_erasure_drops_no_locked_version_of_the_old_store(from_fake):
+    old, move = from_fake(locked=True)
+    old.put("ann/free", b"1")
+    old.put("ann/held there", b"1", headers={"x-amz-object-lock-legal-hold": "ON"})
+    old.put("bob", b"1")
+    move.s3.create_bucket(**PHOTOS, ObjectLockEnabledForBucket=True)
+    assert erase(move, "s3://photos/bob", "--recursive")["old_store"] == "none"  # before the move
+    move.s3.put_object(**PHOTOS, Key="ann/held", Body=b"1", ObjectLockLegalHoldStatus="ON")
+    move.new.cli("erase", "s3://photos/ann/", "--recursive")
+    last = move.look()
+    assert last["problems"] == "ann/held there: erasure 2 covers it, but the old store has locked it\n"
+    assert keys(move.s3) == ["ann/held", "bob"]
+    move.new.cli("erase", "cancel", "2")
+    move("switch")
+    assert keys(move.s3) == ["ann/free", "ann/held", "ann/held there", "bob"]
 
 
 def test_a_write_here_is_not_overwritten_by_a_clock_that_is_ahead(from_fake):
