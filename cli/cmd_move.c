@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
 #include "cli/move_report.h"
@@ -14,6 +15,7 @@
 #include "cli/move_users.h"
 #include "cli/whole_file.h"
 #include "client/s3_client.h"
+#include "store/documents/move_state.h"
 
 #define NAMED_MAX 1000               /* buckets on one command line */
 #define PROOF_MAX ((size_t)64 << 10) /* one has about 4 KiB at most */
@@ -25,12 +27,16 @@
 
 struct options {
     struct cli_options common;
-    char *data, *users, *key, *proofs;
+    char *data, *users, *key, *proofs, *rate;
     bool force, bytes, json, check;
 };
 
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "rate", STRING, rate, NULL, 0, 0, "SIZE",
+            "start: fetch at most this many bytes a second, such as 10MiB, or "
+            "0 for no limit. It also limits prove --bytes, but not clients' "
+            "reads. Run start again to change it."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
             "check of the old store."),
@@ -58,6 +64,7 @@ struct run {
     const struct options *o;
     struct s3_client *client;
     const char *action, *remote;
+    char rate[24];     /* in bytes, or "" */
     struct buf before; /* /-/moves when the command began */
     bool whole;        /* nothing has failed */
 };
@@ -86,6 +93,7 @@ static int request(struct run *r, const char *bucket, struct err *err)
                                  "bucket", bucket,
                                  "force",  r->o->force ? "true" : NULL,
                                  "bytes",  r->o->bytes ? "true" : NULL,
+                                 "rate",   r->rate[0] != '\0' ? r->rate : NULL,
                                  NULL};
     struct buf answer = {0};
     int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &answer, err);
@@ -389,6 +397,25 @@ static const struct action *find_action(int rest, char **argv)
     return NULL;
 }
 
+static int read_start_options(struct run *r, const struct action *a,
+                              struct err *err)
+{
+    uint64_t rate;
+
+    if (r->o->rate == NULL) {
+        return 0;
+    }
+    if (a == NULL || a->begin != begin_start) {
+        return err_set(err, ERR_BAD_INPUT, "--rate requires start");
+    }
+    if (!text_size(r->o->rate, &rate) || rate > MOVE_RATE_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--rate: expected a size of up to 1TiB, such as 10MiB");
+    }
+    snprintf(r->rate, sizeof r->rate, "%llu", (unsigned long long)rate);
+    return 0;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
@@ -405,7 +432,10 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (o->check && o->users == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--check requires --users");
     }
-    rc = cli_open_admin(&o->common, o->data, &r.client, err);
+    rc = read_start_options(&r, a, err);
+    if (rc == 0) {
+        rc = cli_open_admin(&o->common, o->data, &r.client, err);
+    }
     if (rc == 0 && a == NULL) {
         rc = move_users(o->users, r.client, o->check, &r.whole, err);
     } else if (rc == 0) {

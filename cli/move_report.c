@@ -51,6 +51,10 @@ void move_report_row(const char *move)
            cli_size(json_u64(move, "away_bytes"), true, away),
            number(pass, "failed") + number(move, "fetched.failed"), state,
            strcmp(state, "ready") == 0 ? ": clients may be switched" : "");
+    if (number(move, "rate") > 0) {
+        printf("    It fetches at most %s a second.\n",
+               cli_size(json_u64(move, "rate"), true, size));
+    }
     if (number(move, "last.only_listed") > 0) {
         printf("    Expires headers and checksums are still being copied.\n");
     }

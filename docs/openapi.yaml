@@ -758,6 +758,7 @@ paths:
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, required: true, schema: {type: string}}
         - {name: force, in: query, description: "switch: even if versions fail; end: without a last pass", schema: {type: boolean}}
+        - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -1878,6 +1879,7 @@ components:
         started_ms: {$ref: "#/components/schemas/Ms"}
         switched_ms: {$ref: "#/components/schemas/Ms"}
         mirrors: {type: boolean, description: "The bucket was empty at the start, so deletions are followed until the switch"}
+        rate: {type: integer, description: "The most bytes a second that it reads; 0: any"}
         first_erasure: {type: integer, description: "Passes leave out what the bucket's erasures from this id on cover"}
         order: {type: string, enum: ["", switch, end, ending], description: "What is not yet carried out"}
         force: {type: boolean}

@@ -121,6 +121,7 @@ void admin_move(struct request *r)
     struct command_actor actor;
     struct move_request m = {.force = admin_param_is_true(r, "force"),
                              .bytes = admin_param_is_true(r, "bytes"),
+                             .sets_rate = request_param(r, "rate") != NULL,
                              .actor = &actor};
     struct err err = {{0}};
     size_t verb;
@@ -128,10 +129,15 @@ void admin_move(struct request *r)
 
     if (!admin_is_ready(r) || (m.bucket = bucket_of(r)) == NULL ||
         (m.remote = remote_of(r)) == NULL ||
-        !choose(r, "action", move_verbs, MOVE_VERBS, &verb)) {
+        !choose(r, "action", move_verbs, MOVE_VERBS, &verb) ||
+        !request_param_u64(r, "rate", 0, 0, MOVE_RATE_MAX, &m.rate)) {
         return;
     }
     m.verb = (enum move_verb)verb;
+    if (m.sets_rate && m.verb != MOVE_DO_START) {
+        reply_error(r, S3_InvalidArgument, "rate: applies only to start");
+        return;
+    }
     request_who(r, &actor);
     rc = move_request(r->store, &m, &err);
     if (rc != 0) {

@@ -103,6 +103,7 @@ void move_state_members(const struct move_state *s, struct buf *out)
     put_json_u64(out, "switched_ms", s->switched_ms, false);
     put_json_bool(out, "mirrors", s->mirrors, false);
     put_json_u64(out, "first_erasure", s->first_erasure, false);
+    put_json_u64(out, "rate", s->rate, false);
     put_json_member(out, "order", order_names[s->order], false);
     put_json_bool(out, "force", s->force, false);
     put_walk("pass", &s->pass, out);
@@ -176,6 +177,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     out->switched_ms = json_u64(json, "switched_ms");
     out->mirrors = json_true(json, "mirrors");
     out->first_erasure = json_u64(json, "first_erasure");
+    out->rate = json_u64(json, "rate");
     take_text(json, "order", order, sizeof order);
     for (unsigned i = MOVE_SWITCH; i <= MOVE_ENDING; i++) {
         if (strcmp(order, order_names[i]) == 0) {

@@ -46,6 +46,7 @@ enum move_count {
 };
 
 #define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
+#define MOVE_RATE_MAX ((uint64_t)1 << 40)    /* pace.c multiplies it by 10^6 */
 #define MOVE_PROBLEMS_SIZE 2048 /* the record is written for each page */
 
 struct move_tally {
@@ -78,6 +79,8 @@ struct move_state {
      * move. Otherwise no pass removes anything. */
     bool mirrors;
     uint64_t first_erasure; /* store/moves/move_erased.h */
+    uint64_t
+        rate; /* bytes a second that jobs read from the old store; 0: any */
     enum move_order order;
     bool force;
     struct move_walk pass, last; /* the running one, and the last complete */

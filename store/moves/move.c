@@ -159,6 +159,7 @@ static int apply_request(const struct asked *a, struct move_state *s,
     }
     if (r->verb == MOVE_DO_START) {
         s->pass.due_ms = 0;
+        s->rate = r->sets_rate ? r->rate : s->rate;
         return 0;
     }
     if (r->bytes && a->away > 0) {

@@ -59,6 +59,8 @@ struct move_request {
     const char *bucket, *remote;
     bool force; /* SWITCH, END: proceed even if some versions failed to move */
     bool bytes; /* PROVE: read all bytes */
+    bool sets_rate; /* START: @rate replaces that of the move */
+    uint64_t rate;
     const struct command_actor *actor;
 };
 /* Records a request, which the jobs then carry out. Starting a running move

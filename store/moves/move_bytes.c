@@ -99,7 +99,7 @@ static bool note_moved(void *arg, uint64_t bytes)
 
     metric_add(b->fetched, bytes);
     job_did(b->job.job, bytes);
-    return move_job_goes_on(&b->job);
+    return move_job_pace(&b->job, bytes);
 }
 
 /* Returns false if another thread is fetching the same version. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
@@ -13,7 +14,8 @@
 #include "store/store.h"
 
 #define LOOK_MS 1000
-#define ANSWER_MS 60000 /* that the old store may stay silent */
+#define RATE_READ_US 500000 /* a changed rate applies after this time */
+#define ANSWER_MS 60000     /* that the old store may stay silent */
 
 void move_job_init(struct move_job *j, struct store *store, struct job *job)
 {
@@ -48,6 +50,56 @@ bool move_job_goes_on(const struct move_job *j)
     return job_goes_on(j->job) && store_leads(j->store);
 }
 
+static void set_rate(struct move_job *j, uint64_t rate)
+{
+    pthread_mutex_lock(&j->mutex);
+    if (rate != j->pace.rate) {
+        j->pace = (struct pace){.rate = rate};
+    }
+    pthread_mutex_unlock(&j->mutex);
+}
+
+/* A page of large objects may take days, so this does not wait for its end. */
+static uint64_t read_rate(struct move_job *j, uint64_t now_us)
+{
+    struct move_state s;
+    uint64_t rate;
+    bool due;
+    int rc;
+
+    pthread_mutex_lock(&j->mutex);
+    rate = j->pace.rate;
+    due = now_us >= j->rate_read_us + RATE_READ_US;
+    j->rate_read_us = due ? now_us : j->rate_read_us;
+    pthread_mutex_unlock(&j->mutex);
+    if (!due) {
+        return rate;
+    }
+    rc = move_get(j->store, j->bucket, &s, &(struct err){{0}});
+    if (rc == 0 || rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) {
+        rate = rc == 0 ? s.rate : 0; /* an ended move holds up no other */
+        set_rate(j, rate);
+    }
+    return rate;
+}
+
+bool move_job_pace(struct move_job *j, uint64_t bytes)
+{
+    uint64_t now_us = clock_mono_us(), rate = read_rate(j, now_us), end_us;
+
+    pthread_mutex_lock(&j->mutex);
+    end_us = now_us + pace_take(&j->pace, bytes, now_us);
+    pthread_mutex_unlock(&j->mutex);
+    while (now_us < end_us && read_rate(j, now_us) == rate &&
+           move_job_goes_on(j)) {
+        uint64_t left_us = end_us - now_us;
+        job_rest(j->job,
+                 (left_us < RATE_READ_US ? left_us : RATE_READ_US) / 1000 + 1);
+        now_us = clock_mono_us();
+    }
+    return move_job_goes_on(j);
+}
+
 uint64_t move_job_round(struct move_job *j,
                         bool (*step)(struct move_job *j, const char *bucket,
                                      const struct move_state *s))
@@ -66,6 +118,8 @@ uint64_t move_job_round(struct move_job *j,
     for (size_t i = 0; i < count && move_job_goes_on(j); i++) {
         struct move_state s;
         if (move_state_read(list[i].value, list[i].len, &s)) {
+            j->bucket = list[i].bucket;
+            set_rate(j, s.rate);
             more = step(j, list[i].bucket, &s) || more;
         }
     }

@@ -8,6 +8,7 @@
 #include <pthread.h>
 
 #include "meta/meta.h"
+#include "object/pace.h"
 #include "store/moves/move.h"
 
 struct job;
@@ -26,7 +27,10 @@ struct move_job {
     struct store *store;
     struct job *job;
     uint64_t idle_revision; /* of the catalogue, when it had no move */
-    pthread_mutex_t mutex;  /* guards the two below */
+    const char *bucket;     /* whose step is running */
+    pthread_mutex_t mutex;  /* guards all below */
+    struct pace pace;
+    uint64_t rate_read_us; /* when its rate was last read */
     struct s3_client *client;
     bool left;
 };
@@ -42,6 +46,12 @@ uint64_t move_job_round(struct move_job *j,
 /* Returns false if the job is being stopped, or another server leads. Any
  * thread may call it. */
 bool move_job_goes_on(const struct move_job *j);
+
+/* Counts @bytes that were read from the old store, and waits as long as the
+ * rate of the step's move demands. The buckets take turns and share this count,
+ * so a rate holds for all of them together. It returns like move_job_goes_on,
+ * and any thread of the step may call it. */
+bool move_job_pace(struct move_job *j, uint64_t bytes);
 
 /* Opens j->client for @remote, so that move_job_leave can interrupt it. */
 int move_job_connect(struct move_job *j, const char *remote, struct err *err);

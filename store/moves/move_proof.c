@@ -67,18 +67,27 @@ static int hash_here(const struct move_page *p, const struct meta_object *o,
     return rc;
 }
 
-static int hash_some(void *digest, const void *p, size_t len, struct err *err)
+struct hashing {
+    struct move_job *job;
+    struct digest digest;
+};
+
+static int hash_some(void *arg, const void *p, size_t len, struct err *err)
 {
-    (void)err;
-    digest_update(digest, p, len);
-    return 0;
+    struct hashing *h = arg;
+
+    digest_update(&h->digest, p, len);
+    return move_job_pace(h->job, len)
+               ? 0
+               : err_set(err, ERR_CLOSED, "the job was stopped");
 }
 
 static int compare_bytes(const struct move_key *k, const struct move_pair *pair,
                          const struct meta_object *o, bool *same,
                          struct err *err)
 {
-    struct digest here, there;
+    struct hashing there = {.job = k->page->job};
+    struct digest here;
     uint8_t sums[2][DIGEST_MAX];
     const struct s3_get get = {.bucket = k->page->bucket,
                                .key = k->name,
@@ -89,13 +98,13 @@ static int compare_bytes(const struct move_key *k, const struct move_pair *pair,
     int rc;
 
     digest_init(&here, DIGEST_SHA256);
-    digest_init(&there, DIGEST_SHA256);
+    digest_init(&there.digest, DIGEST_SHA256);
     rc = s3_client_get_object(k->page->source.client, &get, err);
     if (rc == 0) {
         rc = hash_here(k->page, o, &here, err);
     }
     len = digest_final(&here, sums[0]);
-    digest_final(&there, sums[1]);
+    digest_final(&there.digest, sums[1]);
     *same = memcmp(sums[0], sums[1], len) == 0;
     return rc;
 }

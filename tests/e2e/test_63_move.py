@@ -474,6 +474,24 @@ def test_what_clients_read_is_fetched_first(from_fake):
     done.set()
 
 
+def test_a_rate_holds_for_all_transfers_and_can_be_changed(from_fake):
+    old, move = from_fake()
+    for i in range(20):
+        old.put(f"k{i:02}", blob(200_000, i))
+    assert "--rate: expected a size" in move("start", "--rate", "fast", ok=False)
+    move.hold_bytes()
+    move("start", "--rate", "1")  # each of the 8 transfers then waits for days
+    move.look()
+    move.new.cli("job", "resume", "move-bytes")
+    move.wait(lambda s: move.new.metrics()["godwit_move_bytes_total"] == 8 * 200_000)
+    assert read(move.s3, "k19") == blob(200_000, 19)
+    assert "at most 1 B a second" in move("status") and move.state()["away_bytes"] == 20 * 200_000
+    move("start", "--rate", "1GiB")
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 20}
+    assert "requires start" in move("end", "--rate", "1", ok=False)
+
+
 def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
     old, move = from_fake()
     made = {key: old.put(key, b"123") for key in ("bytes", "metadata", "tags", "time", "same")}
