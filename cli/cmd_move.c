@@ -28,7 +28,7 @@
 struct options {
     struct cli_options common;
     char *data, *users, *key, *proofs, *rate;
-    bool force, bytes, json, check;
+    bool force, bytes, json, check, keep_key;
 };
 
 static const struct config_row table[] = {
@@ -37,6 +37,9 @@ static const struct config_row table[] = {
             "start: fetch at most this many bytes a second, such as 10MiB, or "
             "0 for no limit. It also limits prove --bytes, but not clients' "
             "reads. Run start again to change it."),
+    CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
+            "start: make the remote's key a further key of root here, with all "
+            "its rights. It is for MinIO's root key, which is in no export."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
             "check of the old store."),
@@ -345,6 +348,24 @@ static int find_names(const struct run *r, bool starts, struct buf *out,
     return rc;
 }
 
+static int keep_key(const struct run *r, struct err *err)
+{
+    const char *const pairs[] = {"action", "keep-key", "remote", r->remote,
+                                 NULL};
+    struct buf json = {0};
+    int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &json, err);
+
+    if (rc == 0) {
+        char *key = json_text((char *)json.data, "access_key");
+        printf("key %s: %s\n", key,
+               json_true((char *)json.data, "added") ? "is now a key of root"
+                                                     : "works here already");
+        free(key);
+    }
+    buf_free(&json);
+    return rc != 0 ? err_wrap(err, rc, "--keep-key") : 0;
+}
+
 static int run_action(struct run *r, const struct action *a, char **buckets,
                       int count, struct err *err)
 {
@@ -357,6 +378,9 @@ static int run_action(struct run *r, const struct action *a, char **buckets,
     }
     if (rc == 0 && count == 0) {
         rc = find_names(r, a->begin == begin_start, &names, err);
+    }
+    if (rc == 0 && r->o->keep_key) {
+        rc = keep_key(r, err);
     }
     if (rc == 0 && a->begin == show_status && !r->o->json) {
         move_report_head();
@@ -402,11 +426,13 @@ static int read_start_options(struct run *r, const struct action *a,
 {
     uint64_t rate;
 
+    if ((r->o->rate != NULL || r->o->keep_key) &&
+        (a == NULL || a->begin != begin_start)) {
+        return err_set(err, ERR_BAD_INPUT, "%s requires start",
+                       r->o->keep_key ? "--keep-key" : "--rate");
+    }
     if (r->o->rate == NULL) {
         return 0;
-    }
-    if (a == NULL || a->begin != begin_start) {
-        return err_set(err, ERR_BAD_INPUT, "--rate requires start");
     }
     if (!text_size(r->o->rate, &rate) || rate > MOVE_RATE_MAX) {
         return err_set(err, ERR_BAD_INPUT,

@@ -753,15 +753,22 @@ paths:
       description: >-
         It only records the request, which the leader's jobs carry out. The bucket must exist
         in both stores. It copies no bucket settings; godwit move does that by S3 requests.
+        keep-key makes the remote's key a further key of root, which only root may do, and
+        answers with access_key and added; that is false if the key works here already.
       parameters:
-        - {name: action, in: query, required: true, schema: {type: string, enum: [start, switch, prove, end]}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [start, switch, prove, end, keep-key]}}
         - {name: remote, in: query, required: true, schema: {type: string}}
-        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: bucket, in: query, description: "Required, except for keep-key", schema: {type: string}}
         - {name: force, in: query, description: "switch: even if versions fail; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: It is recorded
+          content:
+            application/json:
+              schema: {type: object, properties: {access_key: {type: string}, added: {type: boolean}}}
+        "403": {$ref: "#/components/responses/Error"}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}

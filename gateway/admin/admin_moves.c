@@ -4,10 +4,17 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/mem.h"
+#include "client/credentials.h"
+#include "gateway/access/identities.h"
+#include "gateway/access/user_keys.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/meta_record.h"
+#include "meta/read/meta_link.h"
 #include "store/documents/s3_names.h"
+#include "store/identity/access.h"
+#include "store/keys/remote.h"
 #include "store/moves/move.h"
 #include "store/store.h"
 
@@ -116,7 +123,83 @@ static void refuse(struct request *r, int rc, const struct err *err)
     }
 }
 
-void admin_move(struct request *r)
+/* Returns true if clients can already sign with this pair. */
+static bool works_here(struct request *r, const char *access_key,
+                       const char *secret)
+{
+    struct credentials roots[ACCESS_ROOT_KEYS];
+    size_t count = access_root_keys(r->store->access, roots);
+    struct user_key key = {.inactive = false};
+    int rc = user_keys_get(r, access_key, &key, &(struct err){{0}});
+    bool works = rc == 0 && !key.inactive &&
+                 !key_has_expired(key.terms.expires_ms, r->time_ms) &&
+                 strcmp(key.row.secret_key, secret) == 0;
+
+    for (size_t i = 0; i < count; i++) {
+        works = works || (rc == ERR_NOT_FOUND &&
+                          strcmp(roots[i].access_key, access_key) == 0 &&
+                          strcmp(roots[i].secret_key, secret) == 0);
+        credentials_free(&roots[i]);
+    }
+    user_key_free(&key);
+    return works;
+}
+
+/* Makes the key of @remote a further key of root, which only root may do. A key
+ * that is here already keeps its user. */
+static int add_key_of(struct request *r, const struct meta_remote *remote,
+                      bool *added, struct err *err)
+{
+    char secret[META_SECRET_KEY_MAX + 1];
+    struct user_key key = {.inactive = false};
+    int rc = remote_secret(r->store, remote, secret, err);
+
+    if (rc == 0) {
+        rc = user_keys_add(r, META_ROOT_USER, remote->access_key, secret, &key,
+                           err);
+    }
+    *added = rc == 0;
+    if (rc == ERR_EXISTS) {
+        rc = works_here(r, remote->access_key, secret)
+                 ? 0
+                 : err_set(err, rc,
+                           "the access key %s exists here, but has another "
+                           "secret or is not active",
+                           remote->access_key);
+    }
+    user_key_free(&key);
+    mem_wipe(secret, sizeof secret);
+    return rc;
+}
+
+static void keep_key(struct request *r)
+{
+    const char *name = remote_of(r);
+    struct meta_remote remote = {0};
+    struct err err = {{0}};
+    bool added = false;
+    int rc;
+
+    if (name == NULL) {
+        return;
+    }
+    rc = move_get_remote(r->store, name, &remote, &err);
+    if (rc == 0) {
+        rc = add_key_of(r, &remote, &added, &err);
+    }
+    if (rc != 0) {
+        identities_reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_char(&r->reply_body, '{');
+        put_json_member(&r->reply_body, "access_key", remote.access_key, false);
+        put_json_bool(&r->reply_body, "added", added, true);
+        buf_str(&r->reply_body, "}\n");
+    }
+    meta_remote_free(&remote);
+}
+
+static void order_move(struct request *r)
 {
     struct command_actor actor;
     struct move_request m = {.force = admin_param_is_true(r, "force"),
@@ -127,7 +210,7 @@ void admin_move(struct request *r)
     size_t verb;
     int rc;
 
-    if (!admin_is_ready(r) || (m.bucket = bucket_of(r)) == NULL ||
+    if ((m.bucket = bucket_of(r)) == NULL ||
         (m.remote = remote_of(r)) == NULL ||
         !choose(r, "action", move_verbs, MOVE_VERBS, &verb) ||
         !request_param_u64(r, "rate", 0, 0, MOVE_RATE_MAX, &m.rate)) {
@@ -146,6 +229,20 @@ void admin_move(struct request *r)
     }
     reply_json(r);
     buf_str(&r->reply_body, "{}\n");
+}
+
+void admin_move(struct request *r)
+{
+    const char *action = request_param(r, "action");
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    if (action != NULL && strcmp(action, "keep-key") == 0) {
+        keep_key(r);
+    } else {
+        order_move(r);
+    }
 }
 
 void admin_move_proof(struct request *r)

@@ -43,9 +43,8 @@ int remote_seal(struct store *store, const char *name, const char *secret,
     return 0;
 }
 
-/* Gives the secret: wipe it. */
-static int open_secret(struct store *store, const struct meta_remote *r,
-                       char out[META_SECRET_KEY_MAX + 1], struct err *err)
+int remote_secret(struct store *store, const struct meta_remote *r,
+                  char out[META_SECRET_KEY_MAX + 1], struct err *err)
 {
     uint8_t key[MASTER_KEY];
     uint32_t number;
@@ -100,7 +99,7 @@ int remote_client(struct store *store, const struct meta_remote *r,
     int rc = judge_url(r->url, err);
 
     if (rc == 0) {
-        rc = open_secret(store, r, secret, err);
+        rc = remote_secret(store, r, secret, err);
     }
     if (rc == 0) {
         rc = s3_client_new(&o, out, err);

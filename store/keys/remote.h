@@ -13,6 +13,8 @@
 
 #include <stdint.h>
 
+#include "meta/command/command.h"
+
 struct buf;
 struct err;
 struct meta_remote;
@@ -23,6 +25,10 @@ struct store;
  * master_keys_derive. */
 int remote_seal(struct store *store, const char *name, const char *secret,
                 struct buf *out, struct err *err);
+/* Decrypts the secret of @r into @out, which the caller wipes. Returns
+ * ERR_MISMATCH if it is damaged, or an error of master_keys_derive. */
+int remote_secret(struct store *store, const struct meta_remote *r,
+                  char out[META_SECRET_KEY_MAX + 1], struct err *err);
 /* Creates a client that does not retry, and gives up after @answer_ms without
  * progress. Returns ERR_BAD_INPUT for an invalid address or plain HTTP to
  * another machine, or an error of master_keys_derive. */

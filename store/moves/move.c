@@ -110,17 +110,26 @@ static int put_setting(struct s3_client *client, const char *bucket,
     return 0;
 }
 
+int move_get_remote(struct store *store, const char *name,
+                    struct meta_remote *out, struct err *err)
+{
+    int rc = meta_remote_get(store->meta, name, out, err);
+
+    return rc == ERR_NOT_FOUND
+               ? err_set(err, rc,
+                         "there is no remote \"%.64s\"; see godwit remote",
+                         name)
+               : rc;
+}
+
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
                     const char *setting, struct buf *json, struct err *err)
 {
     struct meta_remote r = {0};
     struct s3_client *client = NULL;
-    int rc = meta_remote_get(store->meta, remote, &r, err);
+    int rc = move_get_remote(store, remote, &r, err);
 
-    if (rc == ERR_NOT_FOUND) {
-        err_set(err, rc, "there is no remote \"%.64s\"; see godwit remote",
-                remote);
-    } else if (rc == 0) {
+    if (rc == 0) {
         rc = remote_client(store, &r, ANSWER_MS, &client, err);
     }
     if (rc == 0 &&

@@ -22,6 +22,7 @@
 #include "store/documents/move_state.h"
 
 struct meta_erase;
+struct meta_remote;
 struct store;
 
 /* Gets the state of a bucket's move. Returns ERR_NO_BUCKET if there is no such
@@ -38,6 +39,9 @@ int move_away(struct store *store, const char *bucket,
 int move_old_copies(struct store *store, const struct meta_erase *e,
                     const char **out, struct err *err);
 
+/* Like meta_remote_get, with a message for the operator. */
+int move_get_remote(struct store *store, const char *name,
+                    struct meta_remote *out, struct err *err);
 /* Asks a remote for the document @setting of @bucket, or for its list of
  * buckets if @bucket is NULL, and appends the answer in the JSON form of
  * /-/moves/source. Returns ERR_NOT_FOUND if there is no such remote, and

@@ -600,6 +600,30 @@ def test_a_proof_that_has_left_out_bytes_fails(from_fake):
         assert "not all bytes were compared" in printed.result()
 
 
+def test_only_root_keeps_the_key_of_the_remote(from_fake):
+    old, move = from_fake()
+    old.put("a", b"1")
+    key, secret = old.credentials
+    policy = os.path.join(move.folder, "policy")
+    with open(policy, "w") as file:
+        json.dump({"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": ["godwit:*", "s3:*"], "Resource": "*"}]}, file)
+    move.new.cli("user", "add", "ops", "--account", "root", "--policy", policy,
+                 "--access-key", "OPSKEY", "--secret-key", "ops-secret")
+    done = move.new.cli("move", "start", "old", "--keep-key", check=False, text=True, env={
+        "AWS_ACCESS_KEY_ID": "OPSKEY", "AWS_SECRET_ACCESS_KEY": "ops-secret"})
+    assert done.returncode == 1 and "--keep-key: AccessDenied" in done.stderr
+    move.new.cli("user", "add", "ada", "--access-key", key, "--secret-key", "another-secret")
+    assert "has another secret" in move("start", "--keep-key", ok=False)
+    assert move.s3.list_buckets()["Buckets"] == []
+    move.new.cli("user", "remove", "ada")
+
+    assert "key old-key: is now a key of root" in move("start", "--keep-key")
+    assert "works here already" in move("start", "--keep-key")
+    move.look()
+    assert read(move.new.client(key, secret), "a") == b"1"
+
+
 def test_bad_requests_change_nothing(from_godwit):
     old, move = from_godwit
     old.create_bucket(**PHOTOS)
