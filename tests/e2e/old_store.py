@@ -1,8 +1,8 @@
 """A small S3 store in memory to move in from, which misbehaves as it is told.
 
-It has the one bucket "photos", checks no signature, and answers only what a move asks.
-Like MinIO, it has UUIDs as version ids and times in milliseconds. MinIO 2025-01-20 lists
-all headers of a version but Expires and its checksum.
+It has the one bucket "photos", checks the access key but no signature, and answers only
+what a move asks. Like MinIO 2025-01-20, it has UUIDs as version ids and times in milliseconds,
+and lists all headers of a version but Expires and its checksum.
 """
 import hashlib
 import threading
@@ -37,6 +37,7 @@ class Version:
 class OldStore:
     """versions: by key, the oldest first
     asked: (method, key, query) of each request
+    ranges: (key, first byte) of each range that it has sent
     before: called with the same before each answer; it may wait, or return a status or a body
     denied: what its key may not read, of "tagging", "retention" and "legal-hold"
     ahead_ms: by how much its clock is wrong
@@ -49,7 +50,7 @@ class OldStore:
 
     def __init__(self, versioned=True, like="minio", locked=False):
         self.versioned, self.like, self.locked, self.denied = versioned, like, locked, set()
-        self.versions, self.asked = {}, []
+        self.versions, self.asked, self.ranges = {}, [], []
         self.before = lambda method, key, query: None
         self.ahead_ms, self.last_ms, self.page = -86_400_000, 0, 1000
         self.lock = threading.RLock()
@@ -152,6 +153,7 @@ class OldStore:
         if "Range" not in headers:
             return 200, about, v.body
         first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))
+        self.ranges.append((key, first))
         about["Content-Range"] = f"bytes {first}-{last}/{len(v.body)}"
         return 206, about, v.body[first:last + 1]
 
@@ -160,6 +162,8 @@ class OldStore:
         bucket, _, key = unquote(url.path[1:]).partition("/")
         query = dict(parse_qsl(url.query, keep_blank_values=True))
         self.asked.append((method, key, query))
+        if f"Credential={self.credentials[0]}/" not in headers["Authorization"]:
+            return 403, {}, "<Error><Code>InvalidAccessKeyId</Code></Error>"
         if status := self.before(method, key, query):
             return (200, {}, status) if isinstance(status, str) else (status, {}, "")
         with self.lock:

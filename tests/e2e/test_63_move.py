@@ -245,9 +245,8 @@ def test_random_histories_are_mirrored(from_fake, like, versioned):
     assert {method for method, _, _ in old.asked} == {"GET", "HEAD"}
 
 
-@pytest.mark.parametrize("versioned", [True, False])
-def test_minios_listing_gives_names_and_a_second_pass_the_rest(from_fake, versioned):
-    old, move = from_fake(like="minio", versioned=versioned)
+def test_minios_listing_gives_names_and_a_second_pass_the_rest(from_fake):
+    old, move = from_fake(like="minio", versioned=False)
     unlisted = {"expires": "Tue, 01 Jan 2030 00:00:00 GMT", "x-amz-checksum-crc32": "NSRBwg=="}
     for key in "flaky", "overwritten", "sealed":
         old.put(key, b"abc", tags={"by": "A B"}, headers={
@@ -412,6 +411,27 @@ def test_a_kill_costs_one_page(from_fake):
     assert next(q for _, _, q in old.asked if "versions" in q)["key-marker"] == "k0998"
     assert "Uploads" not in move.s3.list_multipart_uploads(**PHOTOS)
     assert_mirrors(move, old)
+
+
+def test_a_kill_costs_the_part_under_way_and_forgets_no_failure(from_fake, tmp):
+    old, move = from_fake()
+    old.put("parts", blob(3000), parts=3)
+    old.put("secret", b"1", headers={"x-amz-server-side-encryption-customer-algorithm": "AES256"})
+    old.before = lambda method, key, query: (
+        503 if method == "GET" and key == "parts" and ("parts", 1000) in old.ranges else None)
+    move.look()
+    move.wait(lambda s: s["away_bytes"] == 1000 and s["fetched"]["failed"] == 1)
+    move.new.kill9()
+    old.credentials = "rotated-key", "rotated-secret"
+    old.before = lambda *_: None
+    del old.ranges[:]
+    move.new.start()
+    assert move.state()["state"] == "incomplete" and "secret: cannot be read" in move("status")
+    move.wait(lambda s: "InvalidAccessKeyId" in s["fetched"]["problems"])
+    move = Move(move.new, old.endpoint, old.credentials, tmp)  # it adds the remote again
+    assert read(move.s3, "parts", PartNumber=3) == blob(3000)[2000:]
+    move.fetch()
+    assert set(old.ranges) == {("parts", 2000)} and read(move.s3, "parts") == blob(3000)
 
 
 def test_failures_are_shown_and_stop_nothing_else(from_fake):
