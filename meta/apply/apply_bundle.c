@@ -102,7 +102,7 @@ static int note_erased(struct step *s, struct run_id run)
     int rc = note_left(s, run, ERASED_MARK, false);
 
     if (rc == 0) {
-        rc = change(s, STMT_HOLLOW_ERASED, run, META_HOLLOW_ERASED);
+        rc = change(s, STMT_HOLLOW_RAISE, run, META_HOLLOW_ERASED);
     }
     return rc == 0 ? judge_kept(s, run) : rc;
 }
@@ -195,6 +195,10 @@ int bundle_leave(struct step *s, uint64_t body, const uint8_t *manifest,
         return 0;
     }
     rc = leave_slice(s, body, manifest, false);
+    if (rc == 0 && s->c->type == COMMAND_BODY_RECODE) {
+        rc =
+            change(s, STMT_HOLLOW_RAISE, run_of(manifest), META_HOLLOW_RECODED);
+    }
     return rc == 0 ? release_left(s, body, false) : rc;
 }
 

@@ -315,7 +315,7 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_HOLLOW_LIST] =
         "SELECT hi, lo, share FROM hollow WHERE share >= ?1"
         " ORDER BY share DESC LIMIT ?2",
-    [STMT_HOLLOW_ERASED] =
+    [STMT_HOLLOW_RAISE] =
         "UPDATE hollow SET share = max(share, ?3) WHERE hi = ?1 AND lo = ?2",
     [STMT_LEFT_PUT] =
         "INSERT OR REPLACE INTO bundle_left VALUES (?1, ?2, ?3, ?4)",

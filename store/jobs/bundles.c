@@ -1,6 +1,8 @@
 /* Bundles: chunks that several bodies share are emptied when half of their
  * bytes belong to no body any more, and at once when something of them was
- * erased.
+ * erased. Chunks with old bytes of a recoded body are emptied each hour,
+ * because those bytes may be outside the body's zones. At once would be too
+ * often: the other bodies of the chunk are usually about to be recoded, too.
  *
  * The remaining bodies of hollow chunks are written to new ones together and
  * read back. Then one command for each new chunk (BUNDLE_MOVE) names it. Bodies
@@ -32,6 +34,7 @@
 
 #define ROUND_MS 1000
 #define PAGE 200 /* hollow chunks that a round looks at in each partition */
+#define RECODED_EVERY_MS ((uint64_t)3600000)
 #define BUFFER_WAIT_MS 30000
 /* Before what failed is tried again; each time twice as long. */
 #define FAILED_WAIT_MS ((uint64_t)10000)
@@ -44,8 +47,10 @@ struct bundles {
     struct store *store;
     struct job *job;
     uint64_t rest_until_ms;
+    uint64_t recoded_at_ms; /* when to take META_HOLLOW_RECODED, too */
     unsigned failures;
     bool advanced; /* this round has moved something */
+    bool more;     /* it did not list all that is to be emptied */
     bool full;     /* no drive takes anything but what frees more */
     struct metric *moved;
 };
@@ -284,19 +289,21 @@ static int empty_one(struct filled *f, unsigned partition,
 
 /* ---- rounds ---- */
 
-static int empty_all(struct bundles *b, unsigned partition, struct err *err)
+static int empty_all(struct bundles *b, unsigned partition, uint64_t share,
+                     struct err *err)
 {
     struct meta_hollow *list = NULL;
     struct filled *f;
     size_t count = 0;
     int failed = 0;
-    int rc = meta_hollow_list(meta_partition(b->store->meta, partition),
-                              BUNDLE_HOLLOW, PAGE, &list, &count, err);
+    int rc = meta_hollow_list(meta_partition(b->store->meta, partition), share,
+                              PAGE, &list, &count, err);
 
     if (rc != 0 || count == 0) {
         free(list);
         return rc;
     }
+    b->more = b->more || count == PAGE;
     f = mem_alloc(sizeof *f);
     f->b = b;
     rc = begin(f, err);
@@ -323,16 +330,22 @@ static int empty_all(struct bundles *b, unsigned partition, struct err *err)
 static uint64_t bundles_round(void *state)
 {
     struct bundles *b = state;
+    uint64_t now_ms = clock_mono_ms();
+    uint64_t share =
+        now_ms >= b->recoded_at_ms ? META_HOLLOW_RECODED : BUNDLE_HOLLOW;
     struct err err = {{0}};
     int rc = 0;
 
-    if (clock_mono_ms() < b->rest_until_ms) {
+    if (now_ms < b->rest_until_ms) {
         return ROUND_MS;
     }
-    b->advanced = false;
+    b->advanced = b->more = false;
     for (unsigned i = 0; i < meta_partitions(b->store->meta); i++) {
-        int one = job_goes_on(b->job) ? empty_all(b, i, &err) : 0;
+        int one = job_goes_on(b->job) ? empty_all(b, i, share, &err) : 0;
         rc = one != 0 ? one : rc;
+    }
+    if (share == META_HOLLOW_RECODED && rc == 0 && !b->more) {
+        b->recoded_at_ms = now_ms + RECODED_EVERY_MS;
     }
     if (rc == ERR_FULL) {
         b->failures = 0; /* the next one may use the reserve, if it has to */

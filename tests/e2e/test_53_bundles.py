@@ -252,6 +252,26 @@ def test_another_code_for_what_shares_a_chunk(make_server):
     s.verify()
 
 
+def test_a_recoded_object_leaves_no_bytes_among_those_of_others(make_server):
+    """They would stay outside the zones that its bucket was given. The job
+    looks for such chunks each hour, and when it starts."""
+    s = make_server(*FLAGS, "--segment-bytes", "16MiB")
+    s3 = s.raw()
+    for bucket in ("bkt", "other"):
+        assert s3.request("PUT", bucket).status == 200
+    chunk, bodies = one_shared_chunk(s)
+    key, other, *_ = bodies
+    assert s3.put("other", key, b"",
+                  {"x-amz-copy-source": f"/bkt/{key}"}).status == 200
+    s.cli("bucket", "set", "other", "--ec", "2+1")
+    eventually(lambda: chunk_of(s, key) != chunk, timeout=120,
+               what="the object is recoded")
+    s.restart()
+    eventually(lambda: chunk_of(s, other) != chunk, timeout=120,
+               what="the chunk is rewritten")
+    check_all(s, bodies)
+
+
 def test_what_is_erased_goes_from_its_chunk(make_server):
     """The chunk that it had is written anew without it, though little of it was
     erased, and its shards are deleted."""

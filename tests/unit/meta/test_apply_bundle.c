@@ -400,7 +400,7 @@ static void what_is_erased_after_recoding_goes_from_its_old_chunk(void **state)
     body = item(put(&b, "a", CHUNK, 0), CHUNK, 0);
     put(&b, "b", CHUNK, 1);
     recode(&b, &body);
-    assert_int_equal(number(&b, SHARE), 10);
+    assert_int_equal(number(&b, SHARE), META_HOLLOW_RECODED);
     erase(&b, begin_erasure(&b), "a", META_ERASED_BYTES);
     assert_int_equal(number(&b, SHARE), META_HOLLOW_ERASED);
     base_close(&b);

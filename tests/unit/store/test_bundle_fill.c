@@ -84,6 +84,7 @@ static void emptying_frees_more_than_it_copies(void **unused)
 {
     (void)unused;
     assert_true(BUNDLE_HOLLOW >= 50);
+    assert_int_equal(META_HOLLOW_RECODED, BUNDLE_HOLLOW - 1);
     assert_true(META_HOLLOW_ERASED > 100);
     assert_true(BUNDLE_BODY_MAX * 4 <= BUNDLE_BYTES_MAX);
 }
