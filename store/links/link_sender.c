@@ -47,10 +47,12 @@
 /* Threads for each kind of queue, so that a site that hangs takes none from
  * the other site. */
 #define SENDERS 64
-#define TRANSFERS 16   /* of one bucket, over all partitions */
-#define ROWS_MAX 256   /* read at a time */
-#define LOOK_MS 1000   /* who leads may have changed */
-#define STALL_MS 60000 /* that nothing may move */
+#define TRANSFERS 16       /* of one bucket, over all partitions */
+#define ROWS_MAX 256       /* read at a time */
+#define LOOK_MS 1000       /* who leads may have changed */
+#define GATHER_MS 25       /* between rounds while changes keep coming */
+#define GATHER_LONG_MS 250 /* the same while no transfer can start */
+#define STALL_MS 60000     /* that nothing may move */
 #define AGAIN_MIN_MS 1000
 #define AGAIN_MAX_MS 3600000
 #define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
@@ -59,8 +61,9 @@
 /* The pause of a change that waits for another site to pass it on. */
 #define LATER_MIN_MS 250
 #define LATER_MAX_MS 4000
-#define LATERS_MAX 2000 /* over an hour; that site may not be able to send it \
-                         */
+#define LATERS_MAX                                             \
+    2000 /* over an hour; that site may not be able to send it \
+          */
 #define ONE_LATER (1u << 16) /* a row's count of failures holds these, too */
 
 /* What one partition owes in one queue of a bucket. */
@@ -85,6 +88,7 @@ struct lane {
     /* Under the mutex. */
     struct meta_owed *rows;
     size_t count, taken;
+    bool more; /* more rows were ready than were read */
     unsigned running;
     uint64_t flying[TRANSFERS]; /* flight_of their rows; 0: none */
     unsigned fails;             /* of the store, in a row */
@@ -96,8 +100,11 @@ struct link_sender {
     struct job *job;
     pthread_mutex_t mutex;
     bool stopping;
+    atomic_bool news;                     /* since the last round began */
+    atomic_bool asleep;                   /* the next round is not due soon */
     struct workers *workers[META_QUEUES]; /* NULL: nothing was ever sent */
     struct link_claims claims;
+    bool started; /* the round at hand has started a worker */
     struct lane *lanes;
     unsigned width; /* transfers of a lane */
     struct metric *sent;
@@ -117,6 +124,18 @@ static bool is_stopping(struct link_sender *s)
     is = s->stopping;
     pthread_mutex_unlock(&s->mutex);
     return is;
+}
+
+/* Asks for a round. The first change after a pause gets one at once; those that
+ * follow share one, because a round costs as much as several changes. */
+static void note_news(void *sender)
+{
+    struct link_sender *s = sender;
+
+    atomic_store(&s->news, true);
+    if (atomic_exchange(&s->asleep, false)) {
+        job_wake(s->job);
+    }
 }
 
 /* ---- one change ---- */
@@ -213,8 +232,10 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
         for (*slot = 0; l->flying[*slot] != 0; (*slot)++) {
         }
         l->flying[*slot] = flight_of(row);
+    } else if (--l->running == 0 || l->more) {
+        job_wake(s->job);
     } else {
-        l->running--;
+        note_news(s);
     }
     pthread_mutex_unlock(&s->mutex);
     return any;
@@ -266,7 +287,6 @@ static void run_lane(struct work *w)
         note_result(l, slot, rc);
         free(row.key);
     }
-    job_wake(s->job);
 }
 
 static bool is_running(struct lane *l)
@@ -544,6 +564,7 @@ static void read_rows(struct lane *l)
     }
     l->rows = list;
     l->count = kept;
+    l->more = count == ROWS_MAX;
     pthread_mutex_unlock(&s->mutex);
 }
 
@@ -584,6 +605,7 @@ static void start_workers(struct lane *l)
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
         l->running++;
+        s->started = true;
         CHECK(workers_run(s->workers[l->queue], &w->work));
     }
     pthread_mutex_unlock(&s->mutex);
@@ -708,7 +730,9 @@ static uint64_t sender_round(void *state)
     struct link_sender *s = state;
     struct seen seen = {.owed = 0};
     uint64_t now_ms = clock_real_ms();
+    bool news = atomic_exchange(&s->news, false);
 
+    s->started = false;
     for (unsigned i = 0; i < meta_partitions(s->store->meta); i++) {
         look_at(s, meta_partition(s->store->meta, i), &seen);
     }
@@ -719,15 +743,14 @@ static uint64_t sender_round(void *state)
     metric_set(s->oldest, seen.oldest_ms != 0 && now_ms > seen.oldest_ms
                               ? (int64_t)(now_ms - seen.oldest_ms) / 1000
                               : 0);
-    return LOOK_MS;
+    atomic_store(&s->asleep, !news);
+    if (news && !s->started) {
+        return GATHER_LONG_MS;
+    }
+    return news || atomic_load(&s->news) ? GATHER_MS : LOOK_MS;
 }
 
 /* ---- life ---- */
-
-static void wake(void *job)
-{
-    job_wake(job);
-}
 
 static void *sender_open(void *arg, struct job *job)
 {
@@ -753,7 +776,7 @@ static void *sender_open(void *arg, struct job *job)
                              "reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&s->claims.mutex, NULL) == 0);
-    meta_on_owed(store->meta, wake, job);
+    meta_on_owed(store->meta, note_news, s);
     return s;
 }
 
