@@ -100,5 +100,5 @@ def measure(result: Any, flags: list[str], rounds: int, seconds: float) -> None:
     result.figure("clients' p99, catching up / idle", busy / idle, 1.2, at_least=False)
     result.text += ["Both servers and the load share this machine's processors and disk. So the",
                     "clients' p99 includes the work of the remote, too. A linked PUT also writes",
-                    "its row of the backlog, and wakes the sender.", ""]
+                    "its row of the backlog.", ""]
     result.write()

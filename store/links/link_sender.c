@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -56,6 +57,8 @@
 #define AGAIN_MIN_MS 1000
 #define AGAIN_MAX_MS 3600000
 #define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
+#define NICER \
+    10 /* than the server: a transfer gets a tenth of a client's share */
 #define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
 #define WALK_OWED_MAX 2000          /* a walk waits until less is owed */
 /* The pause of a change that waits for another site to pass it on. */
@@ -260,6 +263,17 @@ static void note_result(struct lane *l, unsigned slot, int rc)
     pthread_mutex_unlock(&l->sender->mutex);
 }
 
+/* Linux keeps a priority for each thread. A failure does no harm. */
+static void yield_to_clients(void)
+{
+    static _Thread_local bool done;
+
+    if (!done) {
+        setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICER);
+        done = true;
+    }
+}
+
 static void run_lane(struct work *w)
 {
     struct lane_work *work = LIST_OF(w, struct lane_work, work);
@@ -270,6 +284,7 @@ static void run_lane(struct work *w)
     bool tried;
 
     free(work);
+    yield_to_clients();
     while (take_row(l, job_goes_on(s->job), &slot, &row, &tried)) {
         struct err err = {{0}};
         int rc = send_one(l, &row, tried, &err);
