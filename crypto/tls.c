@@ -16,8 +16,10 @@
 #include "crypto/x509_dates.h"
 
 #define STREAM_MAGIC 0x47544c53u
+/* AES-128 comes first: it is faster than AES-256, and as strong as the key
+ * exchange and the certificates. */
 #define CIPHERS                                      \
-    "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256:" \
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:" \
     "TLS_CHACHA20_POLY1305_SHA256"
 
 /* What is pinned instead of a store of CAs, and whose cluster is ours. */
@@ -67,8 +69,6 @@ static SSL_CTX *new_ctx(void)
     SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
                                  SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_read_ahead(ctx, 1);
     SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_cert_verify_callback(ctx, on_verify, NULL);
     return ctx;
@@ -313,6 +313,17 @@ void tls_feed(struct tls_stream *s, const void *p, size_t len)
 {
     CHECK_OBJ(s, STREAM_MAGIC);
     tls_queue_add(&s->wire.in, p, len);
+}
+
+void *tls_room(struct tls_stream *s, size_t len)
+{
+    CHECK_OBJ(s, STREAM_MAGIC);
+    return tls_queue_room(&s->wire.in, len);
+}
+
+void tls_received(struct tls_stream *s, size_t len)
+{
+    tls_queue_filled(&s->wire.in, len);
 }
 
 /* Why the last call of OpenSSL gave nothing. 0: it wants more of the wire. */

@@ -11,7 +11,7 @@
  * exception is that a server accepts a client without a certificate (a
  * "stranger"), so that it can join; tls_peer returns 0 for such a client.
  *
- * Only TLS 1.3 is allowed, with AES-256-GCM, AES-128-GCM or ChaCha20, and with
+ * Only TLS 1.3 is allowed, with AES-128-GCM, AES-256-GCM or ChaCha20, and with
  * X25519 or P-256. Tickets, early data, renegotiation and compression are off.
  *
  * Source: RFC 8446.
@@ -56,6 +56,10 @@ void tls_stream_free(struct tls_stream *s);
 
 /* Passes received bytes to the stream, which always accepts all of them. */
 void tls_feed(struct tls_stream *s, const void *p, size_t len);
+/* These replace tls_feed and save its copy. tls_room returns memory for @len
+ * bytes, and tls_received passes on as many as the caller has put there. */
+void *tls_room(struct tls_stream *s, size_t len);
+void tls_received(struct tls_stream *s, size_t len);
 /* Reads up to @max bytes of plaintext and sets *@got, which is 0 if more input
  * is needed. It also drives the handshake: call it after tls_feed, and on a
  * client once at the start, then send what tls_pending returns.

@@ -11,7 +11,7 @@ size_t tls_queue_len(const struct tls_queue *q)
     return q->bytes.len - q->at;
 }
 
-void tls_queue_add(struct tls_queue *q, const void *p, size_t len)
+uint8_t *tls_queue_room(struct tls_queue *q, size_t len)
 {
     size_t left = tls_queue_len(q);
 
@@ -20,7 +20,22 @@ void tls_queue_add(struct tls_queue *q, const void *p, size_t len)
         q->bytes.len = left;
         q->at = 0;
     }
-    buf_append(&q->bytes, p, len);
+    buf_reserve(&q->bytes, len);
+    return q->bytes.data + q->bytes.len;
+}
+
+void tls_queue_filled(struct tls_queue *q, size_t len)
+{
+    CHECK(len <= q->bytes.cap - q->bytes.len);
+    q->bytes.len += len;
+}
+
+void tls_queue_add(struct tls_queue *q, const void *p, size_t len)
+{
+    if (len > 0) {
+        memcpy(tls_queue_room(q, len), p, len);
+        tls_queue_filled(q, len);
+    }
 }
 
 const uint8_t *tls_queue_take(struct tls_queue *q, size_t len)

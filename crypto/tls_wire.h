@@ -20,6 +20,10 @@ struct tls_queue {
 };
 
 void tls_queue_add(struct tls_queue *q, const void *p, size_t len);
+/* Adds in two steps: returns room for @len bytes, of which the caller then
+ * fills some. */
+uint8_t *tls_queue_room(struct tls_queue *q, size_t len);
+void tls_queue_filled(struct tls_queue *q, size_t len);
 size_t tls_queue_len(const struct tls_queue *q);
 /* Takes @len bytes, which must be there. They stay valid until the next add. */
 const uint8_t *tls_queue_take(struct tls_queue *q, size_t len);
