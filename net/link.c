@@ -1,4 +1,4 @@
-/* One connection: TLS over a socket, frames over TLS. */
+/* One connection, TLS over a socket: its life, and the frames that it reads. */
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -18,67 +18,51 @@
 #include "crypto/digest.h"
 #include "net/net_internal.h"
 
+/* So much is read at a time: it stays in the processor's cache until it is
+ * decrypted and checked. A stranger gets less memory. */
 #define READ_BYTES ((size_t)128 << 10)
-#define WIRE_MAX ((size_t)1 << 20)      /* encrypted and not sent; then wait */
-#define RECORD_BYTES ((size_t)16 << 10) /* the most in one TLS record */
+#define STRANGER_READ_BYTES ((size_t)8 << 10)
+/* A link stops reading while its unanswered requests hold more than its share
+ * of UNANSWERED_MAX, which is never less than UNANSWERED_MIN. */
 #define UNANSWERED_MAX ((size_t)64 << 20)
+#define UNANSWERED_MIN ((size_t)16 << 20)
 #define STUCK_MS 2000 /* so long full: what is held is not slow, it hangs */
 #define CONNECT_MS 3000
 #define PING_MS 1000
 #define DEAD_MS 5000
 #define TEXT_MAX 300
-#define BULK_BYTES ((size_t)4096)
-/* Of a stranger: a question to join is small, and so is what it may leave
- * unread. */
-#define STRANGER_FRAME_MAX ((size_t)64 << 10)
-#define STRANGER_QUEUE_MAX ((size_t)1 << 20)
+#define STRANGER_FRAME_MAX ((size_t)64 << 10) /* a request to join is small */
 
-static void want(struct link *l, uint32_t events)
+static bool is_full(const struct link *l)
 {
+    return l->unanswered_bytes > UNANSWERED_MIN &&
+           l->unanswered_bytes > UNANSWERED_MAX / (l->net->lane_count - 1);
+}
+
+void link_watch(struct link *l)
+{
+    uint32_t events = (is_full(l) ? 0 : EPOLLIN) | (l->blocked ? EPOLLOUT : 0);
+
     if (l->events != events) {
         l->events = events;
-        loop_set_fd(l->net->loop, &l->fd, events);
+        loop_set_fd(l->lane->loop, &l->fd, events);
     }
 }
 
 /* ---- life ---- */
 
-static size_t frame_bytes(const struct out_frame *o)
-{
-    return FRAME_BYTES + o->frame.head_len + o->frame.body_len;
-}
-
-void out_frame_free(struct out_frame *o)
-{
-    buf_free(&o->head);
-    free(o->own_body);
-    if (o->release != NULL) {
-        o->release(o->arg);
-    }
-    free(o);
-}
-
-void flight_done(struct link *l, struct flight *f, int status,
-                 const struct err *err)
+static void flight_done(struct link *l, struct flight *f, int status,
+                        const struct err *err)
 {
     struct net_call *c = f->call;
 
     if (l->reply_to == f) { /* its answer is just coming in */
         l->reply_to = NULL;
         l->discard = true;
-        if (l->body_is_into) {
-            l->body_is_into = false;
-            l->body = NULL;
-        }
+        l->body = NULL;
     }
-    LIST_EACH (node, &l->out) {
-        struct out_frame *o = LIST_OF(node, struct out_frame, node);
-        if (o->flight == f) { /* never to be sent */
-            list_remove(&o->node);
-            l->out_bytes -= frame_bytes(o);
-            out_frame_free(o);
-            break;
-        }
+    if (!f->sent) {
+        link_withdraw(l, f);
     }
     list_remove(&f->node);
     free(f);
@@ -98,25 +82,33 @@ void link_unref(struct link *l)
         return;
     }
     CHECK(l->state == LINK_CLOSED);
+    free(l->dial.address);
+    free(l->dial.numeric);
     free(l);
 }
 
 static void count_stranger(struct link *l, int by)
 {
     if (l->peer == NULL) {
-        l->net->strangers += (unsigned)by;
-        atomic_store(&l->net->strangers_open, l->net->strangers);
+        atomic_fetch_add(&l->net->strangers, (unsigned)by);
     }
 }
 
 static void name_failure(struct link *l, const struct err *why, struct err *out)
 {
     if (l->peer != NULL && l->peer->id != 0) {
-        err_set(out, 0, "server %u at %s: %s", l->peer->id, l->peer->address,
+        err_set(out, 0, "server %u at %s: %s", l->peer->id, l->dial.address,
                 why->text);
     } else {
         *out = *why;
     }
+}
+
+static void drop_frame(struct link *l)
+{
+    free(l->head);
+    net_body_free(l->net, &l->own_body);
+    l->head = l->body = NULL;
 }
 
 void link_close(struct link *l, int status, const struct err *why)
@@ -135,27 +127,19 @@ void link_close(struct link *l, int status, const struct err *why)
         atomic_fetch_sub(&l->net->links_open, 1);
     }
     l->state = LINK_CLOSED;
-    loop_remove_fd(l->net->loop, &l->fd);
+    loop_remove_fd(l->lane->loop, &l->fd);
     close(l->fd.fd);
     tls_stream_free(l->tls);
     l->tls = NULL;
-    for (int i = 0; l->peer != NULL && i < NET_LINKS; i++) {
-        if (l->peer->links[i] == l) {
-            l->peer->links[i] = NULL;
-        }
+    if (l->peer != NULL) {
+        l->peer->links[l->slot] = NULL;
     }
-    if (l->peer != NULL && status == 0) {
-        uint64_t next = l->peer->backoff_ms * 2;
-        l->peer->why = text;
-        /* One that served is tried again at once; one that refuses, though it
-         * let us connect, is not. */
-        l->peer->failed_ms = l->used ? 0 : clock_mono_ms();
-        l->peer->backoff_ms = l->used       ? 0
-                              : next < 50   ? 50
-                              : next > 1000 ? 1000
-                                            : next;
+    if (l->peer != NULL && status == 0 && !l->spare) {
+        peer_failed(l, &text);
     }
     list_remove(&l->node);
+    list_remove(&l->due);
+    link_drop_queue(l);
     while (!list_empty(&l->flights)) {
         struct flight *f = LIST_OF(l->flights.next, struct flight, node);
         int code = status != 0 ? status
@@ -163,122 +147,26 @@ void link_close(struct link *l, int status, const struct err *why)
                                : ERR_UNAVAILABLE;
         flight_done(l, f, code, &text);
     }
-    while (!list_empty(&l->out)) {
-        struct out_frame *o = LIST_OF(l->out.next, struct out_frame, node);
-        list_remove(&o->node);
-        out_frame_free(o);
-    }
-    free(l->head);
-    if (!l->body_is_into && l->body != NULL) {
-        mem_pages_free(l->body, l->frame.body_len);
-    }
-    l->head = l->body = NULL;
+    drop_frame(l);
     link_unref(l);
 }
 
-static void fail(struct link *l, const char *text)
+void link_finish(struct link *l, int status, const struct err *why)
+{
+    atomic_fetch_add(&l->refs, 1);
+    if (l->state == LINK_OPEN) {
+        link_flush(l);
+    }
+    link_close(l, status, why);
+    link_unref(l);
+}
+
+void link_fail(struct link *l, const char *text)
 {
     struct err why;
 
     err_set(&why, 0, "%s", text);
     link_close(l, 0, &why);
-}
-
-/* ---- writing ---- */
-
-/* Each write makes at least one TLS record, and every record has a fixed cost.
- * So the parts of a frame are joined, as far as they fit into one record. */
-static void encrypt_frame(struct link *l, const struct frame *f,
-                          const void *head, const void *body)
-{
-    const struct {
-        const void *p;
-        size_t len;
-    } parts[] = {{head, f->head_len}, {body, f->body_len}};
-    uint8_t record[RECORD_BYTES];
-    size_t len = FRAME_BYTES, i = 0;
-
-    frame_encode(f, record);
-    for (; i < 2 && parts[i].len <= sizeof record - len; i++) {
-        if (parts[i].len > 0) {
-            memcpy(record + len, parts[i].p, parts[i].len);
-            len += parts[i].len;
-        }
-    }
-    tls_write(l->tls, record, len);
-    for (; i < 2; i++) {
-        tls_write(l->tls, parts[i].p, parts[i].len);
-    }
-}
-
-/* Whole frames, while there is little on the way. */
-static void encrypt_some(struct link *l)
-{
-    while (!list_empty(&l->out) && tls_unsent(l->tls) <= WIRE_MAX) {
-        struct out_frame *o = LIST_OF(l->out.next, struct out_frame, node);
-        const void *head = o->head_ptr != NULL ? o->head_ptr : o->head.data;
-        o->frame.head_crc = crc32c(0, head, o->frame.head_len);
-        o->frame.body_crc = crc32c(0, o->body, o->frame.body_len);
-        encrypt_frame(l, &o->frame, head, o->body);
-        atomic_fetch_add(&l->net->bytes_out,
-                         FRAME_BYTES + o->frame.head_len + o->frame.body_len);
-        if (o->flight != NULL) {
-            o->flight->sent = true;
-        }
-        list_remove(&o->node);
-        l->out_bytes -= frame_bytes(o);
-        out_frame_free(o);
-    }
-}
-
-/* Write what there is; false when the link is gone. */
-static bool flush(struct link *l)
-{
-    const void *p;
-    size_t len;
-
-    for (;;) {
-        ssize_t n;
-        p = tls_pending(l->tls, &len);
-        if (p == NULL && l->state == LINK_OPEN) {
-            encrypt_some(l); /* behind the handshake */
-            p = tls_pending(l->tls, &len);
-        }
-        if (p == NULL) {
-            want(l, EPOLLIN);
-            return true;
-        }
-        n = send(l->fd.fd, p, len, MSG_NOSIGNAL);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0 && errno == EAGAIN) {
-            want(l, EPOLLIN | EPOLLOUT);
-            return true;
-        }
-        if (n < 0) {
-            fail(l, strerror(errno));
-            return false;
-        }
-        tls_sent(l->tls, (size_t)n);
-        if (len > BULK_BYTES) { /* pings and heartbeats move by themselves */
-            l->moved_ms = clock_mono_ms();
-        }
-    }
-}
-
-void link_send(struct link *l, struct out_frame *o)
-{
-    size_t max = l->peer == NULL && l->server == 0 ? STRANGER_QUEUE_MAX
-                                                   : 2 * NET_QUEUE_MAX;
-
-    list_push(&l->out, &o->node);
-    l->out_bytes += frame_bytes(o);
-    if (l->out_bytes > max) { /* it asks, and does not read the answers */
-        fail(l, "the peer does not read its responses");
-    } else if (l->state == LINK_OPEN) {
-        flush(l);
-    }
 }
 
 static void send_bare(struct link *l, enum frame_kind kind)
@@ -307,14 +195,17 @@ static bool prepare(struct link *l)
 {
     struct frame *f = &l->frame;
 
+    if (!l->used && l->peer != NULL) {
+        peer_answered(l);
+    }
     l->used = true;
     if (l->peer == NULL && l->server == 0 &&
         (size_t)f->head_len + f->body_len > STRANGER_FRAME_MAX) {
-        fail(l, "an unauthenticated peer sent too large a frame");
+        link_fail(l, "an unauthenticated peer sent too large a frame");
         return false;
     }
     l->discard = false;
-    l->body_is_into = false;
+    l->body_crc = 0;
     l->reply_to = NULL;
     if (f->kind == FRAME_REPLY) {
         l->reply_to = find_flight(l, f->id);
@@ -325,13 +216,12 @@ static bool prepare(struct link *l)
     if (f->body_len > 0 && l->reply_to != NULL &&
         f->body_len <= l->reply_to->call->into_max) {
         l->body = l->reply_to->call->into;
-        l->body_is_into = true;
     } else if (f->body_len > 0 && !l->discard) {
-        l->body = mem_pages_present(f->body_len);
-        if (l->body == NULL) {
-            fail(l, "no memory for a frame");
+        if (!net_body_new(l->net, f->body_len, &l->own_body)) {
+            link_fail(l, "no memory for a frame");
             return false;
         }
+        l->body = l->own_body.p;
     }
     return true;
 }
@@ -345,7 +235,7 @@ static void answer_call(struct link *l, struct flight *f)
 
     if (l->frame.head_len < 2 || text_len > TEXT_MAX ||
         skip > l->frame.head_len) {
-        fail(l, "an error response has no valid message");
+        link_fail(l, "an error response has no valid message");
         return;
     }
     if (text_len > 0) {
@@ -353,7 +243,8 @@ static void answer_call(struct link *l, struct flight *f)
     }
     buf_append(&c->reply_head, l->head + skip, l->frame.head_len - skip);
     c->body_got = l->frame.body_len;
-    if (!l->body_is_into && l->frame.body_len > 0) {
+    c->body_got_crc = l->body_crc;
+    if (l->own_body.p != NULL) {
         buf_append(&c->reply_body, l->body, l->frame.body_len);
     }
     l->reply_to = NULL;
@@ -364,16 +255,17 @@ static void answer_call(struct link *l, struct flight *f)
 static bool whole(struct link *l)
 {
     struct frame f = l->frame;
-    uint8_t *head = l->head, *body = l->body;
-    bool into = l->body_is_into;
+    uint8_t *head = l->head;
+    struct frame_body body = l->own_body;
 
     if (!l->discard && (crc32c(0, head, f.head_len) != f.head_crc ||
-                        crc32c(0, body, f.body_len) != f.body_crc)) {
-        fail(l, "a frame's checksum does not match");
+                        l->body_crc != f.body_crc)) {
+        link_fail(l, "a frame's checksum does not match");
         return false;
     }
     if (f.kind == FRAME_REQUEST || f.kind == FRAME_MESSAGE) {
         l->head = l->body = NULL;
+        l->own_body = (struct frame_body){0};
         net_incoming(l, &f, head, body);
         return l->state != LINK_CLOSED;
     }
@@ -385,12 +277,7 @@ static bool whole(struct link *l)
     if (l->state == LINK_CLOSED) {
         return false;
     }
-    free(head);
-    if (!into && body != NULL) {
-        mem_pages_free(body, f.body_len);
-    }
-    l->head = l->body = NULL;
-    l->body_is_into = false;
+    drop_frame(l);
     return true;
 }
 
@@ -411,6 +298,18 @@ static size_t wanted(struct link *l, uint8_t **to, uint8_t *waste,
     return left;
 }
 
+/* Returns true if the header that was just read sends the link to a bulk lane.
+ * Only a member's first request can, so no reply is under way during a move. */
+static bool must_move(struct link *l)
+{
+    if (l->asked || l->peer != NULL ||
+        (l->frame.kind != FRAME_REQUEST && l->frame.kind != FRAME_MESSAGE)) {
+        return false;
+    }
+    l->asked = true;
+    return l->server != 0 && l->frame.service == NET_SHARD;
+}
+
 /* A part is complete: what comes next? False: the link is gone. */
 static bool next_part(struct link *l)
 {
@@ -419,8 +318,12 @@ static bool next_part(struct link *l)
     l->have = 0;
     if (!l->in_head && !l->in_body) {
         if (frame_decode(l->header, &l->frame, &err) != 0) {
-            fail(l, err.text);
+            link_fail(l, err.text);
             return false;
+        }
+        if (must_move(l)) {
+            l->moving = true;
+            return true;
         }
         if (!prepare(l)) {
             return false;
@@ -445,12 +348,12 @@ static bool on_ready(struct link *l)
     if (l->peer != NULL && l->peer->id != 0 && server != l->peer->id) {
         snprintf(text, sizeof text, "this address belongs to server %u",
                  server);
-        fail(l, text);
+        link_fail(l, text);
         return false;
     }
-    if (server != 0 && l->peer != NULL && net_is_forbidden(l->net, server)) {
+    if (server != 0 && l->peer != NULL && peer_is_forbidden(l->net, server)) {
         atomic_fetch_add(&l->net->refused, 1);
-        fail(l, "it was removed from the cluster");
+        link_fail(l, "it was removed from the cluster");
         return false;
     }
     l->state = LINK_OPEN;
@@ -459,7 +362,7 @@ static bool on_ready(struct link *l)
         count_stranger(l, -1);
         l->server = server;
         if (l->peer == NULL) {
-            net_reached_us(l->net, server);
+            peer_reached_us(l->net, server);
         }
     }
     return true;
@@ -476,7 +379,7 @@ static bool read_frames(struct link *l)
     uint8_t waste[4096];
     struct err err = {{0}};
 
-    for (;;) {
+    while (!is_full(l) && !l->moving) {
         uint8_t *to;
         size_t got = 0, max = wanted(l, &to, waste, sizeof waste);
         int rc = tls_read(l->tls, to, max, &got, &err);
@@ -502,36 +405,82 @@ static bool read_frames(struct link *l)
         }
         atomic_fetch_add(&l->net->bytes_in, got);
         l->have += got;
+        if (l->in_body && !l->discard) { /* while the bytes are in the cache */
+            l->body_crc = crc32c(l->body_crc, to, got);
+        }
         if (got == max && !(l->in_body && l->have < l->frame.body_len) &&
             !next_part(l)) {
             return false;
         }
-        if (l->unanswered_bytes > UNANSWERED_MAX) {
-            return true;
-        }
+    }
+    return true;
+}
+
+/* Handles what was received, and sees to what that has left to do. */
+static void read_on(struct link *l)
+{
+    if (read_frames(l)) {
+        lane_attend(l);
     }
 }
 
 static void on_input(struct link *l)
 {
-    static __thread uint8_t bytes[READ_BYTES];
+    size_t max = l->server != 0 ? READ_BYTES : STRANGER_READ_BYTES;
+    void *room = tls_room(l->tls, max);
     ssize_t n;
 
     do {
-        n = recv(l->fd.fd, bytes, sizeof bytes, 0);
+        n = recv(l->fd.fd, room, max, 0);
     } while (n < 0 && errno == EINTR);
     if (n < 0 && errno == EAGAIN) {
         return;
     }
     if (n <= 0) {
-        fail(l, n == 0 ? "the connection was closed" : strerror(errno));
+        link_fail(l, n == 0 ? "the connection was closed" : strerror(errno));
         return;
     }
     l->heard_ms = l->moved_ms = clock_mono_ms();
-    tls_feed(l->tls, bytes, (size_t)n);
-    if (read_frames(l)) {
-        flush(l);
+    tls_received(l->tls, (size_t)n);
+    read_on(l);
+}
+
+/* ---- moving to a bulk lane ---- */
+
+static void enter_lane(struct link *l)
+{
+    list_push(&l->lane->links, &l->node);
+    loop_add_fd(l->lane->loop, &l->fd, l->events);
+}
+
+static void on_arrival(struct loop_call *call)
+{
+    struct link *l = LIST_OF(call, struct link, arrival);
+
+    enter_lane(l);
+    l->moving = false;
+    atomic_fetch_add(&l->refs, 1);
+    if (next_part(l)) {
+        read_on(l);
     }
+    link_unref(l);
+}
+
+void link_attend(struct link *l)
+{
+    struct net *n = l->net;
+
+    if (!l->moving) {
+        atomic_fetch_add(&l->refs, 1);
+        link_flush(l);
+        link_unref(l);
+        return;
+    }
+    loop_remove_fd(l->lane->loop, &l->fd);
+    list_remove(&l->node);
+    l->lane = &n->lanes[1 + n->moved++ % (n->lane_count - 1)];
+    l->arrival.fn = on_arrival;
+    CHECK(lane_post(l->lane, &l->arrival)); /* the first lane stops first */
 }
 
 /* ---- events ---- */
@@ -543,14 +492,12 @@ static void on_connected(struct link *l)
 
     getsockopt(l->fd.fd, SOL_SOCKET, SO_ERROR, &error, &len);
     if (error != 0) {
-        fail(l, strerror(error));
+        link_fail(l, strerror(error));
         return;
     }
     l->state = LINK_SHAKING;
     l->heard_ms = clock_mono_ms();
-    if (read_frames(l)) { /* the client speaks first */
-        flush(l);
-    }
+    read_on(l); /* the client speaks first */
 }
 
 static void on_events(struct loop_fd *f, uint32_t events)
@@ -562,41 +509,36 @@ static void on_events(struct loop_fd *f, uint32_t events)
         if (events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) {
             on_connected(l);
         }
-    } else if (l->state != LINK_CLOSED &&
-               l->unanswered_bytes > UNANSWERED_MAX) {
-        want(l, l->events & ~(uint32_t)EPOLLIN);
-    } else if (l->state != LINK_CLOSED &&
-               (events & (EPOLLIN | EPOLLERR | EPOLLHUP))) {
+    } else if (is_full(l) && (events & (EPOLLERR | EPOLLHUP))) {
+        link_fail(l, "the connection was closed");
+    } else if (!is_full(l) && (events & (EPOLLIN | EPOLLERR | EPOLLHUP))) {
         on_input(l);
     }
-    if (l->state != LINK_CLOSED && l->state != LINK_CONNECTING &&
-        (events & EPOLLOUT)) {
-        flush(l);
+    if (l->state != LINK_CLOSED && (events & EPOLLOUT)) {
+        l->blocked = false;
+        lane_attend(l);
     }
     link_unref(l);
 }
 
-static void read_on(struct link *l)
+static void resume(struct link *l)
 {
     l->full_ms = 0;
     if (l->state == LINK_OPEN) {
-        want(l, l->events | EPOLLIN);
-        if (read_frames(l)) { /* what was decrypted already */
-            flush(l);
-        }
+        read_on(l); /* what was received already */
     }
 }
 
 void link_answered(struct link *l, uint32_t era, size_t bytes)
 {
-    bool was_full = l->unanswered_bytes > UNANSWERED_MAX;
+    bool was_full = is_full(l);
 
     if (era != l->era) {
         return; /* written off */
     }
     l->unanswered_bytes -= bytes;
-    if (was_full && l->unanswered_bytes <= UNANSWERED_MAX) {
-        read_on(l);
+    if (was_full && !is_full(l)) {
+        resume(l);
     }
 }
 
@@ -605,7 +547,7 @@ void link_answered(struct link *l, uint32_t era, size_t bytes)
  * longer; who is asked bounds it (shard_server.h). */
 static void write_off_held(struct link *l, uint64_t now)
 {
-    if (l->unanswered_bytes <= UNANSWERED_MAX) {
+    if (!is_full(l)) {
         return;
     }
     if (l->full_ms == 0) {
@@ -613,8 +555,16 @@ static void write_off_held(struct link *l, uint64_t now)
     } else if (now - l->full_ms > STUCK_MS) {
         l->era++;
         l->unanswered_bytes = 0;
-        read_on(l);
+        resume(l);
     }
+}
+
+void link_excuse(struct link *l, uint64_t ms)
+{
+    uint64_t now = clock_mono_ms();
+
+    l->since_ms = l->since_ms + ms < now ? l->since_ms + ms : now;
+    l->moved_ms = l->moved_ms + ms < now ? l->moved_ms + ms : now;
 }
 
 void link_tick(struct link *l, uint64_t now)
@@ -634,16 +584,16 @@ void link_tick(struct link *l, uint64_t now)
     }
     write_off_held(l, now);
     if (l->state == LINK_CONNECTING && now - l->since_ms > CONNECT_MS) {
-        fail(l, "the connection attempt timed out");
+        link_fail(l, "the connection attempt timed out");
     } else if (l->state != LINK_CLOSED && l->server == 0 && l->peer == NULL &&
                now - l->since_ms > NET_STRANGER_MS) {
-        fail(l, "an unauthenticated peer stayed connected too long");
+        link_fail(l, "an unauthenticated peer stayed connected too long");
     } else if (l->state == LINK_SHAKING && now - l->since_ms > CONNECT_MS) {
-        fail(l, "the TLS handshake timed out");
+        link_fail(l, "the TLS handshake timed out");
     } else if (l->state == LINK_OPEN && l->server != 0) {
-        if (l->unanswered_bytes <= UNANSWERED_MAX &&
-            now - l->heard_ms > DEAD_MS && now - l->moved_ms > DEAD_MS) {
-            fail(l, "nothing was received for five seconds");
+        if (!is_full(l) && now - l->heard_ms > DEAD_MS &&
+            now - l->moved_ms > DEAD_MS) {
+            link_fail(l, "nothing was received for five seconds");
         } else if (now - l->heard_ms > PING_MS &&
                    now - l->pinged_ms > PING_MS) {
             l->pinged_ms = now;
@@ -655,35 +605,37 @@ void link_tick(struct link *l, uint64_t now)
 
 /* ---- beginning ---- */
 
-static struct link *link_new(struct net *n, int fd, struct peer *p)
+static struct link *link_new(struct lane *lane, int fd, struct peer *p)
 {
+    struct net *n = lane->net;
     struct link *l = mem_alloc(sizeof *l);
     int on = 1;
 
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     l->net = n;
+    l->lane = lane;
     l->peer = p;
     atomic_store(&l->refs, 1);
-    l->since_ms = l->heard_ms = clock_mono_ms();
+    l->since_ms = l->heard_ms = l->moved_ms = clock_mono_ms();
     l->state = p != NULL ? LINK_CONNECTING : LINK_SHAKING;
     l->tls = net_stream(n, p == NULL);
     list_init(&l->out);
     list_init(&l->flights);
-    list_push(&n->links, &l->node);
+    list_init(&l->due);
     l->fd.fd = fd;
     l->fd.fn = on_events;
     l->events = p != NULL ? EPOLLOUT : EPOLLIN;
-    loop_add_fd(n->loop, &l->fd, l->events);
+    enter_lane(l);
     count_stranger(l, 1);
     return l;
 }
 
 void link_evict_stranger(struct net *n)
 {
-    LIST_EACH (node, &n->links) { /* the oldest stand first */
+    LIST_EACH (node, &n->lanes[0].links) { /* the oldest stand first */
         struct link *l = LIST_OF(node, struct link, node);
         if (l->peer == NULL && l->server == 0) {
-            fail(l, "too many unauthenticated connections");
+            link_fail(l, "too many unauthenticated connections");
             return;
         }
     }
@@ -691,37 +643,55 @@ void link_evict_stranger(struct net *n)
 
 struct link *link_accept(struct net *n, int fd)
 {
-    return link_new(n, fd, NULL);
+    return link_new(&n->lanes[0], fd, NULL);
 }
 
-struct link *link_connect(struct net *n, struct peer *p, struct err *err)
+/* Returns a socket that is connecting, or -1. */
+static int dial_socket(const struct dial *d, struct err *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                              .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
     struct addrinfo *found = NULL;
-    const char *colon = strrchr(p->numeric, ':');
-    bool brackets = p->numeric[0] == '[';
+    const char *colon = strrchr(d->numeric, ':');
+    bool brackets = d->numeric[0] == '[';
     char *host;
     int fd, rc;
 
-    host = mem_strndup(p->numeric + brackets,
-                       (size_t)(colon - p->numeric) - 2 * brackets);
+    host = mem_strndup(d->numeric + brackets,
+                       (size_t)(colon - d->numeric) - 2 * brackets);
     rc = getaddrinfo(host, colon + 1, &hints, &found);
     free(host);
     if (rc != 0) {
-        err_set(err, 0, "%s: %s", p->address, gai_strerror(rc));
-        return NULL;
+        err_set(err, 0, "%s: %s", d->address, gai_strerror(rc));
+        return -1;
     }
     fd =
         socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     rc = fd >= 0 ? connect(fd, found->ai_addr, found->ai_addrlen) : -1;
     freeaddrinfo(found);
     if (rc != 0 && errno != EINPROGRESS) {
-        err_set(err, 0, "%s: %s", p->address, strerror(errno));
+        err_set(err, 0, "%s: %s", d->address, strerror(errno));
         if (fd >= 0) {
             close(fd);
         }
+        return -1;
+    }
+    return fd;
+}
+
+struct link *link_connect(struct net *n, struct peer *p, unsigned slot,
+                          struct dial *dial, struct err *err)
+{
+    int fd = dial_socket(dial, err);
+    struct link *l;
+
+    if (fd < 0) {
+        free(dial->address);
+        free(dial->numeric);
         return NULL;
     }
-    return link_new(n, fd, p);
+    l = link_new(lane_of_slot(n, slot), fd, p);
+    l->slot = slot;
+    l->dial = *dial;
+    return l;
 }

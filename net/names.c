@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/loop.h"
 #include "base/mem.h"
 #include "net/net_internal.h"
 
@@ -57,50 +56,35 @@ int net_names_resolve(const char *address, char **numeric, struct err *err)
 
 static void lookup_free(struct lookup *l)
 {
-    if (l != NULL) {
-        free(l->address);
-        free(l->numeric);
-        free(l);
-    }
-}
-
-/* Loop. */
-static void on_found(struct loop_call *call)
-{
-    struct lookup *l = LIST_OF(call, struct lookup, call);
-    struct peer *p = l->peer;
-
-    CHECK(p->lookup == l);
-    p->lookup = NULL;
-    if (strcmp(p->address, l->address) != 0) {
-        /* it has another one now */
-    } else if (l->numeric != NULL) {
-        net_names_forget(p);
-        p->numeric = l->numeric;
-        l->numeric = NULL;
-        p->failed_ms = 0;
-    } else {
-        p->failed_ms = clock_mono_ms();
-        p->backoff_ms = AGAIN_MS;
-        p->why = l->err;
-    }
-    lookup_free(l);
+    free(l->address);
+    free(l);
 }
 
 static void look_up(struct work *w)
 {
     struct lookup *l = LIST_OF(w, struct lookup, work);
     struct net *n = l->net;
+    struct peer *p = l->peer;
+    struct err err = {{0}};
+    char *numeric = NULL;
+    int rc = n->resolve(l->address, &numeric, &err);
 
-    if (n->resolve(l->address, &l->numeric, &l->err) != 0) {
-        l->numeric = NULL;
-    }
-    l->call.fn = on_found;
     pthread_mutex_lock(&n->mutex);
-    if (!n->stopped) {
-        loop_post(n->loop, &l->call);
+    CHECK(p->lookup == l);
+    p->lookup = NULL;
+    if (strcmp(p->address, l->address) != 0) {
+        free(numeric); /* the peer has another address now */
+    } else if (rc == 0) {
+        net_names_forget(p);
+        p->numeric = numeric;
+        p->failed_ms = 0;
+    } else {
+        p->failed_ms = clock_mono_ms();
+        p->backoff_ms = AGAIN_MS;
+        p->why = err;
     }
     pthread_mutex_unlock(&n->mutex);
+    lookup_free(l);
 }
 
 bool net_names_known(struct net *n, struct peer *p, struct err *err)
@@ -141,10 +125,4 @@ void net_names_close(struct net *n)
 {
     workers_free(n->names);
     n->names = NULL;
-    LIST_EACH (node, &n->peers) {
-        struct peer *p = LIST_OF(node, struct peer, node);
-        lookup_free(p->lookup);
-        p->lookup = NULL;
-        net_names_forget(p);
-    }
 }

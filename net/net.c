@@ -14,10 +14,13 @@
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/pool.h"
 #include "base/wire.h"
 #include "net/net_internal.h"
 
-#define TICK_MS 25
+/* So much memory for the bodies of frames is reused. Any more is mapped for one
+ * frame, which costs more than decrypting it. */
+#define BODIES_BYTES ((size_t)32 << 20)
 #define BACKLOG 512
 
 /* ---- what links ask ---- */
@@ -32,32 +35,31 @@ struct tls_stream *net_stream(struct net *n, bool server)
     return s;
 }
 
-static struct peer *find_peer(struct net *n, uint32_t id)
+bool net_body_new(struct net *n, size_t len, struct frame_body *out)
 {
-    LIST_EACH (node, &n->peers) {
-        struct peer *p = LIST_OF(node, struct peer, node);
-        if (p->id == id) {
-            return p;
-        }
+    struct frame_body b = {.room = MEM_PAGE};
+
+    while (b.room < len) { /* so that the pool has few sizes */
+        b.room *= 2;
     }
-    return NULL;
+    b.p = pool_get(n->bodies, b.room);
+    b.pooled = b.p != NULL;
+    if (!b.pooled) {
+        b.room = len;
+        b.p = mem_pages_present(len);
+    }
+    *out = b;
+    return b.p != NULL;
 }
 
-bool net_is_forbidden(struct net *n, uint32_t server)
+void net_body_free(struct net *n, struct frame_body *b)
 {
-    struct peer *p = find_peer(n, server);
-
-    return p != NULL && p->forbidden;
-}
-
-void net_reached_us(struct net *n, uint32_t server)
-{
-    struct peer *p = find_peer(n, server);
-
-    if (p != NULL) {
-        p->failed_ms = 0;
-        p->backoff_ms = 0;
+    if (b->pooled) {
+        pool_put(n->bodies, b->p, b->room);
+    } else {
+        mem_pages_free(b->p, b->room);
     }
+    *b = (struct frame_body){0};
 }
 
 /* ---- serving ---- */
@@ -65,14 +67,37 @@ void net_reached_us(struct net *n, uint32_t server)
 static void incoming_free(struct incoming *in)
 {
     free(in->head);
-    if (in->body != NULL) {
-        mem_pages_free(in->body, in->request.body_len);
-    }
+    net_body_free(in->net, &in->body);
     free(in);
 }
 
+static void serve(struct loop_call *call)
+{
+    struct incoming *in = LIST_OF(call, struct incoming, call);
+    struct net *n = in->net;
+    uint8_t service = in->request.service;
+
+    atomic_fetch_add(&n->served, 1);
+    n->services[service].fn(n->services[service].arg, &in->request);
+}
+
+/* Release 0.1.0 sends other services on the same link as shards. Their handlers
+ * must still run on the first lane. */
+static void dispatch(struct incoming *in)
+{
+    struct lane *first = &in->net->lanes[0];
+
+    in->call.fn = serve;
+    if (in->request.service == NET_SHARD || in->link->lane == first) {
+        serve(&in->call);
+    } else if (!lane_post(first, &in->call)) {
+        in->request.wants_reply = false; /* the link is about to close */
+        net_reply(in->net, &in->request, 0, NULL, NULL, 0, NULL, 0, NULL, NULL);
+    }
+}
+
 void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
-                  uint8_t *body)
+                  struct frame_body body)
 {
     struct net *n = l->net;
     struct incoming *in = mem_alloc(sizeof *in);
@@ -90,8 +115,9 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
                              .deadline_ms = clock_mono_ms() + f->value,
                              .head = head,
                              .head_len = f->head_len,
-                             .body = body,
-                             .body_len = f->body_len};
+                             .body = body.p,
+                             .body_len = f->body_len,
+                             .body_crc = f->body_crc};
     atomic_fetch_add(&l->refs, 1);
     in->bytes = (size_t)f->head_len + f->body_len;
     in->era = l->era;
@@ -103,7 +129,7 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
                   NULL, 0, NULL, NULL);
         return;
     }
-    if (l->server != 0 && net_is_forbidden(n, l->server)) {
+    if (l->server != 0 && peer_is_forbidden(n, l->server)) {
         atomic_fetch_add(&n->refused, 1);
         net_reply(n, &in->request, ERR_DENIED,
                   "the calling server was removed from the cluster", NULL, 0,
@@ -116,8 +142,7 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
                   NULL, 0, NULL, NULL);
         return;
     }
-    atomic_fetch_add(&n->served, 1);
-    n->services[f->service].fn(n->services[f->service].arg, &in->request);
+    dispatch(in);
 }
 
 static void on_answered(struct loop_call *call)
@@ -150,14 +175,24 @@ static struct out_frame *new_reply(const struct incoming *in, int status,
     buf_append(&o->head, text, text_len);
     buf_append(&o->head, head, head_len);
     o->body = body;
+    o->has_body_crc = in->has_reply_crc;
     o->frame = (struct frame){.kind = FRAME_REPLY,
                               .service = in->request.service,
                               .type = in->request.type,
                               .id = in->id,
                               .value = (uint32_t)status,
                               .head_len = (uint32_t)o->head.len,
-                              .body_len = (uint32_t)body_len};
+                              .body_len = (uint32_t)body_len,
+                              .body_crc = in->reply_crc};
     return o;
+}
+
+void net_reply_body_crc(struct net_request *r, uint32_t crc)
+{
+    struct incoming *in = LIST_OF(r, struct incoming, request);
+
+    in->has_reply_crc = true;
+    in->reply_crc = crc;
 }
 
 void net_reply(struct net *n, struct net_request *r, int status,
@@ -166,8 +201,8 @@ void net_reply(struct net *n, struct net_request *r, int status,
                void *arg)
 {
     struct incoming *in = LIST_OF(r, struct incoming, request);
-    bool stopped;
 
+    CHECK(in->net == n);
     if (r->wants_reply) {
         in->reply = new_reply(in, status, text, head, head_len, body, body_len);
         in->reply->release = release;
@@ -180,13 +215,7 @@ void net_reply(struct net *n, struct net_request *r, int status,
         release(arg);
     }
     in->call.fn = on_answered;
-    pthread_mutex_lock(&n->mutex);
-    stopped = n->stopped;
-    if (!stopped) {
-        loop_post(n->loop, &in->call);
-    }
-    pthread_mutex_unlock(&n->mutex);
-    if (stopped) {
+    if (!lane_post(in->link->lane, &in->call)) {
         if (in->reply != NULL) {
             out_frame_free(in->reply);
         }
@@ -203,48 +232,26 @@ void net_serve(struct net *n, enum net_service service,
     n->services[service].arg = arg;
 }
 
-/* ---- calling: the net's thread ---- */
+/* ---- calling: the lane's thread ---- */
 
-/* What other threads ask of the loop. */
+/* A call or a message on its way to the lane that sends it. */
 struct op {
     struct loop_call call;
     struct net *net;
     uint32_t server;
-    char *address;
+    struct peer *peer; /* NULL: its address is not known */
+    unsigned slot;
     struct net_call *ask;
     struct out_frame *message;
 };
 
-static unsigned link_of(uint8_t service)
+static int reach(const struct op *op, struct link **out, struct err *err)
 {
-    return service == NET_RAFT || service == NET_CLUSTER ? 0 : 1;
-}
-
-/* The link to @p for @service, begun if need be; NULL says why. */
-static struct link *reach(struct net *n, struct peer *p, uint8_t service,
-                          struct err *err)
-{
-    unsigned i = link_of(service);
-
-    if (p->forbidden) {
-        err_set(err, 0, "server %u was removed from the cluster", p->id);
-        return NULL;
+    if (op->peer == NULL) {
+        err_set(err, 0, "server %u: its address is not known", op->server);
+        return ERR_UNAVAILABLE;
     }
-    if (p->links[i] != NULL) {
-        return p->links[i];
-    }
-    if (p->failed_ms != 0 && clock_mono_ms() - p->failed_ms < p->backoff_ms) {
-        *err = p->why; /* a moment ago */
-        return NULL;
-    }
-    if (p->failed_ms != 0) { /* perhaps its name stands for another one now */
-        net_names_forget(p);
-    }
-    if (!net_names_known(n, p, err)) {
-        return NULL;
-    }
-    p->links[i] = link_connect(n, p, err);
-    return p->links[i];
+    return peer_link(op->net, op->peer, op->slot, out, err);
 }
 
 static void done_now(struct net *n, struct net_call *c, int status,
@@ -256,163 +263,103 @@ static void done_now(struct net *n, struct net_call *c, int status,
     c->done(c);
 }
 
-static void call_peer(struct net *n, struct peer *p, struct net_call *c)
+static void send_call(struct link *l, struct net_call *c)
 {
-    struct err why = {{0}};
-    struct link *l = reach(n, p, c->service, &why);
     struct out_frame *o;
     struct flight *f;
 
-    if (l == NULL) {
-        done_now(n, c, p->forbidden ? ERR_DENIED : ERR_UNAVAILABLE, &why);
-        return;
-    }
-    if (l->out_bytes + c->head_len + c->body_len > NET_QUEUE_MAX) {
-        err_set(&why, 0, "server %u: too much data is queued for it", p->id);
-        done_now(n, c, ERR_BUSY, &why);
-        return;
-    }
     f = mem_alloc(sizeof *f);
     f->call = c;
-    f->id = n->next_id++;
+    f->id = l->lane->next_id++;
     f->deadline_ms = clock_mono_ms() + c->timeout_ms;
     list_push(&l->flights, &f->node);
     o = mem_alloc(sizeof *o);
     o->flight = f;
     o->head_ptr = c->head;
     o->body = c->body;
+    o->has_body_crc = c->has_body_crc;
     o->frame = (struct frame){.kind = FRAME_REQUEST,
                               .service = c->service,
                               .type = c->type,
                               .id = f->id,
                               .value = (uint32_t)c->timeout_ms,
                               .head_len = (uint32_t)c->head_len,
-                              .body_len = (uint32_t)c->body_len};
+                              .body_len = (uint32_t)c->body_len,
+                              .body_crc = c->body_crc};
     link_send(l, o);
 }
 
-static void send_message(struct net *n, struct peer *p, struct out_frame *o)
-{
-    struct err why;
-    struct link *l = reach(n, p, o->frame.service, &why);
-
-    if (l == NULL || l->out_bytes + o->frame.head_len > NET_QUEUE_MAX) {
-        out_frame_free(o);
-        return;
-    }
-    link_send(l, o);
-}
-
-static void drop_links(struct peer *p, const char *text)
-{
-    struct err why;
-
-    err_set(&why, 0, "%s", text);
-    for (int i = 0; i < NET_LINKS; i++) {
-        if (p->links[i] != NULL) {
-            link_close(p->links[i], 0, &why);
-        }
-    }
-    p->failed_ms = 0;
-    p->backoff_ms = 0;
-}
-
-static struct peer *make_peer(struct net *n, uint32_t id, const char *address)
-{
-    struct peer *p = id != 0 ? find_peer(n, id) : NULL;
-
-    if (p == NULL) {
-        p = mem_alloc(sizeof *p);
-        p->id = id;
-        p->address = mem_strdup(address);
-        list_push(&n->peers, &p->node);
-    } else if (strcmp(p->address, address) != 0) {
-        drop_links(p, "the server's address has changed");
-        free(p->address);
-        p->address = mem_strdup(address);
-        net_names_forget(p);
-    }
-    return p;
-}
-
-static void on_op(struct loop_call *call)
+static void on_call(struct loop_call *call)
 {
     struct op *op = LIST_OF(call, struct op, call);
-    struct net *n = op->net;
-    struct peer *p;
-    struct err why;
+    struct net_call *c = op->ask;
+    struct err why = {{0}};
+    struct link *l;
+    int rc = reach(op, &l, &why);
 
-    if (op->address != NULL) {
-        p = make_peer(n, op->server, op->address);
-        net_names_known(n, p, &why); /* so that it is when it is called */
+    if (rc != 0) {
+        done_now(op->net, c, rc, &why);
+    } else if (l->out_bytes + c->head_len + c->body_len > NET_QUEUE_MAX) {
+        err_set(&why, 0, "server %u: too much data is queued for it",
+                op->server);
+        done_now(op->net, c, ERR_BUSY, &why);
     } else {
-        p = find_peer(n, op->server);
+        send_call(l, c);
     }
-    if (op->ask != NULL && p == NULL) {
-        err_set(&why, 0, "server %u: its address is not known", op->server);
-        done_now(n, op->ask, ERR_UNAVAILABLE, &why);
-    } else if (op->ask != NULL) {
-        call_peer(n, p, op->ask);
-    } else if (op->message != NULL && p != NULL) {
-        send_message(n, p, op->message);
-    } else if (op->message != NULL) {
-        out_frame_free(op->message);
-    }
-    free(op->address);
     free(op);
 }
 
-static void on_forbid(struct loop_call *call)
+static void on_message(struct loop_call *call)
 {
     struct op *op = LIST_OF(call, struct op, call);
-    struct net *n = op->net;
-    struct peer *p = find_peer(n, op->server);
     struct err why;
+    struct link *l;
 
-    p = p != NULL ? p : make_peer(n, op->server, "");
-    p->forbidden = true;
-    drop_links(p, "it was removed from the cluster");
-    err_set(&why, 0, "server %u was removed from the cluster", op->server);
-    for (struct list_node *node = n->links.next; node != &n->links;) {
-        struct link *l = LIST_OF(node, struct link, node);
-        node = node->next;
-        if (l->server == op->server) {
-            link_close(l, 0, &why);
-            node = n->links.next;
-        }
+    if (reach(op, &l, &why) != 0 ||
+        l->out_bytes + op->message->frame.head_len > NET_QUEUE_MAX) {
+        out_frame_free(op->message);
+    } else {
+        link_send(l, op->message);
     }
     free(op);
 }
 
 /* ---- calling: any thread ---- */
 
-static struct op *op_new(struct net *n, uint32_t server,
-                         void (*fn)(struct loop_call *))
+static struct op *op_new(struct net *n, uint32_t server, struct peer *p)
 {
     struct op *op = mem_alloc(sizeof *op);
 
     op->net = n;
     op->server = server;
-    op->call.fn = fn;
+    op->peer = p;
     return op;
 }
 
-/* False: stopped; then @op is gone. */
-static bool post(struct net *n, struct op *op)
+static struct op *op_for(struct net *n, uint32_t server)
 {
-    bool stopped;
+    return op_new(n, server, peer_find(n, server));
+}
 
-    pthread_mutex_lock(&n->mutex);
-    stopped = n->stopped;
-    if (!stopped) {
-        loop_post(n->loop, &op->call);
+static unsigned slot_of(const struct net *n, uint8_t service, unsigned stream)
+{
+    if (service == NET_SHARD) {
+        return SLOT_BULK + stream % (n->lane_count - 1);
     }
-    pthread_mutex_unlock(&n->mutex);
-    if (stopped) {
-        free(op->address);
-        free(op);
+    return service == NET_RAFT || service == NET_CLUSTER ? SLOT_CONTROL
+                                                         : SLOT_OTHER;
+}
+
+/* Returns false, and frees @op, if the net has stopped. */
+static bool post(struct op *op, unsigned slot, void (*fn)(struct loop_call *))
+{
+    op->slot = slot;
+    op->call.fn = fn;
+    if (lane_post(lane_of_slot(op->net, slot), &op->call)) {
+        return true;
     }
-    return !stopped;
+    free(op);
+    return false;
 }
 
 static void call_closed(struct net *n, struct net_call *c)
@@ -430,16 +377,17 @@ static void begin_call(struct net *n, struct op *op, struct net_call *c)
     c->err.text[0] = '\0';
     c->reply_head = c->reply_body = (struct buf){0};
     c->body_got = 0;
+    c->body_got_crc = 0;
     op->ask = c;
     atomic_fetch_add(&n->calls, 1);
-    if (!post(n, op)) {
+    if (!post(op, slot_of(n, c->service, c->stream), on_call)) {
         call_closed(n, c);
     }
 }
 
 void net_call(struct net *n, uint32_t server, struct net_call *c)
 {
-    begin_call(n, op_new(n, server, on_op), c);
+    begin_call(n, op_for(n, server), c);
 }
 
 struct waiting {
@@ -471,7 +419,7 @@ static int wait_for(struct net *n, struct op *op, struct net_call *c)
 
 int net_call_wait(struct net *n, uint32_t server, struct net_call *c)
 {
-    return wait_for(n, op_new(n, server, on_op), c);
+    return wait_for(n, op_for(n, server), c);
 }
 
 int net_call_address(struct net *n, const char *address, struct net_call *c)
@@ -485,8 +433,8 @@ int net_call_address(struct net *n, const char *address, struct net_call *c)
         c->status = ERR_UNAVAILABLE;
         return c->status;
     }
-    op = op_new(n, 0, on_op);
-    op->address = numeric;
+    op = op_new(n, 0, peer_at(n, numeric));
+    free(numeric);
     return wait_for(n, op, c);
 }
 
@@ -494,7 +442,7 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
               const void *head, size_t head_len, const void *body,
               size_t body_len)
 {
-    struct op *op = op_new(n, server, on_op);
+    struct op *op = op_for(n, server);
     struct out_frame *o = mem_alloc(sizeof *o);
 
     CHECK(head_len <= NET_HEAD_MAX && body_len <= NET_BODY_MAX);
@@ -509,22 +457,9 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
                               .head_len = (uint32_t)head_len,
                               .body_len = (uint32_t)body_len};
     op->message = o;
-    if (!post(n, op)) {
+    if (!post(op, slot_of(n, service, 0), on_message)) {
         out_frame_free(o);
     }
-}
-
-void net_peer(struct net *n, uint32_t server, const char *address)
-{
-    struct op *op = op_new(n, server, on_op);
-
-    op->address = mem_strdup(address);
-    post(n, op);
-}
-
-void net_forbid(struct net *n, uint32_t server)
-{
-    post(n, op_new(n, server, on_forbid));
 }
 
 void net_renew(struct net *n, struct tls_context *tls)
@@ -548,28 +483,11 @@ static void on_accepted(struct acceptor *a, const struct accepted *c, bool full)
         atomic_fetch_add(&n->refused, 1);
         return;
     }
-    if (n->strangers >= NET_STRANGERS_MAX) {
+    if (atomic_load(&n->strangers) >= NET_STRANGERS_MAX) {
         atomic_fetch_add(&n->refused, 1);
         link_evict_stranger(n); /* who is a member proves it soon */
     }
     link_accept(n, c->fd);
-}
-
-static void on_tick(struct loop_timer *t)
-{
-    struct net *n = LIST_OF(t, struct net, tick);
-    uint64_t now = clock_mono_ms();
-    struct list_node *node = n->links.next;
-
-    while (node != &n->links) {
-        struct link *l = LIST_OF(node, struct link, node);
-        atomic_fetch_add(&l->refs, 1);
-        link_tick(l, now);
-        /* A closed link has left the list; those before it were looked at. */
-        node = l->state == LINK_CLOSED ? n->links.next : l->node.next;
-        link_unref(l);
-    }
-    loop_timer_set(n->loop, t, TICK_MS);
 }
 
 static int listen_on(struct net *n, const char *where, struct err *err)
@@ -621,6 +539,20 @@ static int listen_on(struct net *n, const char *where, struct err *err)
     return 0;
 }
 
+/* Under a load of large objects, TLS takes about a third of a server's
+ * processor time. */
+static unsigned bulk_threads(const struct net_options *options)
+{
+    long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
+
+    CHECK(options->bulk_threads <= NET_BULK_THREADS_MAX);
+    if (options->bulk_threads != 0) {
+        return options->bulk_threads;
+    }
+    half = half < 1 ? 1 : half;
+    return half < NET_BULK_THREADS_MAX ? (unsigned)half : NET_BULK_THREADS_MAX;
+}
+
 int net_open(const struct net_options *options, struct net **out,
              struct err *err)
 {
@@ -632,8 +564,6 @@ int net_open(const struct net_options *options, struct net **out,
     n->resolve =
         options->resolve != NULL ? options->resolve : net_names_resolve;
     n->listen_fd = -1;
-    n->next_id = 1;
-    list_init(&n->links);
     list_init(&n->peers);
     CHECK(pthread_mutex_init(&n->mutex, NULL) == 0);
     if (options->listen != NULL) {
@@ -645,7 +575,11 @@ int net_open(const struct net_options *options, struct net **out,
         free(n);
         return rc;
     }
-    n->loop = loop_new();
+    n->bodies = pool_new(BODIES_BYTES);
+    n->lane_count = 1 + bulk_threads(options);
+    for (unsigned i = 0; i < n->lane_count; i++) {
+        lane_init(&n->lanes[i], n);
+    }
     *out = n;
     return 0;
 }
@@ -657,26 +591,18 @@ void net_become(struct net *n, uint32_t server, struct tls_context *tls)
     n->tls = tls;
 }
 
-static void *net_main(void *arg)
-{
-    struct net *n = arg;
-
-    pthread_setname_np(pthread_self(), "net");
-    loop_run(n->loop, NULL, NULL);
-    return NULL;
-}
-
 void net_start(struct net *n)
 {
     CHECK(!n->started && n->tls != NULL);
     n->started = true;
-    loop_timer_init(&n->tick, on_tick);
-    loop_timer_set(n->loop, &n->tick, TICK_MS);
     if (n->listen_fd >= 0) {
-        acceptor_start(&n->acceptor, n->loop, n->listen_fd, on_accepted);
+        acceptor_start(&n->acceptor, n->lanes[0].loop, n->listen_fd,
+                       on_accepted);
         n->listen_fd = -1;
     }
-    CHECK(pthread_create(&n->thread, NULL, net_main, n) == 0);
+    for (unsigned i = 0; i < n->lane_count; i++) {
+        lane_start(&n->lanes[i]);
+    }
 }
 
 const char *net_address(const struct net *n)
@@ -684,66 +610,20 @@ const char *net_address(const struct net *n)
     return n->address;
 }
 
-static void on_finish(struct loop_call *call)
+/* The first lane stops first, since it gives links to the others. */
+static void stop_lanes(struct net *n)
 {
-    struct op *op = LIST_OF(call, struct op, call);
-
-    loop_stop(op->net->loop);
-    free(op);
-}
-
-/* Close all; what was posted before comes first, and nothing after. */
-static void on_stop(struct loop_call *call)
-{
-    struct op *op = LIST_OF(call, struct op, call);
-    struct net *n = op->net;
-    struct err why;
-
-    err_set(&why, 0, "the cluster port is closed");
-    pthread_mutex_lock(&n->mutex);
-    n->stopped = true;
-    pthread_mutex_unlock(&n->mutex);
-    loop_timer_clear(&n->tick);
-    acceptor_stop(&n->acceptor);
-    while (!list_empty(&n->links)) {
-        link_close(LIST_OF(n->links.next, struct link, node), ERR_CLOSED, &why);
+    for (unsigned i = 0; i < n->lane_count; i++) {
+        lane_stop(&n->lanes[i], n->started);
     }
-    op->call.fn = on_finish;
-    loop_post(n->loop, &op->call);
-}
-
-/* After the loop: calls that came between on_stop's flag and its end have made
- * links again. */
-static void close_rest(struct net *n)
-{
-    struct err why;
-
-    err_set(&why, 0, "the cluster port is closed");
-    while (!list_empty(&n->links)) {
-        link_close(LIST_OF(n->links.next, struct link, node), ERR_CLOSED, &why);
-    }
+    n->started = false;
 }
 
 void net_stop(struct net *n)
 {
-    if (!n->started) {
-        return;
+    if (n->started) {
+        stop_lanes(n);
     }
-    loop_post(n->loop, &op_new(n, 0, on_stop)->call);
-    pthread_join(n->thread, NULL);
-    close_rest(n);
-    n->started = false;
-}
-
-/* What a net was told that never started. */
-static void drain(struct net *n)
-{
-    pthread_mutex_lock(&n->mutex);
-    n->stopped = true;
-    pthread_mutex_unlock(&n->mutex);
-    loop_post(n->loop, &op_new(n, 0, on_finish)->call);
-    loop_run(n->loop, NULL, NULL);
-    close_rest(n);
 }
 
 void net_close(struct net *n)
@@ -751,22 +631,19 @@ void net_close(struct net *n)
     if (n == NULL) {
         return;
     }
-    net_stop(n);
-    if (!n->stopped) {
-        drain(n);
+    if (!n->lanes[0].stopped) {
+        stop_lanes(n);
     }
     net_names_close(n);
-    while (!list_empty(&n->peers)) {
-        struct peer *p = LIST_OF(n->peers.next, struct peer, node);
-        list_remove(&p->node);
-        free(p->address);
-        free(p);
-    }
+    peer_free_all(n);
     if (n->listen_fd >= 0) {
         close(n->listen_fd);
     }
     tls_context_free(n->tls);
-    loop_free(n->loop);
+    for (unsigned i = 0; i < n->lane_count; i++) {
+        lane_free(&n->lanes[i]);
+    }
+    pool_free(n->bodies);
     pthread_mutex_destroy(&n->mutex);
     free(n->address);
     free(n);
@@ -775,7 +652,7 @@ void net_close(struct net *n)
 void net_stats(struct net *n, struct net_stats *out)
 {
     *out = (struct net_stats){.links = atomic_load(&n->links_open),
-                              .strangers = atomic_load(&n->strangers_open),
+                              .strangers = atomic_load(&n->strangers),
                               .calls = atomic_load(&n->calls),
                               .calls_failed = atomic_load(&n->failed),
                               .served = atomic_load(&n->served),

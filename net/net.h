@@ -1,22 +1,28 @@
 /* net.h: calls between the servers of a cluster, over one port.
  *
- * Each server listens on one cluster port, and keeps up to NET_LINKS
- * connections to each other server, using TLS 1.3 with mutual authentication
- * (crypto/tls.h). A call is a frame (net/frame.h) that carries its deadline.
- * Many calls share a connection, and replies may come in any order. A message
- * is a frame without a reply, and may be lost.
+ * Each server listens on one cluster port, and keeps several connections to
+ * each other server, using TLS 1.3 with mutual authentication (crypto/tls.h). A
+ * call is a frame (net/frame.h) that carries its deadline. Many calls share a
+ * connection, and replies may come in any order. A message is a frame without a
+ * reply, and may be lost.
+ *
+ * NET_SHARD has connections and threads of its own, the bulk threads, so that
+ * it can use several cores and no other service waits behind it. The frames of
+ * any other service arrive in the order in which they were sent; those of
+ * NET_SHARD do if they have the same @stream.
  *
  * A connection without a certificate may make only NET_JOIN calls. A removed
  * server is refused by its id, even with a valid certificate (net_forbid).
  *
  * Limits: at most NET_STRANGERS_MAX unauthenticated connections, each closed
  * after NET_STRANGER_MS; NET_FRAME_MAX bytes per frame; and NET_QUEUE_MAX
- * queued bytes per server, beyond which calls get ERR_BUSY and messages are
+ * queued bytes per connection, beyond which calls get ERR_BUSY and messages are
  * dropped.
  *
  * Threads: call net_open and net_close from one thread, and net_serve before
  * net_start; any thread may call the rest. Callbacks run on the net's own
- * thread and must not block.
+ * threads and must not block. Those of NET_SHARD may run on several threads at
+ * once; all others run on one.
  */
 #ifndef GODWIT_NET_NET_H
 #define GODWIT_NET_NET_H
@@ -31,7 +37,8 @@
 struct net;
 struct tls_context;
 
-#define NET_LINKS 2
+/* Each bulk thread costs a connection to every other server. */
+#define NET_BULK_THREADS_MAX 8
 #define NET_STRANGERS_MAX 256
 #define NET_STRANGER_MS 10000
 #define NET_HEAD_MAX ((size_t)1 << 20)
@@ -55,6 +62,8 @@ struct net_options {
      * net_become will supply it later. */
     struct tls_context *tls;
     uint32_t server; /* this server's id; 0 until it has joined */
+    /* At most NET_BULK_THREADS_MAX; 0 means one for every two cores. */
+    unsigned bulk_threads;
     /* Resolves a host name to a numeric address, which the caller frees. It may
      * block: it runs on its own thread, or on the caller of net_call_address.
      * NULL means the system's resolver. */
@@ -70,8 +79,8 @@ int net_open(const struct net_options *options, struct net **out,
 void net_become(struct net *n, uint32_t server, struct tls_context *tls);
 /* Closes the net. Every incoming request must have been answered. */
 void net_close(struct net *n);
-void net_start(struct net *n); /* starts the thread */
-/* Stops the thread. Current and future calls fail with ERR_CLOSED, and replies
+void net_start(struct net *n); /* starts the threads */
+/* Stops the threads. Current and future calls fail with ERR_CLOSED, and replies
  * are discarded. net_close also does this. */
 void net_stop(struct net *n);
 /* Returns the listening address as "ADDR:PORT", with the real port if 0 was
@@ -97,6 +106,10 @@ struct net_call {
     size_t head_len;
     const void *body; /* bulk data, or NULL */
     size_t body_len;
+    /* A caller that has the body's CRC32C already may pass it on. */
+    bool has_body_crc;
+    uint32_t body_crc;
+    unsigned stream; /* NET_SHARD: chooses the connection */
     uint64_t timeout_ms;
     /* The reply's body goes to @into if it fits in @into_max bytes, and
      * otherwise to reply_body. */
@@ -113,6 +126,7 @@ struct net_call {
     struct buf reply_head; /* the caller frees */
     struct buf reply_body; /* the caller frees it; empty if @into was used */
     size_t body_got;
+    uint32_t body_got_crc; /* CRC32C of those bytes, computed on arrival */
     struct net_call *next; /* private */
 };
 
@@ -143,6 +157,7 @@ struct net_request {
     size_t head_len;
     const uint8_t *body; /* page-aligned */
     size_t body_len;
+    uint32_t body_crc; /* CRC32C of the body, computed on arrival */
 };
 
 /* Registers @fn for the frames of @service. @fn must call net_reply exactly
@@ -157,6 +172,10 @@ void net_reply(struct net *n, struct net_request *r, int status,
                const char *text, const void *head, size_t head_len,
                const void *body, size_t body_len, void (*release)(void *arg),
                void *arg);
+
+/* A handler that has the CRC32C of its reply's body already may pass it on
+ * before it calls net_reply. */
+void net_reply_body_crc(struct net_request *r, uint32_t crc);
 
 struct net_stats {
     /* @links counts open connections, and @strangers the unauthenticated

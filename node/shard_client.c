@@ -50,6 +50,7 @@ static void ask(struct net_call *c, const struct shard_ask *a, uint8_t *head)
 {
     c->service = NET_SHARD;
     c->type = (uint8_t)a->verb;
+    c->stream = a->drive; /* a drive gets its requests in order */
     c->head = head;
     c->head_len = shard_ask_encode(a, head);
 }
@@ -69,7 +70,7 @@ static int check_got(const struct asked *x, struct err *err)
                        c->body_got, (unsigned)x->ask.length);
     }
     /* Not ERR_CORRUPT: the shard itself may be good. */
-    if (crc32c(0, x->get->out, x->ask.length) != got.body_crc) {
+    if (c->body_got_crc != got.body_crc) {
         return err_set(err, ERR_IO,
                        "shard get: damaged in transit (wrong checksum)");
     }
@@ -158,6 +159,8 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put)
     x->put = put;
     x->call.body = put->data;
     x->call.body_len = put->length;
+    x->call.has_body_crc = true;
+    x->call.body_crc = a.body_crc;
     net_call(r->net, r->server, &x->call);
 }
 

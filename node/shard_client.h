@@ -1,8 +1,8 @@
 /* shard_client.h: the shard verbs asked of another server.
  *
  * The asking end of the shard protocol (shard_wire.h). put, get and delete
- * never wait: done() comes on the net's thread, or at once on the caller's, and
- * always within the time given. The others wait.
+ * never wait: done() comes on a thread of the net, or at once on the caller's,
+ * and always within the time given. The others wait.
  *
  * Errors are those of shard_store.h, ERR_TIMEOUT, ERR_BUSY, and ERR_IO for all
  * that keeps an answer from coming: not reached, broken off, refused, wrong on

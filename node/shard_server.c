@@ -147,7 +147,7 @@ static void on_put(struct shard_put *put, int status, const struct err *err)
 static int begin_put(struct task *t, struct err *err)
 {
     struct net_request *r = t->request;
-    int rc = shard_ask_check_body(&t->ask, r->body, r->body_len, err);
+    int rc = shard_ask_check_body(&t->ask, r->body_len, r->body_crc, err);
 
     if (rc != 0) {
         return rc;
@@ -209,6 +209,7 @@ static void send_bytes(struct task *t)
                              crc32c(0, t->bytes, t->ask.length)};
     shard_got_encode(&got, head);
     *x = (struct sending){s->pool, t->bytes, t->bytes_size};
+    net_reply_body_crc(t->request, got.body_crc);
     net_reply(s->net, t->request, 0, NULL, head, sizeof head, t->bytes,
               t->ask.length, on_sent, x);
 }
@@ -395,7 +396,7 @@ static int judge(struct shard_server *s, const struct net_request *r,
     }
     rc = shard_ask_decode(r->type, r->head, r->head_len, &t->ask, err);
     if (rc == 0 && t->ask.verb != SHARD_PUT) { /* a put's: when it is begun */
-        rc = shard_ask_check_body(&t->ask, r->body, r->body_len, err);
+        rc = shard_ask_check_body(&t->ask, r->body_len, r->body_crc, err);
     }
     if (rc != 0) {
         return rc;

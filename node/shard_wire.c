@@ -259,8 +259,8 @@ int shard_ask_decode(uint8_t type, const void *p, size_t len,
     return rc;
 }
 
-int shard_ask_check_body(const struct shard_ask *a, const void *body,
-                         size_t len, struct err *err)
+int shard_ask_check_body(const struct shard_ask *a, size_t len, uint32_t crc,
+                         struct err *err)
 {
     size_t want = a->verb == SHARD_PUT ? a->length : 0;
 
@@ -268,7 +268,7 @@ int shard_ask_check_body(const struct shard_ask *a, const void *body,
         return err_set(err, ERR_BAD_INPUT, "shard %s: body: %zu bytes, not %zu",
                        verbs[a->verb].name, len, want);
     }
-    if (want > 0 && crc32c(0, body, len) != a->body_crc) {
+    if (want > 0 && crc != a->body_crc) {
         return err_set(err, ERR_MISMATCH, "shard %s: body: wrong checksum",
                        verbs[a->verb].name);
     }

@@ -67,10 +67,10 @@ size_t shard_ask_encode(const struct shard_ask *a,
 /* Decodes a request. @type is the type of its frame. */
 int shard_ask_decode(uint8_t type, const void *p, size_t len,
                      struct shard_ask *out, struct err *err);
-/* Checks a body against its request. Returns ERR_BAD_INPUT for a wrong length,
- * and ERR_MISMATCH for a wrong checksum. */
-int shard_ask_check_body(const struct shard_ask *a, const void *body,
-                         size_t len, struct err *err);
+/* Checks a body's length and CRC32C against its request. Returns ERR_BAD_INPUT
+ * for a wrong length, and ERR_MISMATCH for a wrong checksum. */
+int shard_ask_check_body(const struct shard_ask *a, size_t len, uint32_t crc,
+                         struct err *err);
 /* Returns a verb's name, such as "put", or "?" for an unknown verb. */
 const char *shard_verb_name(uint8_t verb);
 

@@ -25,6 +25,7 @@
 #define ECHO 1
 #define NEVER 2
 #define REFUSE 3
+#define PATIENCE_MS 600000 /* for what must come, however slow the machine */
 
 struct world {
     struct net_world w;
@@ -33,6 +34,8 @@ struct world {
     unsigned held_count;
     unsigned messages;
     size_t message_bytes;
+    int closed_fd; /* bound to closed_port, and not listening */
+    char *closed_port;
     pthread_mutex_t mutex;
 };
 
@@ -68,11 +71,24 @@ static void start_two(struct world *w, const char *listen)
     net_start(w->two);
 }
 
+static void bind_closed_port(struct world *w)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET};
+    socklen_t len = sizeof a;
+
+    a.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    w->closed_fd = socket(AF_INET, SOCK_STREAM, 0);
+    CHECK(bind(w->closed_fd, (struct sockaddr *)&a, len) == 0);
+    CHECK(getsockname(w->closed_fd, (struct sockaddr *)&a, &len) == 0);
+    w->closed_port = mem_printf("127.0.0.1:%u", ntohs(a.sin_port));
+}
+
 static int setup(void **state)
 {
     struct world *w = mem_alloc(sizeof *w);
 
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
+    bind_closed_port(w);
     net_world_make(&w->w, 7);
     w->one = net_world_net(&w->w, 1, "127.0.0.1:0");
     net_start(w->one);
@@ -101,6 +117,8 @@ static int teardown(void **state)
         net_close(w->two);
     }
     net_world_free(&w->w);
+    close(w->closed_fd);
+    free(w->closed_port);
     pthread_mutex_destroy(&w->mutex);
     free(w);
     return 0;
@@ -112,7 +130,7 @@ static struct net_call question(uint8_t type, const void *head, size_t len)
                              .type = type,
                              .head = head,
                              .head_len = len,
-                             .timeout_ms = 20000};
+                             .timeout_ms = PATIENCE_MS};
 }
 
 static void forget(struct net_call *c)
@@ -197,7 +215,7 @@ static void a_thousand_calls_at_once_get_their_own_answers(void **state)
         m[i].call.done = count;
         net_call(w->one, 2, &m[i].call);
     }
-    assert_true(latch_wait(&latch, MANY, 60000));
+    assert_true(latch_wait(&latch, MANY, PATIENCE_MS));
     for (uint32_t i = 0; i < MANY; i++) {
         assert_int_equal(m[i].call.status, 0);
         assert_memory_equal(m[i].call.reply_head.data, &i, sizeof i);
@@ -229,8 +247,13 @@ static void late_answers_are_thrown_away(void **state)
     c.into = into;
     c.into_max = 4096;
     memset(into, 5, 4096);
-    assert_int_equal(net_call_wait(w->one, 2, &c), ERR_TIMEOUT);
     pthread_mutex_lock(&w->mutex);
+    while (w->held_count == 0) { /* its time may be up before it is sent */
+        pthread_mutex_unlock(&w->mutex);
+        assert_int_equal(net_call_wait(w->one, 2, &c), ERR_TIMEOUT);
+        assert_int_equal(ask(w, ECHO), 0); /* this one came after it */
+        pthread_mutex_lock(&w->mutex);
+    }
     net_reply(w->two, w->held[--w->held_count], 0, NULL, NULL, 0,
               "too late, all of it", 19, NULL, NULL);
     pthread_mutex_unlock(&w->mutex);
@@ -247,9 +270,9 @@ static void a_peer_that_is_not_there_is_unavailable(void **state)
 
     assert_int_equal(net_call_wait(w->one, 9, &c), ERR_UNAVAILABLE);
     assert_non_null(strstr(c.err.text, "server 9"));
-    net_peer(w->one, 9, "127.0.0.1:1");
+    net_peer(w->one, 9, w->closed_port);
     assert_int_equal(net_call_wait(w->one, 9, &c), ERR_UNAVAILABLE);
-    assert_non_null(strstr(c.err.text, "127.0.0.1:1"));
+    assert_non_null(strstr(c.err.text, w->closed_port));
     net_peer(w->one, 9, net_address(w->two)); /* another answers there */
     assert_int_equal(net_call_wait(w->one, 9, &c), ERR_UNAVAILABLE);
     assert_non_null(strstr(c.err.text, "belongs to server 2"));
@@ -303,7 +326,7 @@ static void closing_fails_what_is_in_flight(void **state)
     m.call.done = count;
     net_call(w->one, 2, &m.call);
     net_stop(w->one);
-    assert_true(latch_wait(&latch, 1, 60000));
+    assert_true(latch_wait(&latch, 1, PATIENCE_MS));
     assert_int_equal(m.call.status, ERR_CLOSED);
     assert_int_equal(ask(w, ECHO), ERR_CLOSED);
     latch_close(&latch);
@@ -319,7 +342,6 @@ static void a_peer_that_falls_silent_is_given_up(void **state)
     net_peer(w->one, 2, link_proxy_address(proxy));
     assert_int_equal(ask(w, ECHO), 0);
     link_proxy_set(proxy, LINK_HOLD);
-    c.timeout_ms = 10 * 60000;
     assert_int_equal(net_call_wait(w->one, 2, &c), ERR_UNKNOWN);
     assert_non_null(strstr(c.err.text, "nothing was received"));
     link_proxy_free(proxy);
@@ -458,7 +480,9 @@ static void a_slow_resolver_stops_only_calls_to_that_name(void **state)
     } while (strstr(c.err.text, "is not known") == NULL);
     assert_int_equal(net_call_address(n, "none:2", &c), ERR_UNAVAILABLE);
     pthread_mutex_lock(&slow);
-    net_peer(n, 6, "slow:1"); /* under way while it ends */
+    free(name);
+    name = mem_printf("slow%s", strchr(w->closed_port, ':'));
+    net_peer(n, 6, name); /* under way while it ends */
     net_call_wait(n, 6, &c);
     pthread_mutex_unlock(&slow);
     net_close(n);
@@ -518,38 +542,55 @@ static void garbage_and_idle_strangers_do_not_disturb(void **state)
     assert_int_equal(ask(w, ECHO), 0);
 }
 
+#define BURST 40
+
+struct burst {
+    struct net_call first;
+    struct net *net;
+    struct many calls[BURST];
+};
+
+/* This runs on the thread that sends, so all calls are queued before the first
+ * byte is written. */
+static void send_burst(struct net_call *c)
+{
+    struct burst *b = LIST_OF(c, struct burst, first);
+
+    forget(c);
+    for (int i = 0; i < BURST; i++) {
+        net_call(b->net, 2, &b->calls[i].call);
+    }
+}
+
 static void too_much_at_once_is_refused(void **state)
 {
-    enum { MANY = 40 };
+    enum { FIT = NET_QUEUE_MAX / NET_BODY_MAX };
     struct world *w = *state;
-    struct many *m = mem_calloc(MANY, sizeof *m);
+    struct burst *b = mem_alloc(sizeof *b);
     uint8_t *body = mem_pages(NET_BODY_MAX);
     struct latch latch;
-    unsigned busy = 0;
 
-    memset(body, 1, NET_BODY_MAX);
     latch_init(&latch);
-    for (int i = 0; i < MANY; i++) {
-        m[i].latch = &latch;
-        m[i].call = question(ECHO, "x", 1);
-        m[i].call.body = body;
-        m[i].call.body_len = NET_BODY_MAX;
-        m[i].call.done = count;
-        m[i].call.timeout_ms = 60000;
-        net_call(w->one, 2, &m[i].call);
+    for (int i = 0; i < BURST; i++) {
+        b->calls[i].latch = &latch;
+        b->calls[i].call = question(NEVER, "x", 1);
+        b->calls[i].call.body = body;
+        b->calls[i].call.body_len = NET_BODY_MAX;
+        b->calls[i].call.done = count;
     }
-    assert_true(latch_wait(&latch, MANY, 120000));
-    for (int i = 0; i < MANY; i++) {
-        if (m[i].call.status != 0 && m[i].call.status != ERR_BUSY) {
-            fail_msg("call %d: %s", i, m[i].call.err.text);
-        }
-        busy += m[i].call.status == ERR_BUSY;
-        forget(&m[i].call);
+    b->net = w->one;
+    b->first = question(ECHO, "x", 1);
+    b->first.done = send_burst;
+    net_call(w->one, 2, &b->first);
+    assert_true(latch_wait(&latch, BURST - FIT, PATIENCE_MS));
+    net_stop(w->one);
+    for (int i = 0; i < BURST; i++) {
+        assert_int_equal(b->calls[i].call.status,
+                         i < FIT ? ERR_CLOSED : ERR_BUSY);
     }
-    assert_in_range(busy, 1, MANY - 15);
     latch_close(&latch);
     mem_pages_free(body, NET_BODY_MAX);
-    free(m);
+    free(b);
 }
 
 /* Those that one drive holds, say: the others are asked over the same link. */
@@ -561,7 +602,6 @@ static void questions_that_hang_do_not_hold_up_the_others(void **state)
     uint8_t *body = mem_pages(NET_BODY_MAX);
     struct latch latch;
 
-    memset(body, 1, NET_BODY_MAX);
     latch_init(&latch);
     for (int i = 0; i < HUNG; i++) {
         m[i].latch = &latch;
@@ -569,12 +609,11 @@ static void questions_that_hang_do_not_hold_up_the_others(void **state)
         m[i].call.body = body;
         m[i].call.body_len = NET_BODY_MAX;
         m[i].call.done = count;
-        m[i].call.timeout_ms = 10 * 60000;
         net_call(w->one, 2, &m[i].call);
     }
     assert_int_equal(ask(w, ECHO), 0);
     net_stop(w->one);
-    assert_true(latch_wait(&latch, HUNG, 60000));
+    assert_true(latch_wait(&latch, HUNG, PATIENCE_MS));
     latch_close(&latch);
     mem_pages_free(body, NET_BODY_MAX);
     free(m);
@@ -588,7 +627,7 @@ static void a_renewed_certificate_is_used_from_then_on(void **state)
     net_renew(w->one, net_world_tls(&w->w, 1));
     net_renew(w->two, net_world_tls(&w->w, 2));
     assert_int_equal(ask(w, ECHO), 0);
-    net_peer(w->one, 2, "127.0.0.1:1");
+    net_peer(w->one, 2, w->closed_port);
     net_peer(w->one, 2, net_address(w->two));
     assert_int_equal(ask(w, ECHO), 0);
 }
@@ -600,7 +639,7 @@ static void what_is_told_before_a_start_that_never_comes_is_freed(void **state)
 
     net_peer(n, 2, net_address(w->two));
     net_send(n, 2, NET_CLUSTER, 1, "x", 1, NULL, 0);
-    net_peer(n, 6, "127.0.0.1:1");
+    net_peer(n, 6, w->closed_port);
     net_forbid(n, 6);
     net_close(n); /* leaks are the sanitizer's to see */
     assert_int_equal(ask(w, ECHO), 0);

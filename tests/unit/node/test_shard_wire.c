@@ -268,15 +268,17 @@ static void a_body_must_be_what_the_question_says(void **state)
 
     (void)state;
     a.body_crc = crc32c(0, body, sizeof body);
-    assert_int_equal(shard_ask_check_body(&a, body, 100, &err), 0);
-    assert_int_equal(shard_ask_check_body(&a, body, 99, &err), ERR_BAD_INPUT);
+    assert_int_equal(shard_ask_check_body(&a, 100, a.body_crc, &err), 0);
+    assert_int_equal(shard_ask_check_body(&a, 99, a.body_crc, &err),
+                     ERR_BAD_INPUT);
     assert_string_equal(err.text, "shard put: body: 99 bytes, not 100");
-    assert_int_equal(shard_ask_check_body(&a, NULL, 0, &err), ERR_BAD_INPUT);
+    assert_int_equal(shard_ask_check_body(&a, 0, 0, &err), ERR_BAD_INPUT);
     body[50] ^= 1;
-    assert_int_equal(shard_ask_check_body(&a, body, 100, &err), ERR_MISMATCH);
+    assert_int_equal(shard_ask_check_body(&a, 100, crc32c(0, body, 100), &err),
+                     ERR_MISMATCH);
     assert_string_equal(err.text, "shard put: body: wrong checksum");
-    assert_int_equal(shard_ask_check_body(&none, NULL, 0, &err), 0);
-    assert_int_equal(shard_ask_check_body(&none, body, 1, &err), ERR_BAD_INPUT);
+    assert_int_equal(shard_ask_check_body(&none, 0, 0, &err), 0);
+    assert_int_equal(shard_ask_check_body(&none, 1, 0, &err), ERR_BAD_INPUT);
 }
 
 static void an_answer_of_get_comes_back_and_no_flipped_bit(void **state)
