@@ -9,12 +9,16 @@
  *     {"add": 3, "namespace": "gw1l1h3", "device": "eth0"}
  *     {"link": [1, 3], "delay": 0.0001}
  *
+ * Like a server's network card, a device takes TCP packets of up to 64 KiB and
+ * computes no checksums. Otherwise that work would count as the servers'.
+ *
  * A link is one way, and frames of it stay in order. Port 0 is outside, where
  * the clients are. It ends with its stdin, and the devices with it.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/if_tun.h>
+#include <linux/virtio_net.h>
 #include <net/if.h>
 #include <poll.h>
 #include <sched.h>
@@ -34,6 +38,8 @@
 
 #define PORTS 16
 #define FRAME_MAX 65600
+/* The device's own header stands before the Ethernet frame. */
+#define ETHERNET_AT sizeof(struct virtio_net_hdr)
 #define LINE_MAX_BYTES 1024
 #define BATCH 64                      /* frames of a port, then the clock */
 #define WAITING_MAX ((size_t)1 << 28) /* bytes; what is more is lost */
@@ -100,12 +106,14 @@ static void carry(unsigned from, unsigned to, const uint8_t *bytes, size_t len)
 /* The last byte of an address is a port. */
 static void take_frame(unsigned from, const uint8_t *bytes, size_t len)
 {
-    if (len < 14) {
+    const uint8_t *address = bytes + ETHERNET_AT;
+
+    if (len < ETHERNET_AT + 14) {
         return;
     }
-    if ((bytes[0] & 1) == 0) {
-        if (bytes[5] < PORTS) {
-            carry(from, bytes[5], bytes, len);
+    if ((address[0] & 1) == 0) {
+        if (address[5] < PORTS) {
+            carry(from, address[5], bytes, len);
         }
         return;
     }
@@ -158,7 +166,7 @@ static uint64_t deliver_due(void)
 /* A tap device in the namespace, or here when that is "". */
 static int open_tap(const char *device, const char *space)
 {
-    struct ifreq r = {.ifr_flags = IFF_TAP | IFF_NO_PI};
+    struct ifreq r = {.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR};
     char *path = mem_printf("/run/netns/%s", space);
     int here = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     int there = *space != '\0' ? open(path, O_RDONLY | O_CLOEXEC) : -1;
@@ -170,7 +178,8 @@ static int open_tap(const char *device, const char *space)
     }
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", device);
     fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0 || ioctl(fd, TUNSETIFF, &r) != 0) {
+    if (fd < 0 || ioctl(fd, TUNSETIFF, &r) != 0 ||
+        ioctl(fd, TUNSETOFFLOAD, TUN_F_CSUM | TUN_F_TSO4) != 0) {
         die("/dev/net/tun");
     }
     if (there >= 0) {
