@@ -36,6 +36,9 @@ WIRE = os.path.join(os.path.dirname(GODWIT), "bench", "bench_wire")
 OF_SERVER = {"sent": "godwit_peers_sent_bytes_total",
              "written": "godwit_written_bytes_total"}
 SHOWN = 0.01  # of the time: threads with less are left out
+# Servers are quiet when they have used less than this part of a core for so
+# long. A case waits for that at most SETTLE_S.
+QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 20.0
 
 Figures = dict[str, Any]
 
@@ -123,6 +126,18 @@ def prepare(servers: Servers) -> None:
         if what != "put":
             bench(servers.endpoints[0], servers.keys, what, *flags,
                   "--duration", "10ms")
+
+
+def settle(running: list[Servers]) -> None:
+    """Waits for the work that earlier cases have left. A PUT replaces objects,
+    whose space is reclaimed later; that must not count as the next case's."""
+    end = time.monotonic() + SETTLE_S
+    while time.monotonic() < end:
+        watch = Watch(pid for servers in running for pid in servers.pids)
+        time.sleep(QUIET_S)
+        if total(watch.used()) < QUIET_SHARE * QUIET_S * len(running):
+            return
+    print("  the servers did not become quiet", flush=True)
 
 
 def run(servers: Servers, case: str, seconds: float) -> Figures | None:
@@ -223,6 +238,7 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
                 for turn in range(rounds):
                     for case in CASES:
                         for servers in running:
+                            settle(running)
                             got.setdefault((trip, case, servers.name), []
                                            ).append(run(servers, case, seconds))
                     print(f"  {trip:g} ms: round {turn + 1} of {rounds} is "
@@ -233,5 +249,11 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
     result.text += [
         "Each server is loaded by a process of its own; all of them, the load "
         "and the wires share this machine's cores. Bytes between servers are "
-        "counted before TLS.", "", *page(got, [s.name for s in running])]
+        "counted before TLS. Each case begins when all servers are quiet, so "
+        "reclaiming the space of replaced objects is mostly not counted.", "",
+        "Godwit always encrypts between servers, by TLS 1.3. MinIO runs "
+        "without TLS here, since it has one port for clients and servers, and "
+        "the clients of both use plain HTTP. So Godwit's figures include "
+        "encrypting and decrypting each byte between servers, and MinIO's do "
+        "not.", "", *page(got, [s.name for s in running])]
     result.write()
