@@ -62,8 +62,10 @@ static size_t collect_batch(struct janitor *j, bool kept, uint64_t delay_ms)
     struct err err = {{0}};
     uint64_t now = timekeeper_now_ms(store);
     uint64_t before = now > delay_ms ? now - delay_ms : 0;
-    int rc = (kept ? meta_kept_list : meta_garbage_list)(
-        store->meta, before, BATCH, &rows, &count, &err);
+    int rc =
+        kept ? meta_kept_list(store->meta, before, BATCH, &rows, &count, &err)
+             : meta_garbage_list(store->meta, before, BATCH, &rows, &count,
+                                 &err);
 
     if (rc != 0) {
         complain("garbage", rc, &err);
