@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/pool.h"
 #include "crypto/digest.h"
 #include "node/peers.h"
 #include "object/manifest.h"
@@ -13,17 +14,38 @@
 
 #define GET_MAGIC 0x474f4745u
 
+/* The most that one get asks for in advance. At 5 ms between servers, that
+ * allows for 1.6 GB/s. */
+#define AHEAD_WINDOWS_MAX 8
+#define AHEAD_BYTES_MAX ((size_t)8 << 20)
+/* A second window and more are asked for only while less than one part in this
+ * many of the pool is in use: slow clients must not take it from uploads. */
+#define AHEAD_POOL_PARTS 4
+
+/* A place in the range. */
+struct cursor {
+    uint32_t chunk;
+    uint32_t in_chunk;
+    uint64_t left; /* bytes from here to the end */
+};
+
+/* A window that was asked for before it is wanted. */
+struct ahead {
+    struct chunk_read *read;
+    uint32_t bytes; /* plain */
+};
+
 struct object_get {
     uint32_t magic;
     struct object_store *store;
     struct manifest manifest;
-    uint32_t chunk; /* where the next byte is */
-    uint32_t in_chunk;
-    uint64_t left;
+    struct cursor at; /* the next byte for the caller */
     bool whole_slice; /* is read, so that its checksum can be compared: */
     uint64_t crc64;
-    struct chunk_read *ahead; /* asked before it is wanted, or NULL */
-    uint32_t ahead_bytes;     /* plain */
+    struct ahead ahead[AHEAD_WINDOWS_MAX]; /* the next comes first */
+    unsigned ahead_count;
+    unsigned depth;  /* how many windows there may be */
+    size_t last_max; /* of the last take */
 };
 
 int object_get_open(struct object_store *s, const void *manifest,
@@ -51,13 +73,13 @@ int object_get_open(struct object_store *s, const void *manifest,
     g->magic = GET_MAGIC;
     g->store = s;
     g->manifest = m;
-    g->left = length;
+    g->at.left = length;
     g->whole_slice = length > 0 && length == m.slice.bytes;
     offset += m.slice.at;
-    while (g->chunk < m.count && offset >= manifest_plain(&m, g->chunk)) {
-        offset -= manifest_plain(&m, g->chunk++);
+    while (g->at.chunk < m.count && offset >= manifest_plain(&m, g->at.chunk)) {
+        offset -= manifest_plain(&m, g->at.chunk++);
     }
-    g->in_chunk = (uint32_t)offset;
+    g->at.in_chunk = (uint32_t)offset;
     pthread_mutex_lock(&s->mutex);
     s->gets++;
     pthread_mutex_unlock(&s->mutex);
@@ -65,45 +87,58 @@ int object_get_open(struct object_store *s, const void *manifest,
     return 0;
 }
 
-/* Is the chunk at hand packed, and how? */
-static bool is_packed(const struct object_get *g, struct pack_shape *shape)
+/* Is the chunk at @c packed, and how? */
+static bool is_packed(const struct object_get *g, const struct cursor *c,
+                      struct pack_shape *shape)
 {
-    *shape = manifest_shape(&g->manifest, g->chunk);
+    *shape = manifest_shape(&g->manifest, c->chunk);
     return shape->plain_bytes > 0;
 }
 
 /* The plain bytes that come next: at most @max, within one chunk; to the end of
  * a block, if they go beyond one and on: none is unpacked twice. */
-static uint32_t next_bytes(const struct object_get *g, size_t max)
+static uint32_t next_bytes(const struct object_get *g, const struct cursor *c,
+                           size_t max)
 {
-    uint32_t n = manifest_plain(&g->manifest, g->chunk) - g->in_chunk;
+    uint32_t n = manifest_plain(&g->manifest, c->chunk) - c->in_chunk;
     struct pack_shape shape;
     uint32_t even;
 
     n = n < max ? n : (uint32_t)max;
-    n = n < g->left ? n : (uint32_t)g->left;
-    if (n < g->left && is_packed(g, &shape)) {
-        even = (g->in_chunk + n) >> shape.shift << shape.shift;
-        n = even > g->in_chunk &&
-                    g->in_chunk + n < manifest_plain(&g->manifest, g->chunk)
-                ? even - g->in_chunk
+    n = n < c->left ? n : (uint32_t)c->left;
+    if (n < c->left && is_packed(g, c, &shape)) {
+        even = (c->in_chunk + n) >> shape.shift << shape.shift;
+        n = even > c->in_chunk &&
+                    c->in_chunk + n < manifest_plain(&g->manifest, c->chunk)
+                ? even - c->in_chunk
                 : n;
     }
     return n;
 }
 
 /* Ask for what is stored of the next @n plain bytes. */
-static struct chunk_read *start(struct object_get *g, uint32_t n,
-                                bool only_pool)
+static struct chunk_read *start(struct object_get *g, const struct cursor *c,
+                                uint32_t n, bool only_pool)
 {
-    struct chunk_ref chunk = object_chunk_ref(&g->manifest, g->chunk);
-    struct pack_span span = {.at = g->in_chunk, .bytes = n};
+    struct chunk_ref chunk = object_chunk_ref(&g->manifest, c->chunk);
+    struct pack_span span = {.at = c->in_chunk, .bytes = n};
     struct pack_shape shape;
 
-    if (is_packed(g, &shape)) {
-        span = pack_span(&shape, g->in_chunk, n);
+    if (is_packed(g, c, &shape)) {
+        span = pack_span(&shape, c->in_chunk, n);
     }
     return object_read_start(g->store, &chunk, span.at, span.bytes, only_pool);
+}
+
+/* Moves @c past @n plain bytes of its chunk. */
+static void advance(const struct object_get *g, struct cursor *c, uint32_t n)
+{
+    c->left -= n;
+    c->in_chunk += n;
+    if (c->in_chunk == manifest_plain(&g->manifest, c->chunk)) {
+        c->chunk++;
+        c->in_chunk = 0;
+    }
 }
 
 /* The next @n plain bytes, from what is stored of them in @out. */
@@ -114,12 +149,12 @@ static int unpack(struct object_get *g, uint32_t n, struct object_bytes *out,
     struct pack_shape shape;
     int rc;
 
-    if (!is_packed(g, &shape)) {
+    if (!is_packed(g, &g->at, &shape)) {
         return 0;
     }
     *out = (struct object_bytes){0};
     if (object_bytes_new(g->store, n, false, out)) {
-        rc = pack_read(g->store->packers, &shape, g->in_chunk, n, stored.p,
+        rc = pack_read(g->store->packers, &shape, g->at.in_chunk, n, stored.p,
                        out->p, err);
         out->len = n;
     } else {
@@ -132,28 +167,61 @@ static int unpack(struct object_get *g, uint32_t n, struct object_bytes *out,
     return rc;
 }
 
+static void drop_ahead(struct object_get *g)
+{
+    while (g->ahead_count > 0) {
+        object_read_drop(g->ahead[--g->ahead_count].read);
+    }
+}
+
 /* What was asked ahead, when it is what is wanted now. */
 static struct chunk_read *take_ahead(struct object_get *g, size_t max,
                                      uint32_t *n)
 {
-    struct chunk_read *r = g->ahead;
+    struct ahead next = g->ahead[0];
 
-    g->ahead = NULL;
-    if (r != NULL && g->ahead_bytes > max) {
-        object_read_drop(r);
+    if (g->ahead_count == 0 || next.bytes > max) {
+        drop_ahead(g);
         return NULL;
     }
-    *n = r != NULL ? g->ahead_bytes : *n;
-    return r;
+    memmove(g->ahead, g->ahead + 1, --g->ahead_count * sizeof next);
+    *n = next.bytes;
+    return next.read;
 }
 
-/* Ask for the next window while the caller sends this one, if the pool has
- * memory to spare: it keeps drives busy and costs others nothing. */
+static bool may_go_deeper(const struct object_get *g, size_t bytes, uint32_t n)
+{
+    struct pool *pool = g->store->options.pool;
+
+    return bytes + n <= AHEAD_BYTES_MAX &&
+           pool_used(pool) + n <= pool_budget(pool) / AHEAD_POOL_PARTS;
+}
+
+/* Asks for the next windows while the caller sends this one, so that it does
+ * not wait a round trip for each. Their number doubles with every take of the
+ * same size; a caller that stops early has therefore wasted little. */
 static void ask_ahead(struct object_get *g, size_t max)
 {
-    if (g->left > 0) {
-        g->ahead_bytes = next_bytes(g, max);
-        g->ahead = start(g, g->ahead_bytes, true);
+    struct cursor c = g->at;
+    size_t bytes = 0;
+
+    g->depth = max == g->last_max ? 2 * g->depth : 1;
+    g->depth = g->depth < AHEAD_WINDOWS_MAX ? g->depth : AHEAD_WINDOWS_MAX;
+    g->last_max = max;
+    for (unsigned i = 0; i < g->depth && c.left > 0; i++) {
+        struct ahead *a = &g->ahead[i];
+        if (i == g->ahead_count) {
+            a->bytes = next_bytes(g, &c, max);
+            a->read = i == 0 || may_go_deeper(g, bytes, a->bytes)
+                          ? start(g, &c, a->bytes, true)
+                          : NULL;
+            if (a->read == NULL) {
+                return;
+            }
+            g->ahead_count++;
+        }
+        bytes += a->bytes;
+        advance(g, &c, a->bytes);
     }
 }
 
@@ -165,7 +233,7 @@ static int check_slice(struct object_get *g, struct object_bytes *out,
     if (g->whole_slice) {
         g->crc64 = crc64nvme(g->crc64, out->p, out->len);
     }
-    if (!g->whole_slice || out->len < g->left ||
+    if (!g->whole_slice || out->len < g->at.left ||
         g->crc64 == g->manifest.slice.crc64) {
         return 0;
     }
@@ -173,17 +241,6 @@ static int check_slice(struct object_get *g, struct object_bytes *out,
     return err_set(
         err, ERR_CORRUPT,
         "the object's slice of a shared chunk does not match its CRC64NVME");
-}
-
-/* @n plain bytes went to the caller. */
-static void advance(struct object_get *g, uint32_t n)
-{
-    g->left -= n;
-    g->in_chunk += n;
-    if (g->in_chunk == manifest_plain(&g->manifest, g->chunk)) {
-        g->chunk++;
-        g->in_chunk = 0;
-    }
 }
 
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
@@ -196,13 +253,13 @@ int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
     CHECK_OBJ(g, GET_MAGIC);
     CHECK(max > 0);
     *out = (struct object_bytes){0};
-    if (g->left == 0) {
+    if (g->at.left == 0) {
         return 0;
     }
-    n = next_bytes(g, max);
+    n = next_bytes(g, &g->at, max);
     r = take_ahead(g, max, &n);
     if (r == NULL) {
-        r = start(g, n, false);
+        r = start(g, &g->at, n, false);
     }
     if (r == NULL) {
         return err_set(err, ERR_NOMEM, "no memory for a read");
@@ -215,9 +272,10 @@ int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
         rc = check_slice(g, out, err);
     }
     if (rc != 0) {
+        drop_ahead(g); /* it does not begin at the next byte */
         return rc;
     }
-    advance(g, n);
+    advance(g, &g->at, n);
     ask_ahead(g, max);
     return 0;
 }
@@ -227,10 +285,10 @@ int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
 static uint32_t next_blocks(const struct object_get *g,
                             const struct chunk_shape *shape, size_t max)
 {
-    uint32_t n = next_bytes(g, max);
-    uint32_t over = (g->in_chunk + n) % shape->piece_bytes % SHARD_BLOCK;
+    uint32_t n = next_bytes(g, &g->at, max);
+    uint32_t over = (g->at.in_chunk + n) % shape->piece_bytes % SHARD_BLOCK;
 
-    return n < g->left && over < n ? n - over : n;
+    return n < g->at.left && over < n ? n - over : n;
 }
 
 /* [@at, @at + @max) of the chunk, to the end of the piece; gives how many. */
@@ -262,8 +320,9 @@ static bool has_checksum(const struct object_get *g, uint32_t n,
 {
     const struct manifest *m = &g->manifest;
 
-    *crc64 = g->whole_slice ? m->slice.crc64 : m->chunks[g->chunk].crc64;
-    return n == (g->whole_slice ? m->slice.bytes : m->chunks[g->chunk].bytes);
+    *crc64 = g->whole_slice ? m->slice.crc64 : m->chunks[g->at.chunk].crc64;
+    return n ==
+           (g->whole_slice ? m->slice.bytes : m->chunks[g->at.chunk].bytes);
 }
 
 /* What has a checksum of its own is read alone, without the rest of its blocks
@@ -278,10 +337,11 @@ size_t object_get_now(struct object_get *g, void *out, size_t max)
     bool whole;
 
     CHECK_OBJ(g, GET_MAGIC);
-    if (g->left == 0 || g->ahead != NULL || is_packed(g, &packed)) {
+    if (g->at.left == 0 || g->ahead_count > 0 ||
+        is_packed(g, &g->at, &packed)) {
         return 0;
     }
-    chunk = object_chunk_ref(&g->manifest, g->chunk);
+    chunk = object_chunk_ref(&g->manifest, g->at.chunk);
     shape = geometry_shape(chunk.policy, chunk.bytes);
     want = next_blocks(g, &shape, max);
     whole = has_checksum(g, want, &crc64);
@@ -289,14 +349,14 @@ size_t object_get_now(struct object_get *g, void *out, size_t max)
         return 0;
     }
     while (done < want && n > 0) {
-        n = read_now(g, &chunk, &shape, g->in_chunk + done, want - done, whole,
-                     (uint8_t *)out + done);
+        n = read_now(g, &chunk, &shape, g->at.in_chunk + done, want - done,
+                     whole, (uint8_t *)out + done);
         done += n;
     }
     if (whole && (done < want || crc64nvme(0, out, want) != crc64)) {
         return 0;
     }
-    advance(g, done);
+    advance(g, &g->at, done);
     return done;
 }
 
@@ -323,7 +383,7 @@ void object_get_close(struct object_get *g)
     }
     CHECK_OBJ(g, GET_MAGIC);
     s = g->store;
-    object_read_drop(g->ahead);
+    drop_ahead(g);
     pthread_mutex_lock(&s->mutex);
     s->gets--;
     pthread_mutex_unlock(&s->mutex);

@@ -27,8 +27,10 @@ int object_get_open(struct object_store *s, const void *manifest,
                     struct object_get **out, struct err *err);
 
 /* Returns up to @max of the next bytes in @out, all from one chunk. An empty
- * result means the end of the range. Returns ERR_UNAVAILABLE if too few shards
- * are readable, and ERR_TIMEOUT if the read takes too long. */
+ * result means the end of the range. While @max stays the same and the pool has
+ * room, up to 8 MiB of what follows are read in advance. Returns
+ * ERR_UNAVAILABLE if too few shards are readable, and ERR_TIMEOUT if the read
+ * takes too long. */
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
                     struct err *err);
 
