@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "erasure/geometry.h"
 #include "node/shard_store.h"
+#include "object/hedge.h"
 #include "object/lost.h"
 #include "object/manifest.h"
 #include "object/object_bytes.h"
@@ -88,7 +89,7 @@ struct object_store {
     struct object_mend *mend;
     struct packers *packers;
     atomic_uint pending; /* shard requests that drives still hold */
-    atomic_uint hedges;  /* reads that make up for slow drives */
+    struct hedges hedges;
     atomic_ullong chunks_written, shards_missed, reads_degraded, reads_hedged,
         shards_repaired, repairs_dropped, orphans_collected;
 };

@@ -24,12 +24,9 @@
 #include "object/object_handoff.h"
 #include "object/object_internal.h"
 
-/* So many reads at a time may read other shards because a drive is merely slow.
- * When more want to, all disks are busy, and each would read k shards more and
- * hold the memory for them. They ask again every HEDGE_AGAIN_MS, and after one
- * part in HEDGE_WAIT_PARTS of the time that a read may take they do it anyway:
- * those that were first may wait for drives that these do not need. */
-#define HEDGES_MAX 4
+/* A read that may not hedge (object/hedge.h) asks again every HEDGE_AGAIN_MS.
+ * After one part in HEDGE_WAIT_PARTS of the time that a read may take, it
+ * hedges anyway: the others may wait for drives that it does not need. */
 #define HEDGE_AGAIN_MS 10
 #define HEDGE_WAIT_PARTS 8
 
@@ -62,12 +59,12 @@ struct chunk_read {
     struct object_store *store;
     struct chunk_ref chunk;
     struct chunk_shape shape;
-    uint32_t offset, length; /* within the chunk */
-    unsigned first, last;    /* pieces that the range touches */
-    uint64_t start_ms;
+    uint32_t offset, length;    /* within the chunk */
+    unsigned first, last;       /* pieces that the range touches */
     struct object_bytes window; /* length bytes, in the chunk's order */
     struct rescue *rescue;      /* the reader's; NULL while all goes well */
     bool hedges;                /* is one of store->hedges; the reader's */
+    bool decoded; /* some pieces did not come in time; the reader's */
 
     pthread_mutex_t mutex; /* guards all below, and done, status of fetches */
     pthread_cond_t cond;
@@ -206,7 +203,6 @@ static struct chunk_read *read_new(struct object_store *s,
     r->store = s;
     r->chunk = *chunk;
     r->shape = *shape;
-    r->start_ms = clock_mono_ms();
     r->window = window;
     r->refs = 1;
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
@@ -236,6 +232,13 @@ struct chunk_read *object_read_start(struct object_store *s,
 }
 
 /* ---- rescue ---- */
+
+static uint64_t hedge_delay(const struct object_store *s)
+{
+    return hedge_delay_ms(&s->hedges, s->options.hedge_ms,
+                          s->options.get_timeout_ms / HEDGE_WAIT_PARTS,
+                          clock_mono_ms());
+}
 
 static bool is_good(const struct fetch *f)
 {
@@ -470,7 +473,7 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
 static int gather(struct chunk_read *r, uint64_t deadline,
                   struct rescue_view *out, uint32_t *use, struct err *err)
 {
-    uint64_t hedge_ms = r->store->options.hedge_ms + 1; /* never a spin */
+    uint64_t hedge_ms = hedge_delay(r->store) + 1; /* never a spin */
     uint64_t now = clock_mono_ms();
     uint64_t hedge_at = now + hedge_ms;
     int rc = 0;
@@ -611,6 +614,7 @@ static int rescue(struct chunk_read *r, uint32_t bad, uint64_t deadline,
         return rc;
     }
     *made = v.bad;
+    r->decoded = v.bad != 0;
     return v.bad != 0 ? decode(r, v.bad, use, out, err) : 0;
 }
 
@@ -625,21 +629,19 @@ static bool may_hedge(struct chunk_read *r)
             return true; /* it will not come, however long we wait */
         }
     }
-    r->hedges = atomic_fetch_add(&r->store->hedges, 1) < HEDGES_MAX;
-    if (!r->hedges) {
-        atomic_fetch_sub(&r->store->hedges, 1);
-    }
+    r->hedges = hedge_begin(&r->store->hedges);
     return r->hedges;
 }
 
 /* Wait until all pieces of the range are there, or after hedge_ms until other
  * shards may be read for them; gives the bad ones, and counts when some are
- * just slow. */
+ * just slow. The time counts from now: a read that was asked for in advance
+ * has stood behind others. */
 static uint32_t wait_for_pieces(struct chunk_read *r)
 {
-    uint64_t hedge_at = r->start_ms + r->store->options.hedge_ms;
     uint64_t wait_ms = r->store->options.get_timeout_ms / HEDGE_WAIT_PARTS;
     uint64_t now = clock_mono_ms();
+    uint64_t hedge_at = now + hedge_delay(r->store);
     uint32_t bad;
     bool open;
 
@@ -699,7 +701,7 @@ static void leave(struct chunk_read *r)
         object_repair_queue(r->store, &r->chunk, slots);
     }
     if (r->hedges) {
-        atomic_fetch_sub(&r->store->hedges, 1);
+        hedge_end(&r->store->hedges, r->decoded, clock_mono_ms());
     }
     read_unref(r);
 }

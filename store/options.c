@@ -159,7 +159,7 @@ const struct config_row server_table[] = {
         "TIME",
         "Period in which every shard is read and checked; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
-        "How long a read waits for a drive before trying another."),
+        "Least time that a read waits for a drive before trying another."),
     ROW("put-timeout", DURATION, put_timeout_ms, "30s", 100, DAY, "TIME",
         "Time limit for drives to make a chunk durable."),
     ROW("part-min", SIZE, part_min_bytes, "5MiB", 1, 5 * GIB, "BYTES",
