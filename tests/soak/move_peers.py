@@ -81,6 +81,8 @@ def run(move: Move, old: Any) -> None:
     with timed("names", move.new):
         move("start")
         move.wait(lambda s: s["state"] != "listing")
+    with timed("headers", move.new):
+        move.wait(lambda s: s["last"]["only_listed"] == 0)
     print(move("status"), end="")
     assert_same()
     late = old.list_object_versions(Bucket=bucket, Prefix="odd/a-b")["Versions"][0]
