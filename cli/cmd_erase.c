@@ -485,8 +485,7 @@ static void link_of(uint8_t digest[DIGEST], const char *e)
     buf_append(&b, digest, DIGEST);
     put_u16(&b, (uint16_t)strlen(key));
     buf_str(&b, key);
-    put_u64(&b, strcmp(version, "null") == 0 ? META_VERSION_NULL
-                                             : strtoull(version, NULL, 16));
+    put_u64(&b, version_name_of(version, strlen(version)));
     put_u64(&b, json_u64(e, "size"));
     put_u16(&b, (uint16_t)strlen(etag));
     buf_str(&b, etag);

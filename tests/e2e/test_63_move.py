@@ -313,7 +313,10 @@ def erase(move, *words):
     move.new.cli("erase", *words, "--wait", timeout=300)
     number = json.loads(move.new.raw().request("GET", path="/-/erasures").body)["erasures"][-1]["id"]
     token = move.new.cli("receipt", "get", str(number)).stdout
-    return json.loads(base64.urlsafe_b64decode(token.split(b".")[1] + b"=="))
+    path = os.path.join(move.folder, "receipt")
+    with open(path, "wb") as file:
+        file.write(token)
+    return json.loads(move.new.cli("receipt", "verify", path, "--json").stdout)
 
 
 @pytest.mark.parametrize("partitions, versioned", [("1", False), ("3", True)])
