@@ -682,8 +682,8 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store):
     page.sees("No bucket is linked yet")
     store.cli("link", "add", "original", "dr/replica")
     s3.put_object(Bucket="original", Key="k", Body=b"x",
-                  SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
-    page.sees("SSE-C", "table")
+                  Metadata={f"m{i}": "x" for i in range(100)})
+    page.sees("metadata needs more than", "table")
     store.cli("link", "rm", "original")
     store.cli("move", "start", "dr", "replica")
     page.sees("clients may be switched", "table")
