@@ -626,7 +626,7 @@ static void propose_object(struct completion *c,
     s3_attrs_begin(&attrs);
     s3_attrs_copy_acl(c->upload.attrs, c->upload.attrs_len, &attrs);
     s3_attrs_copy(c->upload.attrs, c->upload.attrs_len, false, &attrs);
-    if (value != NULL) {
+    if (!s3_replica_checksum(r, &attrs) && value != NULL) {
         s3_attrs_add(&attrs, s3_checksum_header(c->object.kind), value);
         s3_attrs_add(&attrs, TYPE, type);
     }

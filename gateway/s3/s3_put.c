@@ -115,7 +115,7 @@ void s3_put_object(struct request *r)
         goto out;
     }
     checksum = s3_sse_checksum(r, &header);
-    if (checksum != NULL) {
+    if (!s3_replica_checksum(r, &attrs) && checksum != NULL) {
         s3_attrs_add(&attrs, header, checksum);
         s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
     }

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/sigv4.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
@@ -13,9 +14,11 @@
 #include "meta/read/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
 #include "store/links/link_transfer.h"
+#include "store/objects/sse.h"
 #include "store/store.h"
 
 /* ---- the name ---- */
@@ -130,6 +133,50 @@ static bool judge_etag(struct request *r)
     return true;
 }
 
+/* A composite checksum ends in "-" and the number of its parts. */
+static bool is_checksum(const char *text)
+{
+    uint8_t raw[S3_CHECKSUM_TEXT];
+    enum digest_kind kind;
+    const char *value;
+    size_t end, len;
+    uint64_t parts;
+
+    if (!sse_part_check(text, &kind, &value) || strlen(value) >= sizeof raw) {
+        return false;
+    }
+    end = strcspn(value, "-");
+    return text_unbase64(value, end, raw, &len) && len == digest_size(kind) &&
+           (value[end] == '\0' || text_u64(value + end + 1, &parts));
+}
+
+bool s3_replica_judge_checksum(struct request *r)
+{
+    const char *text = request_header(r, REPLICA_CHECKSUM_HEADER);
+
+    if (text != NULL && !is_checksum(text)) {
+        reply_error(r, S3_InvalidArgument,
+                    REPLICA_CHECKSUM_HEADER ": must be HEADER:BASE64");
+        return false;
+    }
+    return true;
+}
+
+bool s3_replica_checksum(const struct request *r, struct buf *attrs)
+{
+    const char *text = request_header(r, REPLICA_CHECKSUM_HEADER), *value;
+    enum digest_kind kind;
+
+    if (text == NULL || !s3_replica_asked(r) ||
+        !sse_part_check(text, &kind, &value)) {
+        return false;
+    }
+    s3_attrs_add(attrs, s3_checksum_header(kind), value);
+    s3_attrs_add(attrs, "x-amz-checksum-type",
+                 strchr(value, '-') != NULL ? "COMPOSITE" : "FULL_OBJECT");
+    return true;
+}
+
 bool s3_replica_take(struct request *r, const char *minio_id,
                      struct command_more *more)
 {
@@ -137,7 +184,7 @@ bool s3_replica_take(struct request *r, const char *minio_id,
         return true;
     }
     if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
-        !judge_etag(r)) {
+        !judge_etag(r) || !s3_replica_judge_checksum(r)) {
         return false;
     }
     if (s3_minio_asked(r)) {

@@ -28,6 +28,11 @@ bool s3_replica_take(struct request *r, const char *minio_id,
 /* Returns the ETag that the new version gets: its source's, or else @computed.
  * Call it only after s3_replica_take. */
 const char *s3_replica_etag(const struct request *r, const char *computed);
+/* Adds the checksum of a replica's source to @attrs. Returns false if the
+ * request names none. Call it only after s3_replica_take. */
+bool s3_replica_checksum(const struct request *r, struct buf *attrs);
+/* Checks the header with that checksum. Returns false after an error reply. */
+bool s3_replica_judge_checksum(struct request *r);
 /* Replies and returns true if @rc means that the replica is already known. */
 bool s3_replica_reply_known(struct request *r, int rc);
 

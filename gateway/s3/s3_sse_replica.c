@@ -1,10 +1,8 @@
 /* Accepts replicas of SSE-C objects. Neither store has the client's key, so the
  * bytes arrive encrypted and are stored unchanged (docs/WIRE.md). */
-#include <string.h>
-
-#include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
@@ -33,18 +31,6 @@ static bool may_be_sealed(struct request *r, const struct sse_how *upload)
             (r->op == S3_OP_PutObject && !s3_snowball_asked(r)));
 }
 
-static bool is_checksum(const char *text)
-{
-    uint8_t raw[S3_CHECKSUM_TEXT];
-    enum digest_kind kind;
-    const char *value;
-    size_t len;
-
-    return sse_part_check(text, &kind, &value) && strlen(value) < sizeof raw &&
-           text_unbase64(value, strlen(value), raw, &len) &&
-           len == digest_size(kind);
-}
-
 static bool refuse(struct request *r, const char *why)
 {
     reply_error(r, S3_InvalidArgument, "%s", why);
@@ -54,7 +40,6 @@ static bool refuse(struct request *r, const char *why)
 bool s3_sse_new_replica(struct request *r, const struct sse_how *upload,
                         struct sse **out)
 {
-    const char *checksum = request_header(r, REPLICA_CHECKSUM_HEADER);
     const struct s3_upload *u = r->upload;
 
     if (!may_be_sealed(r, upload)) {
@@ -67,8 +52,8 @@ bool s3_sse_new_replica(struct request *r, const struct sse_how *upload,
     if (u != NULL && (u->no_length || !sse_is_sealed_size(u->declared))) {
         return refuse(r, "Content-Length: is not the size of encrypted bytes");
     }
-    if (checksum != NULL && !is_checksum(checksum)) {
-        return refuse(r, REPLICA_CHECKSUM_HEADER ": must be HEADER:BASE64");
+    if (!s3_replica_judge_checksum(r)) {
+        return false;
     }
     *out = sse_make_sealed(request_header(r, REPLICA_SEALED_HEADER),
                            upload != NULL);

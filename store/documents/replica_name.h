@@ -25,7 +25,7 @@ struct meta_bucket;
 /* The body is encrypted with SSE-C (sse_make_sealed). A server that does not
  * know this header refuses it because of its prefix. */
 #define REPLICA_SEALED_HEADER "x-amz-server-side-encryption-godwit-sealed"
-/* The checksum of such a body's plaintext: "x-amz-checksum-crc32:VALUE". */
+/* The checksum that the replica keeps: "x-amz-checksum-crc32:VALUE". */
 #define REPLICA_CHECKSUM_HEADER "x-amz-godwit-checksum"
 /* A link that replicates in both directions sends this header. The value is
  * REPLICA_BOTH, except in a site group, where it is the bucket's owner or

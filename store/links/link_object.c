@@ -229,20 +229,6 @@ static void say_encryption(const struct link_transfer *t,
     }
 }
 
-static void say_sealed(const struct meta_object *o, struct said *s)
-{
-    char value[S3_CHECKSUM_TEXT];
-    enum digest_kind kind;
-
-    say_text(s, REPLICA_SEALED_HEADER,
-             sse_envelope_text(o->attrs, o->attrs_len));
-    if (o->parts == 0 &&
-        s3_attrs_checksum(o->attrs, o->attrs_len, &kind, value)) {
-        say_text(s, REPLICA_CHECKSUM_HEADER,
-                 mem_printf("%s:%s", s3_checksum_header(kind), value));
-    }
-}
-
 static void said_free(struct said *s)
 {
     for (size_t i = 0; i < s->text_count; i++) {
@@ -526,7 +512,8 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
             say(&said, naming->headers[i].name, naming->headers[i].value);
         }
         if (s.sealed) {
-            say_sealed(o, &said);
+            say_text(&said, REPLICA_SEALED_HEADER,
+                     sse_envelope_text(o->attrs, o->attrs_len));
         } else if (how.kind != SSE_NONE) { /* what is sealed here is there */
             say_encryption(t, o, &said);
         }

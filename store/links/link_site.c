@@ -9,6 +9,7 @@
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/documents/replica_name.h"
+#include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/links/link_internal.h"
@@ -24,12 +25,25 @@ struct named {
     struct meta_replica replica;
     char text[REPLICA_NAME_MAX];
     char id[VERSION_ID_TEXT];
+    char checksum[META_CHECK_MAX];
     struct link_naming naming;
 };
 
 static void add_header(struct named *n, const char *name, const char *value)
 {
     n->naming.headers[n->naming.count++] = (struct http_header){name, value};
+}
+
+static void add_checksum(struct named *n, const struct meta_object *o)
+{
+    char value[S3_CHECKSUM_TEXT];
+    enum digest_kind kind;
+
+    if (s3_attrs_checksum(o->attrs, o->attrs_len, &kind, value)) {
+        snprintf(n->checksum, sizeof n->checksum, "%s:%s",
+                 s3_checksum_header(kind), value);
+        add_header(n, REPLICA_CHECKSUM_HEADER, n->checksum);
+    }
 }
 
 /* @o is the version, or NULL if it was removed. */
@@ -55,6 +69,7 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
         .takes_sealed = true};
     if (o != NULL && !o->is_marker) {
         add_header(n, REPLICA_ETAG_HEADER, o->etag);
+        add_checksum(n, o);
     }
     if (t->rules->options.both) {
         add_header(n, REPLICA_LINK_HEADER, t->shared->header);

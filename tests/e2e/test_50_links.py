@@ -104,14 +104,14 @@ def test_changes_get_there(pair, plain):
                   ContentType="image/x", Metadata={"Who": "me"},
                   CacheControl="no-store", Tagging="k=v&x=1%202")
     large = os.urandom(300_000)
-    s3.put_object(Bucket="photos", Key="large", Body=large)
+    s3.put_object(Bucket="photos", Key="large", Body=large, ChecksumAlgorithm="SHA256")
     s3.put_object(Bucket="photos", Key="sealed", Body=large,
                   ServerSideEncryption="AES256")
-    upload = s3.create_multipart_upload(Bucket="photos", Key="parts")
+    upload = s3.create_multipart_upload(Bucket="photos", Key="parts", ChecksumAlgorithm="SHA256")
     parts = []
     for number, size in enumerate((5 << 20, 6 << 20, 17), 1):
         part = s3.upload_part(Bucket="photos", Key="parts", PartNumber=number,
-                              UploadId=upload["UploadId"],
+                              UploadId=upload["UploadId"], ChecksumAlgorithm="SHA256",
                               Body=os.urandom(size))
         parts.append({"ETag": part["ETag"], "PartNumber": number})
     s3.complete_multipart_upload(Bucket="photos", Key="parts",
@@ -133,6 +133,11 @@ def test_changes_get_there(pair, plain):
         assert source[1] == mine["VersionId"]
     else:
         assert got["ReplicationStatus"] == "REPLICA"
+        for key in ("large", "parts"):
+            sums = [{name: value for name, value in client.head_object(
+                Bucket=bucket, Key=key, ChecksumMode="ENABLED").items() if "Checksum" in name}
+                for client, bucket in ((s3, "photos"), (other, "copy"))]
+            assert sums[0] == sums[1] and "ChecksumSHA256" in sums[0]
     assert got["Metadata"] == {"who": "me"}
     assert other.get_object(Bucket="copy", Key="sealed")["Body"].read() == large
     tags = other.get_object_tagging(Bucket="copy", Key="a/b c+é")["TagSet"]
