@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "crypto/canonical.h"
 #include "crypto/digest.h"
+#include "crypto/hmac_key.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define UNSIGNED "UNSIGNED-PAYLOAD"
@@ -488,6 +489,24 @@ enum sigv4_status sigv4_parse(const struct sigv4_request *r,
 
 /* ---- signing ---- */
 
+/* Each thread keeps the signing key that it used last, because the next request
+ * usually has the same one. */
+static const struct hmac_key *prepared(const uint8_t key[32])
+{
+    static _Thread_local struct {
+        bool valid;
+        uint8_t bytes[32];
+        struct hmac_key key;
+    } last;
+
+    if (!last.valid || mem_diff(last.bytes, key, sizeof last.bytes) != 0) {
+        memcpy(last.bytes, key, sizeof last.bytes);
+        hmac_key_prepare(&last.key, key);
+        last.valid = true;
+    }
+    return &last.key;
+}
+
 /* HMAC of the string to sign, in hex. */
 static void sign_hash(const uint8_t key[32], const char *time, const char *date,
                       const char *region, const char *service, const char *hash,
@@ -506,7 +525,7 @@ static void sign_hash(const uint8_t key[32], const char *time, const char *date,
         memcpy(text + len, parts[i], n);
         len += n;
     }
-    hmac_sha256(key, 32, text, len, mac);
+    hmac_key_sign(prepared(key), text, len, mac);
     text_hex(mac, 32, out);
 }
 
@@ -537,17 +556,16 @@ static enum sigv4_status check_signed(const struct sigv4_request *r,
     return SIGV4_OK;
 }
 
-static enum sigv4_status check_time(const struct sigv4_auth *a, uint64_t now_ms,
+/* @time is the request's time as text. */
+static enum sigv4_status check_time(const struct sigv4_auth *a,
+                                    const char *time, uint64_t now_ms,
                                     struct err *err)
 {
-    char day[TEXT_TIME_MAX];
-
-    text_basic8601(a->time_ms, day);
-    if (strncmp(day, a->date, 8) != 0) {
+    if (strncmp(time, a->date, 8) != 0) {
         err_set(err, 0,
                 "the date of the credential scope, %s, differs from the "
                 "request's date, %.8s",
-                a->date, day);
+                a->date, time);
         return SIGV4_MALFORMED;
     }
     if (a->presigned) {
@@ -587,7 +605,7 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
                 auth->region, region);
         return SIGV4_BAD_REGION;
     }
-    s = check_time(auth, now_ms, err);
+    s = check_time(auth, text_basic8601(auth->time_ms, time), now_ms, err);
     if (s == SIGV4_OK) {
         s = check_signed(r, auth, err);
     }
@@ -597,8 +615,8 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
     canonical_hash(r, auth->signed_headers,
                    auth->payload_not_signed ? UNSIGNED : auth->payload_text,
                    hash);
-    sign_hash(signing_key, text_basic8601(auth->time_ms, time), auth->date,
-              auth->region, auth->service, hash, want);
+    sign_hash(signing_key, time, auth->date, auth->region, auth->service, hash,
+              want);
     if (mem_diff(want, auth->signature, SIGV4_SIGNATURE_HEX) != 0) {
         err_set(err, 0, "the signature does not match");
         return SIGV4_MISMATCH;
@@ -728,7 +746,7 @@ static void chain(const struct sigv4_auth *auth, const uint8_t key[32],
         auth->service, previous, middle, text_hex(sha256, 32, hex));
 
     CHECK(len > 0 && (size_t)len < sizeof text);
-    hmac_sha256(key, 32, text, (size_t)len, mac);
+    hmac_key_sign(prepared(key), text, (size_t)len, mac);
     text_hex(mac, 32, previous);
 }
 

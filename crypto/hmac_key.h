@@ -1,0 +1,26 @@
+/* hmac_key.h: HMAC-SHA256 with a key that signs many short messages.
+ *
+ * HMAC hashes two blocks that depend only on the key. A prepared key holds the
+ * state after each of them, which saves two of the six blocks of a request's
+ * signature. It is as secret as the key itself.
+ *
+ * Source: RFC 2104, section 4.
+ * Threads: any; signing does not change the key.
+ */
+#ifndef GODWIT_CRYPTO_HMAC_KEY_H
+#define GODWIT_CRYPTO_HMAC_KEY_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct hmac_key {
+    uint32_t inner[8], outer[8];
+};
+
+void hmac_key_prepare(struct hmac_key *k, const uint8_t key[32]);
+
+/* Gives the same result as hmac_sha256 with the key that @k was made from. */
+void hmac_key_sign(const struct hmac_key *k, const void *p, size_t len,
+                   uint8_t out[32]);
+
+#endif
