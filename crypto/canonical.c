@@ -136,8 +136,16 @@ static int piece_next(struct piece *x)
 
 static void put_piece(struct sink *s, const char *p, size_t len, bool of_path)
 {
-    struct piece x = piece_of(p, len, of_path);
+    size_t plain = 0;
+    struct piece x;
 
+    /* Most pieces are canonical already, or begin so. */
+    while (plain < len &&
+           (unreserved((uint8_t)p[plain]) || (p[plain] == '/' && of_path))) {
+        plain++;
+    }
+    put_bytes_of(s, p, plain);
+    x = piece_of(p + plain, len - plain, of_path);
     for (int c = piece_next(&x); c >= 0; c = piece_next(&x)) {
         put(s, (char)c);
     }
@@ -270,10 +278,12 @@ static void put_value(struct sink *s, const char *v)
     while (is_blank(*v)) {
         v++;
     }
-    for (; *v != '\0'; v++) {
-        if (!is_blank(*v)) {
-            put(s, *v);
-        } else if (!is_blank(v[1]) && v[1] != '\0') {
+    while (*v != '\0') {
+        size_t len = strcspn(v, " \t");
+        put_bytes_of(s, v, len);
+        for (v += len; is_blank(*v); v++) {
+        }
+        if (*v != '\0') {
             put(s, ' ');
         }
     }
