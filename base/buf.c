@@ -29,21 +29,26 @@ void buf_wipe(struct buf *b)
     buf_free(b);
 }
 
-void buf_reserve(struct buf *b, size_t more)
+__attribute__((noinline)) static void grow(struct buf *b, size_t more)
 {
     size_t need = b->len + more + 1;
     size_t cap = b->cap > 0 ? b->cap : BUF_FIRST;
 
     CHECK(need > more);
-    if (need <= b->cap) {
-        return;
-    }
     while (cap < need) {
         cap *= 2;
     }
     b->data = mem_realloc(b->data, cap);
     b->cap = cap;
     b->data[b->len] = 0;
+}
+
+/* Short, so that the compiler puts it into the functions below. */
+void buf_reserve(struct buf *b, size_t more)
+{
+    if (more >= b->cap || b->len >= b->cap - more) {
+        grow(b, more);
+    }
 }
 
 void buf_append(struct buf *b, const void *p, size_t len)

@@ -122,7 +122,7 @@ static int lower(char c)
 
 bool text_ieq_all(const char *a, const char *b)
 {
-    while (*a != 0 && lower(*a) == lower(*b)) {
+    while (*a != 0 && (*a == *b || lower(*a) == lower(*b))) {
         a++;
         b++;
     }
@@ -181,14 +181,16 @@ char *text_hex(const void *p, size_t len, char *out)
     return out;
 }
 
-/* 0 to 15, or -1. Without branches: digits and letters come at random. */
+/* 0 to 15, or -1. A table needs no branches, which would be mispredicted. */
 static int hex_digit(char c)
 {
-    unsigned digit = (unsigned char)c - '0';
-    unsigned letter = ((unsigned char)c | 0x20u) - 'a';
+    static const uint8_t plus_one[256] = {
+        ['0'] = 1,  ['1'] = 2,  ['2'] = 3,  ['3'] = 4,  ['4'] = 5,  ['5'] = 6,
+        ['6'] = 7,  ['7'] = 8,  ['8'] = 9,  ['9'] = 10, ['A'] = 11, ['B'] = 12,
+        ['C'] = 13, ['D'] = 14, ['E'] = 15, ['F'] = 16, ['a'] = 11, ['b'] = 12,
+        ['c'] = 13, ['d'] = 14, ['e'] = 15, ['f'] = 16};
 
-    digit = digit < 10 ? digit : (unsigned)-1;
-    return (int)(letter < 6 ? letter + 10 : digit);
+    return plus_one[(unsigned char)c] - 1;
 }
 
 bool text_unhex(const char *s, size_t s_len, void *out, size_t len)
@@ -316,6 +318,8 @@ void text_uri_encode(struct buf *b, const void *s, size_t len, bool keep_slash)
 
 static bool decode(struct buf *b, const char *s, size_t len, char plus)
 {
+    uint8_t *out;
+
     for (size_t i = 0; i < len; i++) {
         if (s[i] == '%') {
             if (len - i < 3 || hex_digit(s[i + 1]) < 0 ||
@@ -326,14 +330,17 @@ static bool decode(struct buf *b, const char *s, size_t len, char plus)
         }
     }
     buf_reserve(b, len);
+    out = b->data + b->len;
     for (size_t i = 0; i < len; i++) {
         if (s[i] == '%') {
-            buf_char(b, (char)(hex_digit(s[i + 1]) << 4 | hex_digit(s[i + 2])));
+            *out++ = (uint8_t)(hex_digit(s[i + 1]) << 4 | hex_digit(s[i + 2]));
             i += 2;
         } else {
-            buf_char(b, s[i] == '+' ? plus : s[i]);
+            *out++ = (uint8_t)(s[i] == '+' ? plus : s[i]);
         }
     }
+    *out = 0;
+    b->len = (size_t)(out - b->data);
     return true;
 }
 
@@ -426,24 +433,21 @@ static uint64_t year_days(uint64_t year)
            (y / 100 - 1969 / 100) + (y / 400 - 1969 / 400);
 }
 
+/* Years begin on 1 March here, so that a leap day is the last of its year.
+ * Source: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms". */
 static void date_of(uint64_t time_ms, struct date *d)
 {
-    uint64_t days = time_ms / MS_PER_DAY;
+    uint64_t days = time_ms / MS_PER_DAY + 719468; /* since 0000-03-01 */
     uint64_t ms = time_ms % MS_PER_DAY;
-    uint64_t year = YEAR_FIRST + days / 366; /* never too late */
+    unsigned in_era = (unsigned)(days % 146097); /* of 400 years */
+    unsigned year =
+        (in_era - in_era / 1460 + in_era / 36524 - in_era / 146096) / 365;
+    unsigned in_year = in_era - (365 * year + year / 4 - year / 100);
+    unsigned month = (5 * in_year + 2) / 153; /* 0 is March */
 
-    year += (days - year_days(year)) / 366;
-    while (year_days(year + 1) <= days) {
-        year++;
-    }
-    days -= year_days(year);
-    d->year = (unsigned)year;
-    d->month = 1;
-    while (days >= month_days(d->year, d->month)) {
-        days -= month_days(d->year, d->month);
-        d->month++;
-    }
-    d->day = (unsigned)days + 1;
+    d->year = (unsigned)(days / 146097 * 400) + year + (month >= 10);
+    d->month = month < 10 ? month + 3 : month - 9;
+    d->day = in_year - (153 * month + 2) / 5 + 1;
     d->hour = (unsigned)(ms / 3600000);
     d->minute = (unsigned)(ms / 60000 % 60);
     d->second = (unsigned)(ms / 1000 % 60);
@@ -493,10 +497,10 @@ static char *put_padded(char *out, unsigned v, unsigned width)
 
 static char *put_text(char *out, const char *text)
 {
-    size_t len = strlen(text);
-
-    memcpy(out, text, len);
-    return out + len;
+    while (*text != 0) {
+        *out++ = *text++;
+    }
+    return out;
 }
 
 /* "01:02:03", with @separator between them unless it is "". */
