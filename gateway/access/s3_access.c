@@ -181,10 +181,18 @@ static unsigned consent_to_all(struct request *r, const struct access_bucket *b,
     return other == 0 || other > one ? other : one;
 }
 
+/* Every request comes here, and snprintf would cost five times as much. */
 static void resource_of(char out[ARN_MAX], const char *bucket, const char *key)
 {
-    snprintf(out, ARN_MAX, "arn:aws:s3:::%s%s%s", bucket,
-             key != NULL ? "/" : "", key != NULL ? key : "");
+    const char *const parts[] = {"arn:aws:s3:::", bucket, "/", key};
+    size_t len = 0;
+
+    for (size_t i = 0; i < (key != NULL ? 4 : 2); i++) {
+        size_t n = strnlen(parts[i], ARN_MAX - 1 - len);
+        memcpy(out + len, parts[i], n);
+        len += n;
+    }
+    out[len] = '\0';
 }
 
 static bool is_root(const struct request *r)

@@ -300,17 +300,18 @@ enum s3_op s3_route(const struct s3_route_input *in, enum s3_error *refusal,
                     const char **why)
 {
     enum level level = in->has_key ? KEY : in->has_bucket ? BUCKET : SERVICE;
+    bool may_have_sub = level != SERVICE && in->param_count > 0;
     const char *sub = NULL;
 
     if (!method_known(in->method)) {
         return refuse(refusal, why, S3_MethodNotAllowed, NULL);
     }
-    for (size_t i = 0; i < NAMES(absent) && level != SERVICE; i++) {
+    for (size_t i = 0; i < NAMES(absent) && may_have_sub; i++) {
         if (find_param(in, absent[i].name) != NULL) {
             return refuse(refusal, why, S3_NotImplemented, absent[i].why);
         }
     }
-    for (size_t i = 0; i < NAMES(known) && level != SERVICE; i++) {
+    for (size_t i = 0; i < NAMES(known) && may_have_sub; i++) {
         if (sub == NULL && find_param(in, known[i]) != NULL) {
             sub = known[i];
         }

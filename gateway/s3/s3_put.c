@@ -75,9 +75,9 @@ static void reply_stored(struct request *r)
     if (r->op != S3_OP_UploadPart && !repeated) {
         reply_expiry(r);
     }
-    reply_header(r, header, "%s", checksum);
+    reply_header_text(r, header, checksum);
     if (r->op != S3_OP_UploadPart) {
-        reply_header(r, "x-amz-checksum-type", "FULL_OBJECT");
+        reply_header_text(r, "x-amz-checksum-type", "FULL_OBJECT");
     }
     request_done(r);
 }
