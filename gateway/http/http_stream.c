@@ -25,7 +25,8 @@
 /* libmicrohttpd sends from a block of its own, which it zeroes first: at most
  * one part in this many of the bytes. */
 #define BLOCK_PARTS 8
-#define BLOCK_MAX ((size_t)1 << 20)
+/* A block is read, checked and sent while it is in the processor's cache. */
+#define BLOCK_MAX ((size_t)256 << 10)
 /* All streams together may use one part in this many of the budget. */
 #define BUDGET_PARTS 2
 
@@ -299,7 +300,9 @@ bool reply_stream_now(struct request *r, int status, uint64_t size,
 {
     struct stream *s = stream_new(r, size, from);
     struct object_bytes *b = &s->windows[0].bytes;
-    size_t want = s->left < s->window_bytes ? (size_t)s->left : s->window_bytes;
+    /* A window is sent as it is only if it holds the whole reply. Otherwise it
+     * is copied to the block, so it is kept small. */
+    size_t want = size <= s->window_bytes ? (size_t)size : WINDOW_MIN;
     size_t n = 1;
 
     if (object_bytes_new(r->store->objects, want, true, b)) {
