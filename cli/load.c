@@ -597,6 +597,25 @@ static void *run_loader(void *arg)
 
 /* ---- a run ---- */
 
+/* Fills @p with bytes that do not compress, much faster than rng_bytes would.
+ * The generator is SplitMix64. */
+static void fill_random(uint8_t *p, size_t len)
+{
+    uint64_t state = rng_u64();
+
+    for (size_t at = 0; at < len; at += sizeof state) {
+        uint64_t v = state += 0x9e3779b97f4a7c15u;
+        v = (v ^ v >> 30) * 0xbf58476d1ce4e5b9u;
+        v = (v ^ v >> 27) * 0x94d049bb133111ebu;
+        v ^= v >> 31;
+        if (len - at >= sizeof v) {
+            memcpy(p + at, &v, sizeof v);
+        } else {
+            memcpy(p + at, &v, len - at);
+        }
+    }
+}
+
 /* Random bytes in a memory file, and their hash as the payload's. */
 static int make_body(struct load *load, struct err *err)
 {
@@ -619,7 +638,10 @@ static int make_body(struct load *load, struct err *err)
         load->body = NULL;
         return err_errno(err, "allocate the request body");
     }
-    rng_bytes(load->body, load->body_file);
+    if (o->op != LOAD_PUT && o->op != LOAD_MIXED) {
+        return 0; /* no body is sent, so its pages are never touched */
+    }
+    fill_random(load->body, load->body_file);
     if (o->hash_payload) {
         digest_init(&sha, DIGEST_SHA256);
         for (uint64_t left = o->size; left > 0;) {

@@ -46,6 +46,8 @@ static void init_signing(struct load_request *r, const struct load_identity *id,
                          const char *query, const char *payload,
                          const char *day)
 {
+    uint8_t key[32];
+
     ADD_CANONICAL(r, "%s\n%s", method, path);
     if (numbered) {
         r->canonical_number_at = r->canonical_len;
@@ -62,7 +64,8 @@ static void init_signing(struct load_request *r, const struct load_identity *id,
     ADD_TO_SIGN(r, NO_DATE "\n%s/%s/s3/aws4_request\n", day, id->region);
     r->to_sign_hash_at = r->to_sign_len;
     ADD_TO_SIGN(r, NO_HASH);
-    sigv4_signing_key(id->secret_key, day, id->region, "s3", r->signing_key);
+    sigv4_signing_key(id->secret_key, day, id->region, "s3", key);
+    hmac_key_prepare(&r->signing_key, key);
 }
 
 void load_request_init(struct load_request *r, const struct load_identity *id,
@@ -113,6 +116,7 @@ void load_request_set_time(struct load_request *r, uint64_t now_ms)
         memcpy(r->text + r->date_at, date, DATE_LEN);
         memcpy(r->canonical + r->canonical_date_at, date, DATE_LEN);
         memcpy(r->to_sign + r->to_sign_date_at, date, DATE_LEN);
+        memset(r->signatures, 0, sizeof r->signatures);
     }
 }
 
@@ -135,21 +139,30 @@ static void put_hex(char *at, const uint8_t hash[32])
     }
 }
 
-void load_request_set(struct load_request *r, uint64_t number)
+static void sign(struct load_request *r, uint64_t number, uint8_t mac[32])
 {
     uint8_t hash[DIGEST_MAX];
 
     if (r->number_at != 0) {
+        put_number(r->canonical + r->canonical_number_at, number);
+    }
+    digest_of(DIGEST_SHA256, r->canonical, r->canonical_len, hash);
+    put_hex(r->to_sign + r->to_sign_hash_at, hash);
+    hmac_key_sign(&r->signing_key, r->to_sign, r->to_sign_len, mac);
+}
+
+void load_request_set(struct load_request *r, uint64_t number)
+{
+    struct load_signature *known = &r->signatures[number % LOAD_SIGNATURES];
+
+    if (r->number_at != 0) {
         put_number(r->text + r->number_at, number);
-        if (r->sign) {
-            put_number(r->canonical + r->canonical_number_at, number);
-        }
     }
     if (r->sign) {
-        digest_of(DIGEST_SHA256, r->canonical, r->canonical_len, hash);
-        put_hex(r->to_sign + r->to_sign_hash_at, hash);
-        hmac_sha256(r->signing_key, sizeof r->signing_key, r->to_sign,
-                    r->to_sign_len, hash);
-        put_hex(r->text + r->signature_at, hash);
+        if (known->after != number + 1) {
+            sign(r, number, known->mac);
+            known->after = number + 1;
+        }
+        put_hex(r->text + r->signature_at, known->mac);
     }
 }

@@ -2,7 +2,8 @@
  *
  * A template is the bytes of one kind of request with places for the key's
  * number, the date and the signature; making a request patches these and signs
- * with a signing key that is kept: one SHA-256 and one HMAC for each.
+ * with a signing key that is kept: one SHA-256 and one HMAC for each. A request
+ * that is repeated within a second has the same signature, which is reused.
  *
  * Source: as crypto/sigv4.h.
  * Threads: a template belongs to its caller.
@@ -14,8 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "crypto/hmac_key.h"
+
 #define LOAD_REQUEST_MAX 2048
 #define LOAD_NUMBER_DIGITS 10
+#define LOAD_SIGNATURES 1024 /* that a template remembers */
 
 /* What all requests of a run have in common; borrowed. */
 struct load_identity {
@@ -39,7 +43,11 @@ struct load_request {
     char to_sign[256];
     size_t to_sign_len;
     size_t to_sign_date_at, to_sign_hash_at;
-    uint8_t signing_key[32];
+    struct hmac_key signing_key;
+    struct load_signature {
+        uint64_t after; /* the key's number + 1; 0 if the entry is unused */
+        uint8_t mac[32];
+    } signatures[LOAD_SIGNATURES]; /* of the current second */
 };
 
 /* @path is "/bucket" or "/bucket/prefix/", after which ten digits of a number

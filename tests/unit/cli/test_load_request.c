@@ -117,6 +117,22 @@ static void another_second_is_signed_anew(void **state)
     assert_int_equal(judge(&r, later_ms, target), SIGV4_OK);
 }
 
+static void a_signature_is_reused_only_for_its_number(void **state)
+{
+    const uint64_t numbers[] = {3, 4, 3, 3 + LOAD_SIGNATURES, 3, 4};
+    struct load_request r;
+    char target[256];
+
+    (void)state;
+    load_request_init(&r, &identity, "GET", "/b/", true, "", EMPTY_SHA256, 0,
+                      NOW_MS);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        load_request_set(&r, numbers[i]);
+        assert_int_equal(judge(&r, NOW_MS, target), SIGV4_OK);
+        assert_int_equal(atoi(target + strlen("/b/")), numbers[i]);
+    }
+}
+
 static void a_changed_byte_is_seen(void **state)
 {
     struct load_request r;
@@ -153,6 +169,7 @@ int main(void)
         cmocka_unit_test(a_put_is_signed_for_every_number),
         cmocka_unit_test(a_listing_is_signed_with_its_query),
         cmocka_unit_test(another_second_is_signed_anew),
+        cmocka_unit_test(a_signature_is_reused_only_for_its_number),
         cmocka_unit_test(a_changed_byte_is_seen),
         cmocka_unit_test(unsigned_requests_carry_no_names),
     };
