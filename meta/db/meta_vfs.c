@@ -21,6 +21,18 @@
 #define NAME "godwit"
 /* Taken from the reserve at a time: more than a transaction mostly writes. */
 #define GIVE_BYTES ((uint64_t)1 << 20)
+/* The keeper writes adjacent pages together, up to a multiple of this. SQLite's
+ * own VFS takes less than 128 KiB at a time. */
+#define RUN_BYTES ((size_t)TREE_PAGE_MAX)
+
+/* Pages that the keeper has copied from the WAL, and not yet written. */
+struct run {
+    struct write_out out;
+    uint64_t at;
+    size_t len, page_bytes;
+    int status; /* of the last write, which SQLite does not learn */
+    uint8_t bytes[RUN_BYTES];
+};
 
 struct file {
     sqlite3_file base;
@@ -33,7 +45,7 @@ struct file {
     /* Opened on a read-only file system: behind @real is room for the same file
      * once more, for when that takes writes again. Else NULL. */
     sqlite3_file *again;
-    struct write_out *out; /* of the keeper's connection; else NULL */
+    struct run *run; /* while the keeper copies the WAL; otherwise NULL */
 };
 
 static sqlite3_vfs *real_vfs;
@@ -156,6 +168,60 @@ static void check_written(const char *path, int rc)
     }
 }
 
+static int write_run(struct file *file)
+{
+    struct run *run = file->run;
+    int rc = SQLITE_OK;
+
+    if (run->len > 0) {
+        rc = write_real(writable_of(&file->base), file->path, run->bytes,
+                        (int)run->len, (sqlite3_int64)run->at);
+    }
+    if (run->len > 0 && rc == SQLITE_OK) {
+        check_written(file->path, write_out_add(&run->out, run->at, run->len));
+        run->len = 0;
+    }
+    return rc;
+}
+
+/* If this fails, SQLite abandons the checkpoint and the WAL keeps all pages. */
+static int add_to_run(struct file *file, const void *p, size_t n, uint64_t at)
+{
+    struct run *run = file->run;
+
+    if (at != run->at + run->len || at % RUN_BYTES == 0) {
+        int rc = write_run(file);
+        run->len = 0;
+        run->at = at;
+        if (rc != SQLITE_OK) {
+            return rc;
+        }
+    }
+    memcpy(run->bytes + run->len, p, n);
+    meta_vfs_clear(run->bytes + run->len, n, at / n + 1);
+    run->len += n;
+    run->page_bytes = n;
+    return SQLITE_OK;
+}
+
+/* SQLite counts the pages as copied whatever happens here. So if the disk
+ * refuses the last run, the checkpoint ends in memory (meta_late.h). */
+static void end_run(struct file *file)
+{
+    struct run *run = file->run;
+
+    run->status = write_run(file);
+    if (run->status != SQLITE_OK) {
+        for (size_t i = 0; i < run->len; i += run->page_bytes) {
+            keep_page(file->wal, run->bytes + i, (int)run->page_bytes,
+                      (sqlite3_int64)(run->at + i));
+        }
+        run->len = 0;
+        atomic_store(&file->wal->stuck, true);
+        atomic_store(&file->wal->late, true);
+    }
+}
+
 static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
 {
     struct file *file = (struct file *)f;
@@ -167,6 +233,9 @@ static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
         (n & (n - 1)) != 0 || at % n != 0) {
         return write_real(real, file->path, p, n, at);
     }
+    if (file->run != NULL) {
+        return add_to_run(file, p, (size_t)n, (uint64_t)at);
+    }
     page = mem_dup(p, (size_t)n);
     meta_vfs_clear(page, (size_t)n, (uint64_t)(at / n) + 1);
     if (is_late(file)) {
@@ -174,10 +243,6 @@ static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
         rc = SQLITE_OK;
     } else {
         rc = write_real(real, file->path, page, n, at);
-        if (rc == SQLITE_OK && file->out != NULL) {
-            check_written(file->path,
-                          write_out_add(file->out, (uint64_t)at, (size_t)n));
-        }
     }
     free(page);
     return rc;
@@ -196,6 +261,9 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
 
 static int file_control(sqlite3_file *f, int op, void *arg)
 {
+    if (op == SQLITE_FCNTL_CKPT_DONE && ((struct file *)f)->run != NULL) {
+        end_run((struct file *)f);
+    }
     if (op == SQLITE_FCNTL_PERSIST_WAL && is_late((struct file *)f)) {
         *(int *)arg = 1; /* the next start needs it */
         return SQLITE_OK;
@@ -416,15 +484,19 @@ int meta_vfs_land(sqlite3 *db)
 
 static int copy_wal(sqlite3 *db, struct file *file)
 {
-    struct write_out out = {.fd = file->wal->fd};
+    struct run *run = mem_alloc(sizeof *run);
     char *wal = mem_printf("%s-wal", file->path);
     int rc;
 
     check_written(wal, write_out_file(wal));
-    file->out = &out;
+    run->out.fd = file->wal->fd;
+    file->run = run;
     rc = sqlite3_wal_checkpoint_v2(db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL,
                                    NULL);
-    file->out = NULL;
+    file->run = NULL;
+    CHECK(run->len == 0);
+    rc = rc == SQLITE_OK ? run->status : rc;
+    free(run);
     free(wal);
     return rc == SQLITE_OK ? sync_real(file, SQLITE_SYNC_NORMAL) : rc;
 }

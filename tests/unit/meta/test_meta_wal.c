@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/db/meta_db.h"
+#include "meta/db/meta_vfs.h"
 #include "meta/db/meta_wal.h"
 #include "meta/disk/meta_reserve.h"
 #include "tests/lib/full_disk.h"
@@ -237,6 +238,60 @@ static void a_transaction_is_one_write(void **state)
     world_close(&w);
 }
 
+static void a_checkpoint_writes_adjacent_pages_together(void **state)
+{
+    struct world w;
+    unsigned before;
+
+    (void)state;
+    world_init(&w);
+    assert_int_equal(checkpoint(&w), SQLITE_OK);
+    add(&w, 100); /* about 490 pages */
+    before = full_disk_writes;
+    assert_int_equal(meta_vfs_copy_wal(w.reader.sqlite), SQLITE_OK);
+    assert_in_range(full_disk_writes - before, 1, 40);
+    add(&w, 1); /* overwrites the WAL */
+    assert_int_equal(count(&w.reader), 101);
+    assert_int_equal(count_after_a_crash(&w), 101);
+    world_close(&w);
+}
+
+/* Returns with the pages of @change in the WAL, after a failed checkpoint. */
+static void fail_to_copy(struct world *w, const char *change)
+{
+    world_init(w);
+    add(w, 1);
+    assert_int_equal(meta_db_exec(&w->writer, "UPDATE t SET a = 10", NULL), 0);
+    assert_int_equal(count(&w->reader), 10);
+    assert_int_equal(checkpoint(w), SQLITE_OK);
+    assert_int_equal(meta_db_exec(&w->writer, change, NULL), 0);
+    full_for = FULL_FOR_ALL;
+    assert_int_equal(meta_vfs_copy_wal(w->reader.sqlite), SQLITE_FULL);
+}
+
+/* The first change is one page, so the write that fails is the checkpoint's
+ * last, which SQLite does not check. The second fails earlier. */
+static void a_checkpoint_that_the_disk_refuses_loses_nothing(void **state)
+{
+    static const char *const changes[] = {
+        "UPDATE t SET a = 11", "INSERT INTO t VALUES (1, randomblob(20000))"};
+    struct world w;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        fail_to_copy(&w, changes[i]);
+        assert_int_equal(count(&w.reader), 11);
+        full_for = FULL_FOR_NONE;
+        add(&w, 3);
+        assert_int_equal(count(&w.reader), 14);
+        assert_int_equal(count_after_a_crash(&w), i == 0 ? 11 : 14);
+        assert_int_equal(meta_vfs_copy_wal(w.reader.sqlite), SQLITE_OK);
+        add(&w, 1);
+        assert_int_equal(count_after_a_crash(&w), 15);
+        world_close(&w);
+    }
+}
+
 /* SQLite writes frames before the end of a transaction that has more pages than
  * its cache, and writes others over them when it is rolled back. */
 static void frames_of_a_rollback_harm_no_later_ones(void **state)
@@ -264,6 +319,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_transaction_is_one_write),
+        cmocka_unit_test(a_checkpoint_writes_adjacent_pages_together),
+        cmocka_unit_test(a_checkpoint_that_the_disk_refuses_loses_nothing),
         cmocka_unit_test(frames_of_a_rollback_harm_no_later_ones),
         cmocka_unit_test(a_full_disk_holds_no_commit_back),
         cmocka_unit_test(a_read_only_disk_is_read_and_later_written),
