@@ -74,6 +74,9 @@ struct http {
     struct strikes strikes;
     struct gate *gate;
     atomic_ullong told_ms; /* when refused connections were last logged */
+    /* The first @takers loops take new connections in turn; 0 during a stop. */
+    pthread_mutex_t turn_mutex;
+    unsigned takers, turn;
 };
 
 #endif

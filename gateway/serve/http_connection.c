@@ -65,6 +65,58 @@ static void put_refusal(struct buf *out, const char *status, const char *code,
     buf_free(&body);
 }
 
+static void add_connection(struct http_loop *l, const struct accepted *c)
+{
+    const struct sockaddr *peer = (const struct sockaddr *)&c->peer;
+
+    l->taken = false;
+    /* MHD 1.0 begins it at its next run, 0.9 now. */
+    if (MHD_add_connection(l->daemon, c->fd, peer, c->peer_len) == MHD_NO &&
+        !l->taken) {
+        gate_leave(l->http->gate, peer);
+    }
+    l->run_owed = true;
+}
+
+/* A connection on its way to the loop that will serve it. */
+struct handover {
+    struct loop_call call;
+    struct http_loop *to;
+    struct accepted accepted;
+};
+
+static void on_handover(struct loop_call *call)
+{
+    struct handover *h = LIST_OF(call, struct handover, call);
+
+    add_connection(h->to, &h->accepted);
+    free(h);
+}
+
+/* The system spreads connections by a hash, which leaves six of sixteen loops
+ * idle under sixteen connections. So the loops take them in turn. Returns false
+ * if @l is to serve @c itself. */
+static bool hand_over(struct http_loop *l, const struct accepted *c)
+{
+    struct http *http = l->http;
+    struct http_loop *to = l;
+
+    /* Posting under the lock makes the call arrive before the loop's stop. */
+    pthread_mutex_lock(&http->turn_mutex);
+    if (!l->is_admin && http->takers > 0) {
+        to = http->loops[http->turn++ % http->takers];
+    }
+    if (to != l) {
+        struct handover *h = mem_alloc(sizeof *h);
+        h->call.fn = on_handover;
+        h->to = to;
+        h->accepted = *c;
+        loop_post(to->loop, &h->call);
+    }
+    pthread_mutex_unlock(&http->turn_mutex);
+    return to != l;
+}
+
 void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 {
     struct http_loop *l = LIST_OF(a, struct http_loop, acceptor);
@@ -95,13 +147,9 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
         buf_free(&text);
         return;
     }
-    l->taken = false;
-    /* MHD 1.0 begins it at its next run, 0.9 now. */
-    if (MHD_add_connection(l->daemon, c->fd, peer, c->peer_len) == MHD_NO &&
-        !l->taken) {
-        gate_leave(l->http->gate, peer);
+    if (!hand_over(l, c)) {
+        add_connection(l, c);
     }
-    l->run_owed = true;
 }
 
 /* ---- writing ---- */

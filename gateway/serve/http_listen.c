@@ -115,8 +115,8 @@ static void tls_options(const struct http *h, struct MHD_OptionItem *out)
     *out = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
 }
 
-/* A socket of each loop listens on the same port: the system spreads those who
- * connect over them. */
+/* A socket of each loop listens on the same port: the system spreads the work
+ * of accepting over them. */
 static int listen_at(const struct sockaddr_storage *address, socklen_t len,
                      int *out)
 {
@@ -332,6 +332,7 @@ static void http_free(struct http *h)
         loop_close(h->loops[i]);
     }
     gate_free(h->gate);
+    pthread_mutex_destroy(&h->turn_mutex);
     free(h->address);
     free(h->admin_address);
     free(h);
@@ -370,6 +371,7 @@ int http_start(struct gateway *g, struct http **out, struct err *err)
     int rc;
 
     http_register_metrics();
+    CHECK(pthread_mutex_init(&h->turn_mutex, NULL) == 0);
     h->gateway = g;
     h->files = files_max();
     h->gate = new_gate(o, h->files);
@@ -388,6 +390,7 @@ int http_start(struct gateway *g, struct http **out, struct err *err)
         http_free(h);
         return rc;
     }
+    h->takers = h->count;
     h->count = h->started;
     for (unsigned i = 0; i < h->count; i++) {
         struct http_loop *l = h->loops[i];
@@ -460,6 +463,9 @@ void http_stop(struct http *h, uint64_t grace_ms)
     if (h == NULL) {
         return;
     }
+    pthread_mutex_lock(&h->turn_mutex);
+    h->takers = 0;
+    pthread_mutex_unlock(&h->turn_mutex);
     for (unsigned i = 0; i < h->count; i++) {
         struct http_loop *l = h->loops[i];
         l->stop_at_ms = clock_mono_ms() + grace_ms;

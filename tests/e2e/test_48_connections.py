@@ -128,6 +128,35 @@ def test_connections_that_are_refused_leave_descriptors_for_drives(tmp):
         s.close()
 
 
+def watched_by_each_epoll(s, socks):
+    """How many of these connections each epoll of the server watches, if any."""
+    ports = {(s.port, sock.getsockname()[1]) for sock in socks}
+    with open(f"/proc/{s.pid}/net/tcp", encoding="ascii") as table:
+        rows = [line.split() for line in table][1:]
+    inodes = {f"ino:{int(row[9]):x}" for row in rows
+              if (int(row[1][-4:], 16), int(row[2][-4:], 16)) in ports}
+    counts = []
+    for fd in os.listdir(f"/proc/{s.pid}/fdinfo"):
+        try:
+            with open(f"/proc/{s.pid}/fdinfo/{fd}", encoding="ascii") as info:
+                counts.append(len(inodes.intersection(info.read().split())))
+        except FileNotFoundError:  # it was closed meanwhile
+            pass
+    return [count for count in counts if count > 0]
+
+
+def test_loops_take_connections_in_turn(make_server):
+    s = make_server("--io-threads", "4", "--header-timeout", "1h")
+    socks = []
+    for _ in range(24):
+        socks.append(connect(s))
+        socks[-1].sendall(b"GET /-/live HTTP/1.1\r\nHost: a\r\n\r\n")
+        assert status_of(socks[-1].recv(4096)) == 200
+    eventually(lambda: watched_by_each_epoll(s, socks) == [6] * 4)
+    for sock in socks:
+        sock.close()
+
+
 # ---- answers to who still sends ----
 
 @pytest.fixture(scope="module", params=("http", "https"))
