@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 import time
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../tests/e2e"))
@@ -570,12 +570,13 @@ def bench_peers():
 def bench_cores():
     """Which thread is full first, and so how many cores are of use."""
     import of_cores
-    parted = DEFAULTS + ["--partitions", str(of_cores.PARTITIONS)]
-    with closing(Server(flags=DEFAULTS)) as one, \
-            closing(Server(flags=parted)) as several:
+    with ExitStack() as stack:
+        servers = {count: stack.enter_context(closing(Server(
+            flags=DEFAULTS + ["--partitions", str(count)])))
+            for count in of_cores.PARTITIONS}
         of_cores.measure(
-            Result("cores", "How many cores a server can use", SHORT), one,
-            several, ROUNDS, SHORT)
+            Result("cores", "How many cores a server can use", SHORT), servers,
+            ROUNDS, SHORT)
 
 
 def bench_peers_cluster():

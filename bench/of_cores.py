@@ -3,14 +3,16 @@ thread's share of its processor time says which one is full first."""
 from __future__ import annotations
 
 import statistics
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, NamedTuple
 
 from peers import bench
 from threads import Kinds, Watch, cores, total
 
 LOADS = (1, 2, 4)
-PARTITIONS = 4
+PARTITIONS = (1, 2, 4, 8)
+WANTED_CORES = 16
 CONNECTIONS = 32  # of each process
 CASES = {f"{what} {size}": (what.lower(), "--size", size.replace(" ", ""),
                             "--objects", objects)
@@ -21,24 +23,33 @@ SHOWN = 0.01  # of the time: threads with less are left out
 MANY = 64  # cores that no single thread stands in the way of
 
 
-def run(server: Any, case: str, load: int, seconds: float
-        ) -> tuple[float, float, Kinds]:
-    """Operations a second, microseconds of the server for each, its
-    threads."""
+class Run(NamedTuple):
+    ops_per_s: float
+    us: float  # of the server's processor time for each operation
+    kinds: Kinds
+    written: float  # bytes for each operation
+
+
+def written_bytes(pid: int) -> int:
+    with open(f"/proc/{pid}/io", encoding="ascii") as file:
+        return int(dict(line.split(": ") for line in file)["write_bytes"])
+
+
+def run(server: Any, case: str, load: int, seconds: float) -> Run:
     what, *flags = CASES[case]
     if what == "put":
         flags = flags[:2]  # new keys
     else:
         flags.append("--reuse")
-    watch = Watch([server.pid])
+    watch, before = Watch([server.pid]), written_bytes(server.pid)
     with ThreadPoolExecutor(load) as pool:
         done = list(pool.map(lambda _: bench(
             server.endpoint, server.credentials, what, *flags, "--concurrency",
             str(CONNECTIONS), "--duration", f"{seconds * 1000:.0f}ms"),
             range(load)))
-    kinds = watch.used()
-    return (sum(d["ops_per_s"] for d in done),
-            total(kinds) * 1e6 / sum(d["ops"] for d in done), kinds)
+    kinds, ops = watch.used(), sum(d["ops"] for d in done)
+    return Run(sum(d["ops_per_s"] for d in done), total(kinds) * 1e6 / ops,
+               kinds, (written_bytes(server.pid) - before) / ops)
 
 
 def shares(kinds_of: dict[str, list[Kinds]]) -> list[str]:
@@ -64,11 +75,35 @@ def shares(kinds_of: dict[str, list[Kinds]]) -> list[str]:
         for limit in limits) + " |", ""]
 
 
-def measure(result: Any, server: Any, parted: Any, rounds: int,
+def by_partitions(runs: dict[int, list[Run]]) -> list[str]:
+    """Lines of a table, and a sentence on the partitions that suffice."""
+    def middle(count: int, figure: Callable[[Run], float]) -> float:
+        return statistics.median(figure(r) for r in runs[count])
+
+    busy = {count: middle(count, lambda r: cores(r.kinds)) for count in runs}
+    enough = [count for count in runs if busy[count] >= WANTED_CORES]
+    return [
+        f"PUT 4 KiB with {LOADS[-1]} processes of load, by --partitions. Each "
+        "partition has its own log and apply thread, but smaller batches, so a "
+        "PUT costs more. The last column is computed: it is the rate at which "
+        "the busiest of these threads would be full.", "",
+        "| partitions | µs for each PUT | bytes written for each PUT "
+        "| cores that can be busy | PUTs a second at most |", "|---" * 5 + "|",
+        *[f"| {count} | {middle(count, lambda r: r.us):,.0f} "
+          f"| {middle(count, lambda r: r.written):,.0f} | {busy[count]:.1f} "
+          f"| {middle(count, lambda r: cores(r.kinds) * 1e6 / r.us):,.0f} |"
+          for count in runs], "",
+        f"**{WANTED_CORES} cores can be busy with --partitions {enough[0]}.**"
+        if enough else f"**{WANTED_CORES} cores cannot be busy with up to "
+        f"{max(runs)} partitions.**"]
+
+
+def measure(result: Any, servers: dict[int, Any], rounds: int,
             seconds: float) -> None:
-    """@parted is a server whose catalogue has PARTITIONS partitions."""
-    of_parted: list[Kinds] = []
-    got: dict[tuple[str, int], list[tuple[float, float, Kinds]]] = {}
+    """@servers has one server for each number of PARTITIONS."""
+    server = servers[1]
+    parted: dict[int, list[Run]] = {count: [] for count in servers}
+    got: dict[tuple[str, int], list[Run]] = {}
     for case, (what, *flags) in CASES.items():
         if what == "get":
             bench(server.endpoint, server.credentials, what, *flags,
@@ -78,27 +113,29 @@ def measure(result: Any, server: Any, parted: Any, rounds: int,
             for load in LOADS:
                 got.setdefault((case, load), []).append(
                     run(server, case, load, seconds))
-        of_parted.append(run(parted, "PUT 4 KiB", LOADS[-1], seconds)[2])
+        for count, each in servers.items():
+            parted[count].append(run(each, "PUT 4 KiB", LOADS[-1], seconds))
         print(f"  round {turn + 1} of {rounds} is done", flush=True)
 
-    def table(title: str, index: int) -> list[str]:
+    def table(title: str, figure: str) -> list[str]:
         return [f"| {title} | " + " | ".join(
             f"{n} process{'es' * (n > 1)} of load" for n in LOADS) + " |",
             "|---" * (len(LOADS) + 1) + "|",
             *[f"| {case} | " + " | ".join(
-                f"{statistics.median(r[index] for r in got[case, load]):,.0f}"
+                format(statistics.median(getattr(r, figure)
+                                         for r in got[case, load]), ",.0f")
                 for load in LOADS) + " |" for case in CASES], ""]
 
     result.text += [
         f"Each process of load has {CONNECTIONS} connections, and shares this "
         "machine's cores with the server.", "",
-        *table("operations a second", 0),
-        *table("server's processor time for each, in µs", 1),
+        *table("operations a second", "ops_per_s"),
+        *table("server's processor time for each, in µs", "us"),
         f"Shares of the server's processor time with {LOADS[-1]} processes of "
         "load. There is an http thread for each core. Of the others, the one "
         "with the largest share is full first, and so limits how many cores can "
         "be busy:", "",
-        *shares({**{case: [r[2] for r in got[case, LOADS[-1]]]
-                    for case in CASES},
-                 f"PUT 4 KiB, --partitions {PARTITIONS}": of_parted})]
+        *shares({case: [r.kinds for r in got[case, LOADS[-1]]]
+                 for case in CASES}),
+        *by_partitions(parted)]
     result.write()
