@@ -10,6 +10,7 @@
 #include "gateway/http/request.h"
 #include "meta/read/meta_cluster.h"
 #include "store/open/labels.h"
+#include "store/open/layout.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
 
@@ -70,18 +71,13 @@ void admin_labels_json(struct store *store, const struct meta_registry *r,
                        struct buf *b)
 {
     struct map_list maps = {0};
-    struct buf layout = {0};
-    uint32_t epoch;
 
-    if (meta_layout_local(store->meta, &epoch, &layout, NULL) == 0) {
-        map_list_decode(layout.data, layout.len, &maps, NULL);
-    }
+    layout_read_local(store, &maps);
     put_labels(&maps, r, b);
     if (store->cluster == NULL) {
         put_json_u64(b, "moves_left", layout_moves_left(store, &maps), false);
     }
     map_list_free(&maps);
-    buf_free(&layout);
 }
 
 /* ---- changing ---- */

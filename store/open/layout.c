@@ -17,6 +17,7 @@
 #include "erasure/map_plan.h"
 #include "meta/meta.h"
 #include "meta/meta_rebuild.h"
+#include "meta/read/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "policy/store_policy.h"
@@ -221,6 +222,17 @@ int layout_load(struct store *store, struct map_list *out, struct err *err)
         warn_of_few(&out->maps[0], drives);
     }
     return rc;
+}
+
+uint32_t layout_read_local(const struct store *store, struct map_list *out)
+{
+    struct buf layout = {0};
+    uint32_t epoch = 0;
+    bool read = meta_layout_local(store->meta, &epoch, &layout, NULL) == 0 &&
+                map_list_decode(layout.data, layout.len, out, NULL) == 0;
+
+    buf_free(&layout);
+    return read ? epoch : 0;
 }
 
 /* ---- changes ---- */

@@ -26,6 +26,10 @@ int layout_load(struct store *store, struct map_list *out, struct err *err);
  * drives. */
 int layout_check_drives(const struct store *store, size_t drives,
                         struct err *err);
+/* Reads the layout from this server's copy of the catalogue, without waiting.
+ * Returns its epoch, or 0 and leaves the zeroed @out empty if there is none.
+ * Free it with map_list_free. */
+uint32_t layout_read_local(const struct store *store, struct map_list *out);
 /* Makes the object store use the layout @maps. */
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err);

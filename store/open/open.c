@@ -18,7 +18,7 @@
 #include "base/workers.h"
 #include "client/credentials.h"
 #include "cluster/cluster.h"
-#include "erasure/map_list.h"
+#include "erasure/map_label.h"
 #include "meta/command/partition.h"
 #include "meta/format.h"
 #include "meta/meta.h"
@@ -215,28 +215,52 @@ static struct shard_store_options drive_options(const struct store *store)
     return shared;
 }
 
-/* A drive without shards among others that have some was replaced, or is not
- * mounted: say so; the janitor has its shards rebuilt. Before others can reach
- * them: the shards that come to a new server do not come to all of its drives
- * at once. */
-static void warn_of_empty_drives(struct store *store)
+/* Call this before other servers can reach the drives, because a new server's
+ * drives do not all get their first shards at once. The caller frees the
+ * result. */
+static struct shard_store_stats *look_at_drives(struct store *store)
 {
-    struct shard_store_stats s;
-    uint64_t most = 0;
+    size_t count = drives_count(store->drives);
+    struct shard_store_stats *all = mem_calloc(count + 1, sizeof *all);
 
-    for (size_t i = 0; i < drives_count(store->drives); i++) {
-        drives_stats(store->drives, i, &s);
-        most = s.shards > most ? s.shards : most;
+    for (size_t i = 0; i < count; i++) {
+        drives_stats(store->drives, i, &all[i]);
     }
-    for (size_t i = 0; i < drives_count(store->drives); i++) {
-        drives_stats(store->drives, i, &s);
-        if (s.state != DRIVE_FAILED && s.shards == 0 && most > 1) {
+    return all;
+}
+
+/* Returns the label of @drive if a storage class reserves it; otherwise "". */
+static const char *reserved_for(const struct map_list *maps, uint16_t drive)
+{
+    const char *label = map_label_of(maps, drive);
+
+    return map_label_is_reserved(maps, label) ? label : "";
+}
+
+/* A drive without shards was replaced or is not mounted, if other drives for
+ * the same objects have some. @all is from look_at_drives. */
+static void warn_of_empty_drives(struct store *store,
+                                 const struct shard_store_stats *all)
+{
+    size_t count = drives_count(store->drives);
+    struct map_list maps = {0};
+
+    layout_read_local(store, &maps);
+    for (size_t i = 0; i < count; i++) {
+        const char *label = reserved_for(&maps, all[i].drive);
+        bool others = false;
+        for (size_t n = 0; n < count && !others; n++) {
+            others = all[n].shards > 1 &&
+                     strcmp(reserved_for(&maps, all[n].drive), label) == 0;
+        }
+        if (all[i].state != DRIVE_FAILED && all[i].shards == 0 && others) {
             log_line(LOG_WARN,
                      "drive is empty while others are not; its shards will be "
                      "rebuilt",
                      "path", drives_path(store->drives, i), NULL);
         }
     }
+    map_list_free(&maps);
 }
 
 /* @ids: NULL for a store alone, whose layout says how many there are. @ask: as
@@ -252,8 +276,12 @@ static int open_drives(struct store *store, const uint16_t *ids, bool ask,
         rc = drives_open((const char *const *)p.items, ids, p.count, ask,
                          &shared, &store->drives, err);
     }
+    if (rc == 0 && store->meta != NULL) { /* otherwise the caller warns */
+        struct shard_store_stats *found = look_at_drives(store);
+        warn_of_empty_drives(store, found);
+        free(found);
+    }
     if (rc == 0) {
-        warn_of_empty_drives(store);
         rc = mounts_note(store->options->data, (const char *const *)p.items,
                          p.count, err);
     }
@@ -525,6 +553,7 @@ int store_open_member(struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
     uint16_t ids[CLUSTER_DRIVES_MAX];
+    struct shard_store_stats *found;
     bool again = store_is_member(o);
     int rc = cluster_roles_parse(o->roles, &store->roles, err);
 
@@ -549,10 +578,15 @@ int store_open_member(struct store *store, struct err *err)
     cluster_use_root_keys(
         store->cluster,
         &(struct cluster_root_keys){store, root_change_give, root_change_take});
+    found = look_at_drives(store);
     drives_serve(store->drives, cluster_net(store->cluster));
     cluster_use_drives(store->cluster, store->drives);
     store->cluster_workers = workers_new("join", 2, JOIN_QUEUE_MAX);
     rc = open_meta(store, err);
+    if (rc == 0) {
+        warn_of_empty_drives(store, found);
+    }
+    free(found);
     return rc == 0 ? check_format(store, err) : rc;
 }
 

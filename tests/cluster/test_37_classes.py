@@ -132,3 +132,8 @@ def test_labelled_drives_in_a_cluster(monkeypatch):
         wait(lambda: drive(hdds[0])["shards"] == 0 and shards() == {"": 12, "hdd": 12})
         for key in keys:
             assert persist(lambda: second.raw().get("photos", key)).body == DATA
+
+        godwit("drive", "label", "own", *(d["id"] for d in first.status()["drives"][:2]))
+        added = first.cli("class", "add", "OWN", "--drives", "own")
+        # Only the first attempt warns, and an election may make it fail.
+        assert added.returncode != 0 or "survive the loss of a server" in added.stderr

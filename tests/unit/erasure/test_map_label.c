@@ -201,15 +201,16 @@ static void bad_labels_and_drives_are_refused(void **state)
                                       "a,b",
                                       "\xc3\xa4",
                                       "a23456789012345678901234567890123"};
+    const uint16_t unknown = DRIVES;
     struct world *w = *state;
 
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(label(w, bad[i], 1), ERR_BAD_INPUT);
     }
     assert_int_equal(label(w, "a2345678901234567890123456789-12", 1), 0);
-    assert_int_equal(map_label_set(&w->l, &(uint16_t){DRIVES}, 1, "hdd",
-                                   w->drives, DRIVES, NULL),
-                     ERR_NOT_FOUND);
+    assert_int_equal(
+        map_label_set(&w->l, &unknown, 1, "hdd", w->drives, DRIVES, NULL),
+        ERR_NOT_FOUND);
 }
 
 static void labels_travel_as_bytes(void **state)
