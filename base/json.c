@@ -1,5 +1,6 @@
 #include "base/json.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -222,6 +223,14 @@ char *json_text(const char *json, const char *path)
     }
     buf_char(&b, '\0');
     return (char *)buf_take(&b, &len);
+}
+
+void json_copy(const char *json, const char *path, char *out, size_t size)
+{
+    char *text = json_text(json, path);
+
+    snprintf(out, size, "%s", text);
+    free(text);
 }
 
 bool json_is(const char *json, const char *path, const char *text)

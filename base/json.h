@@ -27,6 +27,9 @@ uint64_t json_u64(const char *json, const char *path);
 /* Returns the unescaped string at @path, or "" if there is none. The caller
  * frees it. */
 char *json_text(const char *json, const char *path);
+/* Copies the same string to @out, which has @size bytes, and truncates it if
+ * necessary. */
+void json_copy(const char *json, const char *path, char *out, size_t size);
 /* Returns true if json_text would return @text. A NULL @json counts as "{}". */
 bool json_is(const char *json, const char *path, const char *text);
 /* Returns true if the value at @path exists and is true. */

@@ -125,15 +125,6 @@ void move_state_write(const struct move_state *s, struct buf *out)
     buf_char(out, '}');
 }
 
-static void take_text(const char *json, const char *path, char *out,
-                      size_t size)
-{
-    char *text = json_text(json, path);
-
-    snprintf(out, size, "%s", text);
-    free(text);
-}
-
 static const char *member(const char *json, const char *name)
 {
     size_t len;
@@ -147,7 +138,7 @@ static void take_tally(const char *json, struct move_tally *out)
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
         out->count[i] = json_u64(json, count_names[i]);
     }
-    take_text(json, "problems", out->problems, sizeof out->problems);
+    json_copy(json, "problems", out->problems, sizeof out->problems);
 }
 
 static void take_walk(const char *json, struct move_walk *out)
@@ -156,8 +147,8 @@ static void take_walk(const char *json, struct move_walk *out)
     out->began_ms = json_u64(json, "began_ms");
     out->done_ms = json_u64(json, "done_ms");
     out->due_ms = json_u64(json, "due_ms");
-    take_text(json, "reached", out->reached, sizeof out->reached);
-    take_text(json, "trouble", out->trouble, sizeof out->trouble);
+    json_copy(json, "reached", out->reached, sizeof out->reached);
+    json_copy(json, "trouble", out->trouble, sizeof out->trouble);
     take_tally(json, &out->tally);
 }
 
@@ -178,7 +169,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     out->mirrors = json_true(json, "mirrors");
     out->first_erasure = json_u64(json, "first_erasure");
     out->rate = json_u64(json, "rate");
-    take_text(json, "order", order, sizeof order);
+    json_copy(json, "order", order, sizeof order);
     for (unsigned i = MOVE_SWITCH; i <= MOVE_ENDING; i++) {
         if (strcmp(order, order_names[i]) == 0) {
             out->order = (enum move_order)i;
@@ -189,7 +180,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     take_walk(member(json, "last"), &out->last);
     take_walk(member(json, "proof"), &out->proof);
     out->proof_bytes = json_true(json, "proof_bytes");
-    take_text(json, "proof_url", out->proof_url, sizeof out->proof_url);
+    json_copy(json, "proof_url", out->proof_url, sizeof out->proof_url);
     take_tally(member(json, "fetched"), &out->fetched);
     free(json);
     return out->started_ms != 0;

@@ -19,32 +19,23 @@ static const char *const states[] = {[CLASS_OPEN] = "open",
 
 /* ---- the document ---- */
 
-static void take_text(const char *json, const char *name, char *out,
-                      size_t size)
-{
-    char *text = json_text(json, name);
-
-    snprintf(out, size, "%s", text);
-    free(text);
-}
-
 static void parse(const char *json, struct storage_class *c)
 {
     char state[16], ec[EC_POLICY_TEXT_MAX];
 
-    take_text(json, "state", state, sizeof state);
+    json_copy(json, "state", state, sizeof state);
     c->state = strcmp(state, states[CLASS_OPEN]) == 0    ? CLASS_OPEN
                : strcmp(state, states[CLASS_EMPTY]) == 0 ? CLASS_EMPTY
                                                          : CLASS_EMPTYING;
-    take_text(json, "trouble", c->trouble, sizeof c->trouble);
-    take_text(json, "ec", ec, sizeof ec);
+    json_copy(json, "trouble", c->trouble, sizeof c->trouble);
+    json_copy(json, "ec", ec, sizeof ec);
     ec_policy_parse(ec, &c->policy, NULL);
-    take_text(json, "drives", c->zones, sizeof c->zones);
-    take_text(json, "label", c->label, sizeof c->label);
+    json_copy(json, "drives", c->zones, sizeof c->zones);
+    json_copy(json, "label", c->label, sizeof c->label);
     c->realm = (uint32_t)json_u64(json, "realm");
-    take_text(json, "remote", c->remote, sizeof c->remote);
-    take_text(json, "bucket", c->bucket, sizeof c->bucket);
-    take_text(json, "prefix", c->prefix, sizeof c->prefix);
+    json_copy(json, "remote", c->remote, sizeof c->remote);
+    json_copy(json, "bucket", c->bucket, sizeof c->bucket);
+    json_copy(json, "prefix", c->prefix, sizeof c->prefix);
     c->piece_bytes = json_u64(json, "piece_bytes");
     c->keep_ms = json_u64(json, "keep_ms");
     c->read_max = json_u64(json, "read_max");
