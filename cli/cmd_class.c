@@ -25,8 +25,8 @@ static const struct config_row table[] = {
             "add: the erasure code, K+M or K+L+G."),
     CLI_ROW(struct options, "drives", STRING, drives, NULL, 0, 0, "LABEL",
             "add: reserve the drives with this label (godwit drive label) for "
-            "the class. If no drive has it, it names zones, separated by "
-            "commas, whose drives the class shares with other objects."),
+            "the class. Or give zones, separated by commas; the class then "
+            "shares their drives with other objects."),
     CLI_ROW(struct options, "remote", STRING, remote, NULL, 0, 0, "NAME",
             "add: store the objects at this remote (godwit remote)."),
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",

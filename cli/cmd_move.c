@@ -37,9 +37,10 @@ static const struct config_row table[] = {
             "start: fetch at most this many bytes a second, such as 10MiB, or "
             "0 for no limit. It also limits prove --bytes, but not clients' "
             "reads. Run start again to change it."),
-    CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
-            "start: make the remote's key a further key of root here, with all "
-            "its rights. It is for MinIO's root key, which is in no export."),
+    CLI_ROW(
+        struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
+        "start: let the remote's access key act as root in this store, too. "
+        "Use it to keep MinIO's root key, which MinIO does not export."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
             "check of the old store."),
@@ -495,7 +496,8 @@ const struct cli_command cli_move = {
     "run start again to make it look at once.\n\n"
     "status shows the progress, and when clients may be switched to this "
     "store.\n\n"
-    "switch is for after that. It looks once more for late changes, and copies "
+    "switch is run after the clients have been switched. It looks once more "
+    "for late changes, and copies "
     "the lifecycle rules. From then on, deletions in the old store are not "
     "followed.\n\n"
     "prove compares both stores, and writes the result to BUCKET.proof, signed "

@@ -427,11 +427,11 @@ const struct cli_command cli_policy = {
     "a file without a server. dry-run shows its effect on existing objects and "
     "changes nothing. diff compares it with the current policy. explain shows "
     "what will happen to an object, and by which rule.\n\n"
-    "template prints a ready-made policy to edit and apply. records keeps "
-    "every version for seven years, in governance mode. expiring erases "
-    "objects after 30 days. personal logs every access, and lets godwit erase "
-    "--subject find a person's objects by x-amz-meta-person. encrypted "
-    "encrypts every upload, as expiring and personal also do.",
+    "template prints a ready-made policy to edit and apply. \"records\" keeps "
+    "every version for seven years, in governance mode. \"encrypted\" encrypts "
+    "every upload. \"expiring\" also erases objects after 30 days. "
+    "\"personal\" encrypts, logs every access, and lets godwit erase --subject "
+    "find a person's objects by x-amz-meta-person.",
     cli_admin_table,
     run,
 };

@@ -36,10 +36,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
             "add: the users whose buckets may be replicated to this remote, "
             "separated by commas, or *. Default: root."),
-    CLI_ROW(
-        struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-        "add: what you accept to lose in a store other than Godwit or MinIO. "
-        "Without this option, add lists it."),
+    CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
+            "add: agree that a store other than Godwit or MinIO does not "
+            "preserve these properties. Without this option, add lists them."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),

@@ -145,13 +145,14 @@ static int run(int argc, char **argv)
 const struct cli_command cli_site = {
     "site",
     "ls | join URL --access-key KEY | leave [SITE]",
-    "keep users, buckets and objects alike in several clusters",
+    "keep users, buckets and objects in sync across several clusters",
     "Up to three clusters, the sites of a group, share their buckets, objects, "
     "bucket settings, users, groups, policies and access keys. Clients can "
     "write to any site, and the later change wins.\n\n"
-    "join makes this cluster a site of the group of the cluster at URL, or "
-    "forms a group with it. It enables versioning in all buckets. If a bucket "
-    "has different owners in the two clusters, it changes nothing.\n\n"
+    "join adds this cluster to the group that the cluster at URL belongs to, "
+    "or forms a new group with that cluster. It enables versioning in all "
+    "buckets. If a bucket has different owners in the two clusters, join fails "
+    "and changes nothing.\n\n"
     "ls shows each site, how many changes it has yet to send or apply, and one "
     "reason for a failure. A star marks this cluster.\n\n"
     "leave takes this cluster out of the group, or the one with the id SITE. "

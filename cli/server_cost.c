@@ -79,8 +79,8 @@ int server_cost_ask(const char *urls, struct server_cost *out, struct err *err)
     while (rc == 0 && rest != NULL) {
         const char *url = strsep(&rest, ",");
         rc = ++count > SERVER_COST_MAX
-                 ? err_set(err, ERR_BAD_INPUT, "more than %d servers",
-                           SERVER_COST_MAX)
+                 ? err_set(err, ERR_BAD_INPUT,
+                           "at most %d servers can be given", SERVER_COST_MAX)
                  : ask_one(url, &sum, err);
     }
     free(list);

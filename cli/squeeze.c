@@ -88,8 +88,9 @@ static int unpack(struct squeeze *s, const void *p, size_t len, struct err *err)
         if (s->ended) {
             return in.pos == in.size
                        ? 0
-                       : err_set(err, ERR_CORRUPT,
-                                 "zstd: trailing bytes after the end");
+                       : err_set(
+                             err, ERR_CORRUPT,
+                             "zstd: extra bytes follow the end of the frame");
         }
         out.pos = 0;
         left = ZSTD_decompressStream(s->unpack, &out, &in);
@@ -118,5 +119,6 @@ int squeeze_final(struct squeeze *s, struct err *err)
     if (s->pack != NULL) {
         return pack(s, NULL, 0, ZSTD_e_end, err);
     }
-    return s->ended ? 0 : err_set(err, ERR_CORRUPT, "zstd: cut");
+    return s->ended ? 0
+                    : err_set(err, ERR_CORRUPT, "zstd: the frame is truncated");
 }

@@ -44,7 +44,8 @@ static int add_line(struct unseal_identities *all, const char *line,
         return 0;
     }
     if (all->count == UNSEAL_IDENTITIES_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "more than %d identities",
+        return err_set(err, ERR_BAD_INPUT,
+                       "the file has more than %d identities",
                        UNSEAL_IDENTITIES_MAX);
     }
     if (all->items == NULL) {

@@ -77,9 +77,10 @@ static int import_chain(struct shown *s, const struct buf *pem, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "not a certificate in PEM: %s",
                        gnutls_strerror(rc));
     }
-    return count <= CHAIN_MAX ? 0
-                              : err_set(err, ERR_BAD_INPUT,
-                                        "more than %d certificates", CHAIN_MAX);
+    return count <= CHAIN_MAX
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "the chain has more than %d certificates", CHAIN_MAX);
 }
 
 static int import_key(struct shown *s, const struct buf *pem, struct err *err)

@@ -93,7 +93,9 @@ static int change_once(struct meta *m, const struct meta_record_change *c,
         rc = c->change(c->arg, &old, &value, err);
     }
     if (rc == 0 && value.len > META_CONFIG_MAX) {
-        rc = err_set(err, ERR_LIMIT, "they may have at most %d bytes together",
+        rc = err_set(err, ERR_LIMIT,
+                     "a bucket's settings of this kind may have at most %d "
+                     "bytes together",
                      META_CONFIG_MAX);
     }
     if (rc == 0) {

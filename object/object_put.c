@@ -681,7 +681,7 @@ int object_put_write_summed(struct object_put *p, void *buffer,
         return failed(p, err);
     }
     if (p->manifest.count == MANIFEST_CHUNKS_MAX) {
-        return err_set(err, ERR_LIMIT, "more than %u chunks in one put",
+        return err_set(err, ERR_LIMIT, "an upload may have at most %u chunks",
                        MANIFEST_CHUNKS_MAX);
     }
     if (p->how.compress) {

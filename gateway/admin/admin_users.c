@@ -269,7 +269,8 @@ static bool check_policy(struct request *r, const char *text)
     int rc = 0;
 
     if (strlen(text) > META_USER_POLICY_MAX) {
-        rc = err_set(&err, ERR_LIMIT, "over %d bytes", META_USER_POLICY_MAX);
+        rc = err_set(&err, ERR_LIMIT, "is longer than %d bytes",
+                     META_USER_POLICY_MAX);
     } else if (text[0] != '\0') {
         rc = iam_read(IAM_IDENTITY, NULL, text, strlen(text), &policy, &err);
     }
@@ -638,9 +639,11 @@ static int find_key_user(struct request *r, const char *name,
 
     if (own_keys_are_asked(r)) {
         user_keys_caller(r, row);
-        return name[0] == '\0' ? 0
-                               : err_set(err, ERR_BAD_INPUT,
-                                         "name: cannot be combined with own");
+        return name[0] == '\0'
+                   ? 0
+                   : err_set(
+                         err, ERR_BAD_INPUT,
+                         "name: cannot be combined with the parameter \"own\"");
     }
     if (strcmp(name, META_ROOT_USER) != 0) {
         rc = check_name(r, name, true, err);

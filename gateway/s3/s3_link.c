@@ -25,7 +25,9 @@
 #define BACK "back-to-" /* and a site, in the place of a remote's name */
 #define DRAIN_MS 5000   /* that DeleteBucket waits for the backlog */
 #define DRAIN_LOOK_MS 50
-#define GROUP_KEEPS_IT "only the site group links the buckets of its sites"
+#define GROUP_KEEPS_IT                                                       \
+    "this cluster is in a site group, which manages the replication of its " \
+    "buckets"
 
 /* ---- linking ---- */
 
@@ -179,7 +181,8 @@ static bool judge_remote(struct linking *l)
         if (rc == 0 && rules->options.both &&
             (there.kind != REMOTE_GODWIT || there.site == l->site)) {
             rc = err_set(&err, ERR_BAD_INPUT,
-                         "both directions need another bucket of a Godwit");
+                         "a link in both directions must lead to another "
+                         "bucket in a Godwit store");
         }
         if (rc != 0) {
             reply_error(r, S3_InvalidRequest, "%s/%s: %s", rules->remote,

@@ -50,7 +50,8 @@ bool s3_sse_new_replica(struct request *r, const struct sse_how *upload,
         return false;
     }
     if (u != NULL && (u->no_length || !sse_is_sealed_size(u->declared))) {
-        return refuse(r, "Content-Length: is not the size of encrypted bytes");
+        return refuse(
+            r, "Content-Length: is not a possible size for encrypted data");
     }
     if (!s3_replica_judge_checksum(r)) {
         return false;

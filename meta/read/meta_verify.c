@@ -646,7 +646,7 @@ static const struct {
      " next_server <= ifnull((SELECT max(id) FROM server), 0)"
      " OR next_drive <= ifnull((SELECT max(id) FROM drive), -1)"
      " OR next_zone <= ifnull((SELECT max(id) FROM zone), 0)"},
-    {"servers without a cluster:",
+    {"servers are recorded, but no cluster is:",
      "SELECT (SELECT count(*) FROM server) AS servers,"
      " (SELECT count(*) FROM token) AS tokens"
      " WHERE NOT EXISTS (SELECT 1 FROM cluster)"

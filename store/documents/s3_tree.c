@@ -69,7 +69,9 @@ static void on_start(void *arg, const XML_Char *name, const XML_Char **attrs)
     }
     name = colon != NULL ? colon + 1 : name;
     if (r->depth == S3_XML_DEPTH_MAX || r->nodes == S3_TREE_NODES_MAX) {
-        bad(r, "too many elements, or nested too deep");
+        bad(r,
+            "the document has too many elements, or they are nested too "
+            "deeply");
     } else if (strlen(name) > NAME_MAX_BYTES) {
         bad(r, "the name of an element is too long");
     } else if (!blank(&r->text)) {

@@ -98,8 +98,9 @@ static void on_defect(void *arg, enum object_defect defect,
 {
     (void)key;
     if (defect == OBJECT_SHARD_CORRUPT || defect == OBJECT_MANIFEST_BAD) {
-        err_set(arg, ERR_CORRUPT, "a new shard on drive %u: %s",
-                (unsigned)drive, why);
+        err_set(arg, ERR_CORRUPT,
+                "could not verify a new shard on drive %u: %s", (unsigned)drive,
+                why);
     }
 }
 

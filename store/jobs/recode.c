@@ -189,8 +189,9 @@ static void on_defect(void *arg, enum object_defect defect,
 
     (void)defect;
     (void)key;
-    err_set(err, ERR_UNAVAILABLE, "a new shard on drive %u: %s",
-            (unsigned)drive, why != NULL ? why : "it is missing");
+    err_set(err, ERR_UNAVAILABLE,
+            "could not verify a new shard on drive %u: %s", (unsigned)drive,
+            why != NULL ? why : "it is missing");
 }
 
 /* Read what was written back, and look at every shard of it. */

@@ -47,7 +47,8 @@ int remote_try(struct store *store, const struct meta_remote *r,
                                                    : REMOTE_PLAIN;
         if (response.body.len == 0 ||
             strstr((char *)response.body.data, "ListAllMyBuckets") == NULL) {
-            rc = err_set(err, ERR_CORRUPT, "its answer is not that of S3");
+            rc = err_set(err, ERR_CORRUPT,
+                         "it does not answer like an S3 store");
         }
         http_response_free(&response);
     } else if (text_starts(err->text, "AccessDenied")) {

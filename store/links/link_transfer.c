@@ -94,7 +94,7 @@ static int find_site(const struct link_transfer *t, uint64_t *site,
     }
     if (t->rules->options.both && there.kind != REMOTE_GODWIT) {
         return err_set(err, ERR_UNAVAILABLE,
-                       "the remote does not answer as a Godwit does");
+                       "the remote does not answer like a Godwit server");
     }
     *site = there.kind == REMOTE_GODWIT  ? there.site
             : there.kind == REMOTE_MINIO ? LINK_SITE_MINIO

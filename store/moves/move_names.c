@@ -309,8 +309,8 @@ static bool step(struct move_job *j, const char *bucket,
         return move_page_run(&page);
     }
     if (rc != 0) { /* an election or a full disk, which others report */
-        log_line(LOG_DEBUG, "a move must wait", "bucket", bucket, "reason",
-                 err.text, NULL);
+        log_line(LOG_DEBUG, "a move is delayed, and will be retried", "bucket",
+                 bucket, "reason", err.text, NULL);
     }
     return rc == 0;
 }

@@ -183,7 +183,7 @@ static int open_segments(struct away_get *g, uint64_t number, struct err *err)
         if (aead_stream_open(g->stream, (uint32_t)number, number == last,
                              w->p + at, len, w->p + at, NULL) != 0) {
             return err_set(err, ERR_CORRUPT,
-                           "segment %llu is not what was stored",
+                           "segment %llu differs from what was stored",
                            (unsigned long long)number);
         }
         memmove(w->p + plain, w->p + at, len - AEAD_TAG);
@@ -303,7 +303,8 @@ int away_get_open(struct store *store, const struct meta_away *a,
 
     if (offset > a->bytes || length > a->bytes - offset) {
         return err_set(err, ERR_RANGE,
-                       "%llu bytes at %llu are past the end at %llu",
+                       "the range of %llu bytes at offset %llu extends past "
+                       "the end at %llu",
                        (unsigned long long)length, (unsigned long long)offset,
                        (unsigned long long)a->bytes);
     }

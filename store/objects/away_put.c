@@ -163,7 +163,7 @@ static int read_back(const struct upload *u, struct err *err)
         rc = away_get_take(get, TAKE_BYTES, &b, err);
         if (rc != 0) {
             /* It is not the source that has to be thawed. */
-            rc = err_wrap(err, ERR_IO, "the upload does not read back");
+            rc = err_wrap(err, ERR_IO, "the upload could not be read back");
             break;
         }
         left -= b.len;
@@ -309,7 +309,10 @@ int away_delete_key(struct s3_client *client, const char *bucket,
         rc = s3_client_delete_version(client, bucket, key, version, err);
         s3_info_free(&info);
     }
-    return rc == 0 && more ? err_set(err, ERR_IO, "it is still there") : rc;
+    return rc == 0 && more
+               ? err_set(err, ERR_IO,
+                         "the remote still has the object after deleting it")
+               : rc;
 }
 
 static int gather(void *arg, const void *p, size_t len, struct err *err)

@@ -123,7 +123,8 @@ static int copy_to_drives(const struct class_move *m, struct step *s,
                           struct meta_content *content, struct err *err)
 {
     if (!object_store_knows(m->store->objects, as->policy, as->realm)) {
-        return err_set(err, ERR_UNAVAILABLE, "the layout has not arrived yet");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "this server has not received the new data layout yet");
     }
     return run_copy(m->store, &s->run, (struct store_put_how){.as = as},
                     m->pace, &s->put, content, err);

@@ -234,7 +234,8 @@ static int delete_bucket(struct change *c)
         rc = site_bucket_owes(c->store, c->name.at[0], &owed, &failed, c->err);
     }
     if (rc == 0 && owed > 0) {
-        rc = err_set(c->err, ERR_BUSY, "it has changes to send first");
+        rc = err_set(c->err, ERR_BUSY,
+                     "the bucket still has changes to send to another site");
     }
     if (rc == 0) {
         command_bucket_delete(&c->command, c->name.at[0]);
@@ -264,11 +265,12 @@ static int judge_setting(struct change *c, uint64_t *kind)
     free(name);
     if (!text_u64(c->name.at[2], kind) || !site_shares_setting(*kind) ||
         c->len > META_CONFIG_MAX) {
-        return err_set(c->err, ERR_UNSUPPORTED,
-                       "this version of Godwit does not know it");
+        return err_set(
+            c->err, ERR_UNSUPPORTED,
+            "this version of Godwit does not know this kind of item");
     }
     return bucket != NULL && bucket->value.len == 0
-               ? err_set(c->err, ERR_BUSY, "its bucket is to be deleted")
+               ? err_set(c->err, ERR_BUSY, "its bucket is about to be deleted")
                : 0;
 }
 

@@ -50,7 +50,8 @@ static int ask_cluster(struct s3_client *client, char **cluster,
     *cluster = json_text((const char *)json.data, "cluster");
     if (rc == 0 && (strlen(*cluster) != SITE_CLUSTER_TEXT - 1 ||
                     strchr(*cluster, '\n') != NULL)) {
-        rc = err_set(err, ERR_BAD_INPUT, "it does not answer as a Godwit does");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "it does not answer like a Godwit server");
     }
     buf_free(&json);
     return rc;
@@ -125,7 +126,8 @@ static int reach(struct store *store, const struct site *site, struct err *err)
         rc = ask_cluster(client, &cluster, err);
     }
     if (rc == 0 && strcmp(cluster, site->cluster) != 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "another cluster answers there");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "a different cluster answers at this URL");
     }
     s3_client_free(client);
     free(cluster);
@@ -143,7 +145,8 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
 
     if (!site_items_decode(p, len, &items) || items.count != 1 ||
         items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
-        rc = err_set(err, ERR_BAD_INPUT, "body: must be the item of one site");
+        rc =
+            err_set(err, ERR_BAD_INPUT, "body: must describe exactly one site");
     } else {
         rc = reach(store, &site, err);
         rc = rc == 0 ? site_set_key(store, &site, true, err) : rc;
@@ -218,7 +221,9 @@ static int fetch(struct joining *j, struct err *err)
         rc = ask_cluster(j->client, &j->cluster, err);
     }
     if (rc == 0 && strcmp(j->cluster, own) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "that is this cluster");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "the URL leads to this cluster; give the other cluster's URL");
     }
     if (rc == 0) {
         rc = s3_client_ask(j->client, "GET", SITE_ITEMS_PATH, NULL, &body, err);
@@ -240,7 +245,7 @@ static const char *setting_name(uint64_t kind)
         META_CONFIG_TABLE(X)
 #undef X
         default:
-            return "of a later version";
+            return "(unknown to this version)";
     }
 }
 

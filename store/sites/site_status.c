@@ -192,7 +192,7 @@ static int judge_synced(struct store *store, const struct site_state *s,
     if (rc == 0 && !put_sites(store, s, &own, &unused)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "not all sites are synced (godwit site ls); with --force, "
-                     "changes that were not sent may stay where they are");
+                     "unsent changes may never reach the other sites");
     }
     buf_free(&unused);
     return rc;

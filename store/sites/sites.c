@@ -151,7 +151,7 @@ static size_t send_all(struct sites *s, const struct site_state *state)
                 p->sent = newest;
                 p->fails = 0;
             } else {
-                log_errf(LOG_WARN, "a site does not take changes", "%s: %s",
+                log_errf(LOG_WARN, "a site does not accept changes", "%s: %s",
                          site->url, err.text);
                 p->next_ms =
                     clock_mono_ms() +
@@ -368,8 +368,8 @@ static void *sites_open(void *store, struct job *job)
     s->job = job;
     s->unsettled =
         metric_gauge("godwit_site_unsettled", NULL,
-                     "Shared items that cannot be applied, plus sites "
-                     "that take none; reported by the leader.");
+                     "Shared users and settings that cannot be applied, plus "
+                     "sites that accept no changes; reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     return s;
 }
@@ -396,7 +396,7 @@ static void sites_close(void *state)
 
 const struct job_kind sites_job = {
     JOB_NAME("sites"),
-    .purpose = "keeps users, buckets and settings alike in a site group",
+    .purpose = "keeps users, buckets and settings in sync across a site group",
     .place = JOB_LEADER,
     .open = sites_open,
     .round = sites_round,

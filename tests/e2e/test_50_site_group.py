@@ -68,7 +68,7 @@ def test_a_join_that_cannot_be_whole_changes_nothing(sites):
     b.line.down = True
     assert b"cannot reach the new site" in b.join(a, check=False).stderr
     b.line.down = False
-    assert b"that is this cluster" in a.join(a, check=False).stderr
+    assert b"leads to this cluster" in a.join(a, check=False).stderr
     for site in (a, b):
         assert site.sites() == [] and b"GODWITSITE" not in site.cli("key", "ls").stdout
     assert "Status" not in a.s3.get_bucket_versioning(Bucket="hers")

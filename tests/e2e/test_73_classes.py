@@ -171,7 +171,7 @@ def test_nothing_leaves_for_a_remote_that_stores_wrong_bytes(store, vault):
     vault.corrupt = True
     store.s3.put_object(Bucket="photos", Key="k", Body=blob(SIZE),
                         StorageClass="VAULT")
-    wait(lambda: "does not read back" in store.state()["trouble"])
+    wait(lambda: "could not be read back" in store.state()["trouble"])
     assert store.where("k") == ({"4+2"}, 0)
     assert store.get("k") == blob(SIZE)
     store.s3.delete_object(Bucket="photos", Key="k")

@@ -98,7 +98,7 @@ static void what_was_cut_changed_or_lengthened_is_refused(void **state)
     for (size_t len = 0; len < packed.len; len++) {
         assert_int_equal(run_all(true, packed.data, len, 5, keep, &back, &err),
                          ERR_CORRUPT);
-        assert_string_equal(err.text, "zstd: cut");
+        assert_string_equal(err.text, "zstd: the frame is truncated");
     }
     packed.data[packed.len - 1] ^= 1; /* of the checksum */
     assert_int_equal(
@@ -109,7 +109,8 @@ static void what_was_cut_changed_or_lengthened_is_refused(void **state)
     assert_int_equal(
         run_all(true, packed.data, packed.len, 99, keep, &back, &err),
         ERR_CORRUPT);
-    assert_string_equal(err.text, "zstd: trailing bytes after the end");
+    assert_string_equal(err.text,
+                        "zstd: extra bytes follow the end of the frame");
     assert_int_equal(run_all(true, "no frame", 8, 8, keep, &back, NULL),
                      ERR_CORRUPT);
     buf_free(&packed);

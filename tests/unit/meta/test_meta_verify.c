@@ -103,7 +103,7 @@ static void broken_registry(struct meta_db *db)
            "id counter that is not above the highest id in use");
     broken(db, "UPDATE cluster SET next_zone = 1",
            "id counter that is not above the highest id in use");
-    broken(db, "DELETE FROM cluster", "servers without a cluster");
+    broken(db, "DELETE FROM cluster", "but no cluster is");
     broken(db, "UPDATE server SET state = 2", "no server keeps the catalogue");
 }
 
