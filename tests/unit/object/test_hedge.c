@@ -58,20 +58,20 @@ static void *read_all(void *arg)
 static void race(struct reading *r, uint32_t first)
 {
     uint64_t hedged = world_stats(r->w).reads_hedged;
+    uint64_t end = clock_mono_ms() + 120000;
     pthread_t thread;
 
     world_hold_reads(0x3f);
     assert_int_equal(pthread_create(&thread, NULL, read_all, r), 0);
     while (world_stats(r->w).reads_hedged == hedged) {
+        assert_true(clock_mono_ms() < end);
         clock_sleep_ms(1);
     }
     world_hold_reads(0x3f & ~first);
     pthread_join(thread, NULL);
     world_hold_reads(0);
     assert_int_equal(r->rc, 0);
-    while (pool_used(r->w->pool) > 0) { /* until the others have answered */
-        clock_sleep_ms(1);
-    }
+    assert_true(world_pool_empties(r->w)); /* the others have answered */
 }
 
 static void only_a_hedge_that_is_overtaken_raises_the_delay(void **state)
@@ -87,6 +87,7 @@ static void only_a_hedge_that_is_overtaken_raises_the_delay(void **state)
     w->options.get_timeout_ms = 3600000;
     world_open(w, 0);
     assert_int_equal(world_put(w, 1, 60000, MIB, &r.manifest, NULL), 0);
+    assert_true(world_pool_empties(w)); /* every drive has its shard */
     assert_int_equal(manifest_decode(r.manifest.data, r.manifest.len, &m, NULL),
                      0);
     own = 1u << world_drive_of(w, &m, 0);
