@@ -469,7 +469,8 @@ const struct cli_command cli_user = {
     "add creates a user, and prints its access key and secret once. Without "
     "--account, the user gets its own account. A user within an account is "
     "called ACCOUNT/NAME; in root's account it is called /NAME, or just NAME. "
-    "ls is list with a column for the account. show prints a user's policy and "
+    "ls works like list, but also shows each user's account. show prints a "
+    "user's policy and "
     "its canonical id, which policies and ACLs use. policy replaces the policy "
     "with --policy FILE, or removes it with --clear. remove deletes a user and "
     "its keys, once it owns no buckets.",

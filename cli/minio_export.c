@@ -54,8 +54,8 @@ int minio_export_read(const char *folder, struct minio_export *out,
     *out = (struct minio_export){0};
     if (!is_folder(assets)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: is not a folder; unzip the export, and name the "
-                     "folder iam-assets",
+                     "%s: is not a folder; unzip the export, and give the path "
+                     "of its folder iam-assets",
                      folder);
     }
     for (int i = 0; i < MINIO_FILES && rc == 0; i++) {

@@ -207,7 +207,8 @@ static int take_place(const struct request *r, const struct storage_class *old,
 
     if (remote == (ec != NULL || drives != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "a class has either remote and bucket, or ec or drives");
+                       "give either --remote and --bucket for a class at a "
+                       "remote, or --ec or --drives for a class on the drives");
     }
     if (remote) {
         return take_remote(r, c, err);

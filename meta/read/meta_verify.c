@@ -516,7 +516,7 @@ static const struct {
      "SELECT v.bucket, hex(v.key) AS key FROM version v JOIN history h"
      " ON h.bucket = v.bucket AND h.key = v.key"
      " WHERE (v.flags & 1) <> 0 AND (h.flags & 1) <> 0"},
-    {"two versions of a key with one name:",
+    {"two versions of a key with the same version id:",
      "SELECT bucket, hex(key) AS key FROM ("
      " SELECT bucket, key, name FROM version WHERE name <> 0 UNION ALL"
      " SELECT bucket, key, name FROM history WHERE name <> 0)"

@@ -231,13 +231,14 @@ static int is_asked(struct store *store, const char *bucket, bool *asked,
 
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err)
 {
-    const struct command_erase e = {.bucket = bucket,
-                                    .selector = META_ERASE_POLICY,
-                                    .key = "",
-                                    .field = "",
-                                    .value = "",
-                                    .reason = "its policy has ended it",
-                                    .by = ""};
+    const struct command_erase e = {
+        .bucket = bucket,
+        .selector = META_ERASE_POLICY,
+        .key = "",
+        .field = "",
+        .value = "",
+        .reason = "expired under the bucket's policy",
+        .by = ""};
     struct buf command = {0};
     bool asked;
     int rc = is_asked(store, bucket, &asked, err);
