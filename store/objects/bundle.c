@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/latch.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/mem.h"
@@ -27,6 +28,7 @@
 /* Each writer takes a worker, and a server has this many by default. */
 #define WRITERS_MAX 32
 #define BUFFER_MIN ((uint32_t)16 << 10)
+#define WATCH_EVERY_MS (BUNDLE_STALL_MS / 4)
 
 struct writer {
     struct work work;
@@ -42,6 +44,12 @@ struct bundler {
     struct list_node waiting;
     uint64_t waiting_bytes;
     struct writer writers[WRITERS_MAX];
+    /* The watcher starts a writer when the others hang and no body arrives. */
+    pthread_t watcher;
+    pthread_cond_t wake;
+    bool has_watcher; /* it starts when the first body has to wait */
+    bool watching;    /* it needs no signal to look at the queue again */
+    bool stopping;
 };
 
 struct bundle {
@@ -223,6 +231,62 @@ static struct writer *choose_writer(struct bundler *b,
     return bundle_starts(same, b->waiting_bytes) ? free : NULL;
 }
 
+static void occupy(struct writer *w, const struct bundle_kind *kind,
+                   uint64_t now_ms)
+{
+    w->busy = true;
+    w->kind = *kind;
+    w->began_ms = now_ms;
+}
+
+/* Starts a writer for the oldest body if the writes before it have stalled. The
+ * lock is held and a body waits, so a writer is busy and the workers exist. */
+static void relieve(struct bundler *b)
+{
+    const struct bundle_body *oldest =
+        LIST_OF(b->waiting.next, struct bundle_body, node);
+    uint64_t now_ms = clock_mono_ms();
+    struct writer *w = choose_writer(b, &oldest->kind, now_ms);
+
+    if (w != NULL && workers_run(b->store->workers, &w->work)) {
+        occupy(w, &oldest->kind, now_ms);
+    }
+}
+
+static void *watcher_main(void *arg)
+{
+    struct bundler *b = arg;
+
+    pthread_mutex_lock(&b->mutex);
+    while (!b->stopping) {
+        if (!b->watching) {
+            pthread_cond_wait(&b->wake, &b->mutex);
+            continue;
+        }
+        latch_cond_wait(&b->wake, &b->mutex, WATCH_EVERY_MS);
+        b->watching = !list_empty(&b->waiting);
+        if (b->watching) {
+            relieve(b);
+        }
+    }
+    pthread_mutex_unlock(&b->mutex);
+    return NULL;
+}
+
+/* Makes the watcher look at the queue until it is empty. The lock is held. */
+static void watch(struct bundler *b)
+{
+    if (!b->has_watcher &&
+        pthread_create(&b->watcher, NULL, watcher_main, b) == 0) {
+        pthread_setname_np(b->watcher, "bundler");
+        b->has_watcher = true;
+    }
+    if (!b->watching) {
+        b->watching = true;
+        pthread_cond_signal(&b->wake);
+    }
+}
+
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works)
 {
     uint64_t now_ms = clock_mono_ms();
@@ -237,12 +301,14 @@ bool bundle_put(struct bundler *b, struct bundle_body *body, bool works)
         taken = workers_run(b->store->workers, &w->work);
     }
     if (w != NULL && taken) {
-        w->busy = true;
-        w->kind = body->kind;
-        w->began_ms = now_ms;
+        occupy(w, &body->kind, now_ms);
     } else if (!taken) {
         b->waiting_bytes -= body->len;
         list_remove(&body->node);
+    }
+    /* A new writer takes the oldest body, and that may be another one. */
+    if (taken && (w == NULL || b->waiting.next != &body->node)) {
+        watch(b);
     }
     pthread_mutex_unlock(&b->mutex);
     if (w != NULL && works) {
@@ -257,6 +323,7 @@ struct bundler *bundler_new(struct store *store)
 
     b->store = store;
     CHECK(pthread_mutex_init(&b->mutex, NULL) == 0);
+    latch_cond_init(&b->wake);
     list_init(&b->waiting);
     for (unsigned i = 0; i < WRITERS_MAX; i++) {
         b->writers[i].bundler = b;
@@ -267,11 +334,20 @@ struct bundler *bundler_new(struct store *store)
 
 void bundler_free(struct bundler *b)
 {
-    if (b != NULL) {
-        CHECK(list_empty(&b->waiting));
-        pthread_mutex_destroy(&b->mutex);
-        free(b);
+    if (b == NULL) {
+        return;
     }
+    pthread_mutex_lock(&b->mutex);
+    CHECK(list_empty(&b->waiting));
+    b->stopping = true;
+    pthread_cond_signal(&b->wake);
+    pthread_mutex_unlock(&b->mutex);
+    if (b->has_watcher) {
+        pthread_join(b->watcher, NULL);
+    }
+    pthread_cond_destroy(&b->wake);
+    pthread_mutex_destroy(&b->mutex);
+    free(b);
 }
 
 /* ---- the end ---- */
