@@ -140,6 +140,7 @@ struct err;
     X(HOLLOW_ADD)             \
     X(HOLLOW_REMOVE)          \
     X(HOLLOW_LIST)            \
+    X(HOLLOW_BETWEEN)         \
     X(HOLLOW_RAISE)           \
     X(LEFT_PUT)               \
     X(LEFT_OF_BODY)           \

@@ -315,6 +315,9 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_HOLLOW_LIST] =
         "SELECT hi, lo, share FROM hollow WHERE share >= ?1"
         " ORDER BY share DESC LIMIT ?2",
+    [STMT_HOLLOW_BETWEEN] =
+        "SELECT hi, lo, share FROM hollow WHERE hi > ?1 AND hi < ?2"
+        " ORDER BY hi LIMIT ?3",
     [STMT_HOLLOW_RAISE] =
         "UPDATE hollow SET share = max(share, ?3) WHERE hi = ?1 AND lo = ?2",
     [STMT_LEFT_PUT] =

@@ -32,6 +32,27 @@ int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
     return rc;
 }
 
+int meta_hollow_older(struct meta *one, uint64_t after_hi, uint64_t before_ms,
+                      size_t max, struct meta_hollow **out, size_t *count,
+                      struct err *err)
+{
+    struct meta_db *db;
+    sqlite3_stmt *s;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    s = meta_db_stmt(db, STMT_HOLLOW_BETWEEN);
+    bind_u64(s, 1, after_hi);
+    bind_u64(s, 2, before_ms << 16); /* a run's id begins with its time */
+    bind_u64(s, 3, max);
+    rc = meta_read_rows(db, STMT_HOLLOW_BETWEEN, s, sizeof **out, hollow_row,
+                        NULL, (void **)out, count, err);
+    meta_read_end(one, db);
+    return rc;
+}
+
 static void bundled_row(sqlite3_stmt *s, void *row)
 {
     struct meta_bundled *b = row;

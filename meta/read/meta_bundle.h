@@ -23,6 +23,13 @@ struct meta_hollow {
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err);
 
+/* Lists up to @max chunks with any dead space that were written before
+ * @before_ms and whose hi is above @after_hi, oldest first. Free the array with
+ * free(). */
+int meta_hollow_older(struct meta *one, uint64_t after_hi, uint64_t before_ms,
+                      size_t max, struct meta_hollow **out, size_t *count,
+                      struct err *err);
+
 struct meta_bundled {
     uint64_t body;
     uint8_t *manifest;

@@ -4,6 +4,12 @@
  * because those bytes may be outside the body's zones. At once would be too
  * often: the other bodies of the chunk are usually about to be recoded, too.
  *
+ * An erasure cannot find the bytes of a body that was deleted before it. So an
+ * hourly sweep empties every chunk that has any dead space and is a week old.
+ * Deleted bytes thus leave the chunks in use within a week, and the sweep
+ * copies no body more than once a week. A chunk's id tells its age, so a
+ * restart or a new leader loses nothing.
+ *
  * The remaining bodies of hollow chunks are written to new ones together and
  * read back. Then one command for each new chunk (BUNDLE_MOVE) names it. Bodies
  * that are deleted meanwhile stay deleted. The same command makes the old
@@ -29,12 +35,16 @@
 #include "object/object_put.h"
 #include "object/object_store.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/timekeeper.h"
 #include "store/objects/bundle_fill.h"
 #include "store/store.h"
 
 #define ROUND_MS 1000
 #define PAGE 200 /* hollow chunks that a round looks at in each partition */
 #define RECODED_EVERY_MS ((uint64_t)3600000)
+#define SWEEP_AGE_MS ((uint64_t)7 * 86400000)
+#define SWEEP_EVERY_MS ((uint64_t)3600000)
+#define SWEEP_PAGE 16 /* chunks in each round, which paces the sweep */
 #define BUFFER_WAIT_MS 30000
 /* Before what failed is tried again; each time twice as long. */
 #define FAILED_WAIT_MS ((uint64_t)10000)
@@ -43,11 +53,19 @@
  * twice as much only when its garbage is collected. */
 #define FULL_WAIT_MS ((uint64_t)10000)
 
+/* Where the sweep goes on. It passes over chunks that cannot be read. */
+struct sweep {
+    uint64_t at_ms;
+    unsigned partition;
+    uint64_t after_hi;
+};
+
 struct bundles {
     struct store *store;
     struct job *job;
     uint64_t rest_until_ms;
     uint64_t recoded_at_ms; /* when to take META_HOLLOW_RECODED, too */
+    struct sweep sweep;
     unsigned failures;
     bool advanced; /* this round has moved something */
     bool more;     /* it did not list all that is to be emptied */
@@ -290,29 +308,22 @@ static int empty_one(struct filled *f, unsigned partition,
 
 /* ---- rounds ---- */
 
-static int empty_all(struct bundles *b, unsigned partition, uint64_t share,
-                     struct err *err)
+/* Returns an error if nothing can be written now. If only some chunks cannot be
+ * read, it empties the others and sets *@failed. */
+static int empty_listed(struct bundles *b, unsigned partition,
+                        const struct meta_hollow *list, size_t count,
+                        int *failed, struct err *err)
 {
-    struct meta_hollow *list = NULL;
-    struct filled *f;
-    size_t count = 0;
-    int failed = 0;
-    int rc = meta_hollow_list(meta_partition(b->store->meta, partition), share,
-                              PAGE, &list, &count, err);
+    struct filled *f = mem_alloc(sizeof *f);
+    int rc;
 
-    if (rc != 0 || count == 0) {
-        free(list);
-        return rc;
-    }
-    b->more = b->more || count == PAGE;
-    f = mem_alloc(sizeof *f);
     f->b = b;
     rc = begin(f, err);
     job_begin(b->job, "compacting shared chunks", 0);
     for (size_t i = 0; i < count && rc == 0 && job_goes_on(b->job); i++) {
         rc = empty_one(f, partition, &list[i], err);
         if (rc != 0 && !f->stuck) { /* it is not in the way of the others */
-            failed = rc;
+            *failed = rc;
             rc = 0;
             log_errf(LOG_WARN, "bundles", "%s", err->text);
         }
@@ -321,11 +332,58 @@ static int empty_all(struct bundles *b, unsigned partition, uint64_t share,
         rc = flush(f, err);
     }
     end(f);
-    free(list);
     if (rc != 0 && rc != ERR_CLOSED) {
         log_errf(LOG_WARN, "bundles", "%s", err->text);
     }
+    return rc;
+}
+
+static int empty_all(struct bundles *b, unsigned partition, uint64_t share,
+                     struct err *err)
+{
+    struct meta_hollow *list = NULL;
+    size_t count = 0;
+    int failed = 0;
+    int rc = meta_hollow_list(meta_partition(b->store->meta, partition), share,
+                              PAGE, &list, &count, err);
+
+    if (rc == 0 && count > 0) {
+        b->more = b->more || count == PAGE;
+        rc = empty_listed(b, partition, list, count, &failed, err);
+    }
+    free(list);
     return rc != 0 ? rc : failed;
+}
+
+/* Empties the next few old chunks. What fails is left to the next sweep. */
+static void sweep_on(struct bundles *b)
+{
+    struct sweep *s = &b->sweep;
+    struct meta *meta = b->store->meta;
+    uint64_t now_ms = timekeeper_now_ms(b->store);
+    struct meta_hollow *list = NULL;
+    struct err err = {{0}};
+    size_t count = 0;
+    bool full = b->full;
+    int failed = 0;
+    int rc =
+        meta_hollow_older(meta_partition(meta, s->partition), s->after_hi,
+                          now_ms > SWEEP_AGE_MS ? now_ms - SWEEP_AGE_MS : 0,
+                          SWEEP_PAGE, &list, &count, &err);
+
+    if (rc == 0 && count > 0) {
+        b->full = false; /* it frees too little to use the drives' reserve */
+        rc = empty_listed(b, s->partition, list, count, &failed, &err);
+        b->full = full;
+    }
+    if (rc == 0 && count == SWEEP_PAGE) {
+        s->after_hi = list[count - 1].hi;
+    } else if (s->partition + 1 < meta_partitions(meta)) {
+        *s = (struct sweep){.partition = s->partition + 1};
+    } else {
+        *s = (struct sweep){.at_ms = clock_mono_ms() + SWEEP_EVERY_MS};
+    }
+    free(list);
 }
 
 static uint64_t bundles_round(void *state)
@@ -347,6 +405,9 @@ static uint64_t bundles_round(void *state)
     }
     if (share == META_HOLLOW_RECODED && rc == 0 && !b->more) {
         b->recoded_at_ms = now_ms + RECODED_EVERY_MS;
+    }
+    if (rc != ERR_FULL && now_ms >= b->sweep.at_ms && job_goes_on(b->job)) {
+        sweep_on(b);
     }
     if (rc == ERR_FULL) {
         b->failures = 0; /* the next one may use the reserve, if it has to */
@@ -374,9 +435,7 @@ static void *bundles_open(void *arg, struct job *job)
 
 const struct job_kind bundles_job = {
     JOB_NAME("bundles"),
-    .purpose =
-        "compacts shared chunks after half of their data was deleted, or some "
-        "was erased",
+    .purpose = "rewrites shared chunks that hold deleted or erased data",
     .place = JOB_LEADER,
     .open = bundles_open,
     .round = bundles_round,

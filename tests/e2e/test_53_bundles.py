@@ -15,6 +15,7 @@ from s3http import checksum
 from server import run_godwit
 from together import GROUP, put_together
 from util import blob, etag, eventually
+from year import Year, why_not
 
 THREADS = 24
 SIZES = (512, 700, 4096, 5000, 20000, 65536, 70000, 262144)
@@ -233,6 +234,49 @@ def test_a_chunk_is_kept_for_backups_no_longer_than_needed(make_server, why):
         s.restart()
     eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
                what="the old chunk is deleted")
+    s.stop()
+    s.verify()
+
+
+@pytest.fixture
+def year(tmp_path):
+    store = Year(str(tmp_path), "--bundle", "256KiB")
+    yield store
+    store.server.close()
+
+
+@pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+def test_deleted_bytes_are_released_within_two_weeks(year):
+    """No erasure can find them. Their chunk is rewritten after a week though
+    less than half of it was deleted, and then kept for another week."""
+    s = year.server
+    assert s.raw().request("PUT", "bkt").status == 200
+
+    def three_or_more():
+        bodies = one_shared_chunk(s)[1]
+        return bodies if len(bodies) >= 3 else None
+
+    bodies = eventually(three_or_more, timeout=120, what="three share a chunk")
+    gone, *others = bodies
+    assert s.raw().delete("bkt", gone).status == 204
+
+    year.go_to(7.1)
+    eventually(lambda: metric(s, "godwit_bundled_moved_total") >= len(others),
+               timeout=120, what="the chunk is rewritten")
+
+    year.go_to(14)
+    assert year.request("PUT", "bkt", "last", body=blob(2 << 20, 1)).status == 200
+    assert year.request("DELETE", "bkt", "last").status == 204
+    eventually(lambda: metric(s, "godwit_garbage_runs_total") > 0 and
+               metric(s, GARBAGE) == 1, timeout=120,
+               what="all garbage but the old chunk is deleted")
+
+    year.go_to(14.2)
+    eventually(lambda: metric(s, "godwit_garbage_runs_total") > 0 and
+               metric(s, GARBAGE) == 0, timeout=120,
+               what="the old chunk is deleted")
+    for key in others:
+        assert year.request("GET", "bkt", key).body == bodies[key]
     s.stop()
     s.verify()
 
