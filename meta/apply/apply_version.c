@@ -12,10 +12,8 @@
 #include "base/wire.h"
 #include "meta/apply/apply_move.h"
 #include "meta/command/partition.h"
+#include "meta/command/version_order.h"
 
-/* A command makes at most META_DELETE_MAX versions; those of a later command
- * have higher numbers. */
-#define NUMBERS_PER_COMMAND 1024
 #define SPARE_NUMBERS (NUMBERS_PER_COMMAND - META_DELETE_MAX)
 #define DAY_MS ((uint64_t)86400000)
 

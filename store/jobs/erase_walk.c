@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/version_order.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "policy/metadata.h"
@@ -48,22 +49,25 @@ static bool was_there(const struct erase_walk *w,
 }
 
 /* A move may bring a version after the request, and the old store's clock may
- * be ahead. So either its time or its place is enough. */
+ * be ahead. So it is enough that it is dated before the request, or has arrived
+ * before it. A low order alone does not prove the latter. */
 static int was_moved_in(const struct erase_walk *w,
                         const struct meta_list_entry *entry, bool *out,
                         struct err *err)
 {
     const struct meta_erase *e = w->erase;
+    uint64_t place = meta_erase_place(w->store->meta, e, entry->name);
+    bool older = entry->modified_ms <= e->created_ms;
     struct meta_object o = {0};
     int rc = 0;
 
-    if (entry->is_replica &&
-        (entry->modified_ms <= e->created_ms ||
-         entry->order < meta_erase_place(w->store->meta, e, entry->name))) {
+    if (entry->is_replica && (older || entry->order < place)) {
         rc = meta_version_get(w->store->meta, e->bucket, entry->name,
                               entry->version, false, &o, err);
     }
-    *out = o.is_moved;
+    *out = o.is_moved &&
+           (older ||
+            version_came_before(entry->order, o.is_marker ? 0 : o.body, place));
     meta_object_free(&o);
     return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
 }

@@ -10,6 +10,7 @@ import json
 import os
 import random
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
@@ -19,7 +20,7 @@ import yaml
 
 from moving import Move, contents, listing
 from old_store import OldStore
-from util import blob, eventually, refused
+from util import blob, disk_use, eventually, refused
 
 PHOTOS = {"Bucket": "photos"}
 
@@ -378,6 +379,35 @@ def test_an_erasure_drops_no_locked_version_of_the_old_store(from_fake):
     move.new.cli("erase", "cancel", "2")
     move("switch")
     assert keys(move.s3) == ["ann/free", "ann/held", "ann/held there", "bob"]
+
+
+def test_an_open_erasure_spares_later_versions_that_arrive_out_of_order(from_fake):
+    old, move = from_fake("--partitions", "3", locked=True)
+    move.s3.create_bucket(**PHOTOS, ObjectLockEnabledForBucket=True)
+    move.s3.put_object(**PHOTOS, Key="ann/held", Body=b"1", ObjectLockLegalHoldStatus="ON")
+    old.ahead_ms = 600_000
+    hidden = old.put("ann/ahead", b"1")  # it arrives out of order too, but before the request
+    hidden.listed = False
+    old.put("ann/ahead", b"2")
+    move.look()
+    hidden.listed = True
+    move.look()
+    assert len(listing(move.s3, prefix="ann/ahead")) == 2
+    move.new.cli("job", "pause", "move-names")
+    move.new.cli("erase", "s3://photos/ann/", "--recursive")
+
+    def state():
+        return json.loads(move.new.raw().request("GET", path="/-/erasures").body)["erasures"][0]["state"]
+    eventually(lambda: state() == "blocked", timeout=300)
+    old.ahead_ms = old.last_ms = 1
+    later = [old.put("ann/x", b"there"), old.put("ann/x", None)]
+    eventually(lambda: time.time() * 1000 > later[-1].ms + 2, timeout=300)
+    here = move.s3.put_object(**PHOTOS, Key="ann/x", Body=b"here")["VersionId"]
+    move.new.cli("job", "resume", "move-names")
+    move.look()
+    move.s3.put_object_legal_hold(**PHOTOS, Key="ann/held", LegalHold={"Status": "OFF"})
+    eventually(lambda: state() == "done", timeout=300)
+    assert [row[1] for row in listing(move.s3)] == [here, later[0].id, later[1].id]
 
 
 def test_a_write_here_is_not_overwritten_by_a_clock_that_is_ahead(from_fake):
