@@ -25,6 +25,7 @@
  */
 #define RETRY_MS 5000
 #define RETRY_FACTOR 4
+#define CHECK_MS 400  /* between looks at whether a version still exists */
 #define WANTED_MAX 64 /* further ones wait for the walk */
 
 /* The walk over one bucket. */
@@ -51,6 +52,11 @@ struct claim {
     struct list_node node;
     const char *bucket, *key;
     uint64_t version;
+    /* Only its own thread uses the rest. */
+    struct bytes *b;
+    uint64_t body;
+    uint64_t checked_ms; /* by the monotonic clock */
+    bool gone;
 };
 
 struct bytes {
@@ -93,13 +99,34 @@ int move_is_away(struct store *store, const struct meta_object *o, bool *away,
     return rc;
 }
 
+/* A transfer may take days, and must not keep writing what was erased. */
+static bool still_exists(void *arg)
+{
+    struct claim *c = arg;
+    struct meta_object o = {0};
+    uint64_t now_ms = clock_mono_ms();
+    int rc;
+
+    if (now_ms < c->checked_ms + CHECK_MS) {
+        return true;
+    }
+    c->checked_ms = now_ms;
+    rc = meta_version_get(c->b->job.store->meta, c->bucket, c->key, c->version,
+                          false, &o, &(struct err){{0}});
+    c->gone = rc == ERR_NO_KEY || rc == ERR_NO_VERSION || rc == ERR_NO_BUCKET ||
+              (rc == 0 && o.body != c->body);
+    meta_object_free(&o);
+    return !c->gone;
+}
+
 static bool note_moved(void *arg, uint64_t bytes)
 {
-    struct bytes *b = arg;
+    struct claim *c = arg;
+    struct bytes *b = c->b;
 
     metric_add(b->fetched, bytes);
     job_did(b->job.job, bytes);
-    return move_job_pace(&b->job, bytes);
+    return move_job_pace(&b->job, bytes, still_exists, c);
 }
 
 /* Returns false if another thread is fetching the same version. */
@@ -124,8 +151,12 @@ static bool add_claim(struct bytes *b, struct claim *c)
 static int fetch(struct bytes *b, const char *bucket, const char *key,
                  uint64_t version, struct err *err)
 {
-    struct claim claim = {.bucket = bucket, .key = key, .version = version};
-    const struct away_pace pace = {note_moved, b};
+    struct claim claim = {.bucket = bucket,
+                          .key = key,
+                          .version = version,
+                          .b = b,
+                          .checked_ms = clock_mono_ms()};
+    const struct away_pace pace = {note_moved, &claim};
     struct meta_object o = {0};
     int rc;
 
@@ -135,13 +166,14 @@ static int fetch(struct bytes *b, const char *bucket, const char *key,
     rc = meta_version_get(b->job.store->meta, bucket, key, version, true, &o,
                           err);
     if (rc == 0) {
+        claim.body = o.body;
         rc = away_bring_back(b->job.store, bucket, &o, &pace, err);
     }
     meta_object_free(&o);
     pthread_mutex_lock(&b->job.mutex);
     list_remove(&claim.node);
     pthread_mutex_unlock(&b->job.mutex);
-    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+    return claim.gone || rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
 }
 
 static void note_read(void *arg, const struct meta_away *a)

@@ -83,21 +83,23 @@ static uint64_t read_rate(struct move_job *j, uint64_t now_us)
     return rate;
 }
 
-bool move_job_pace(struct move_job *j, uint64_t bytes)
+bool move_job_pace(struct move_job *j, uint64_t bytes,
+                   bool (*needed)(void *arg), void *arg)
 {
     uint64_t now_us = clock_mono_us(), rate = read_rate(j, now_us), end_us;
+    bool goes_on;
 
     pthread_mutex_lock(&j->mutex);
     end_us = now_us + pace_take(&j->pace, bytes, now_us);
     pthread_mutex_unlock(&j->mutex);
-    while (now_us < end_us && read_rate(j, now_us) == rate &&
-           move_job_goes_on(j)) {
+    while ((goes_on = move_job_goes_on(j) && (needed == NULL || needed(arg))) &&
+           now_us < end_us && read_rate(j, now_us) == rate) {
         uint64_t left_us = end_us - now_us;
         job_rest(j->job,
                  (left_us < RATE_READ_US ? left_us : RATE_READ_US) / 1000 + 1);
         now_us = clock_mono_us();
     }
-    return move_job_goes_on(j);
+    return goes_on;
 }
 
 uint64_t move_job_round(struct move_job *j,

@@ -50,8 +50,10 @@ bool move_job_goes_on(const struct move_job *j);
 /* Counts @bytes that were read from the old store, and waits as long as the
  * rate of the step's move demands. The buckets take turns and share this count,
  * so a rate holds for all of them together. It returns like move_job_goes_on,
- * and any thread of the step may call it. */
-bool move_job_pace(struct move_job *j, uint64_t bytes);
+ * or false as soon as @needed does, which may be NULL and is called at least
+ * twice a second. Any thread of the step may call it. */
+bool move_job_pace(struct move_job *j, uint64_t bytes,
+                   bool (*needed)(void *arg), void *arg);
 
 /* Opens j->client for @remote, so that move_job_leave can interrupt it. */
 int move_job_connect(struct move_job *j, const char *remote, struct err *err);

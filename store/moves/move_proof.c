@@ -77,7 +77,7 @@ static int hash_some(void *arg, const void *p, size_t len, struct err *err)
     struct hashing *h = arg;
 
     digest_update(&h->digest, p, len);
-    return move_job_pace(h->job, len)
+    return move_job_pace(h->job, len, NULL, NULL)
                ? 0
                : err_set(err, ERR_CLOSED, "the job was stopped");
 }

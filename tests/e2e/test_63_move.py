@@ -20,7 +20,7 @@ import yaml
 
 from moving import Move, contents, listing
 from old_store import OldStore
-from util import blob, disk_use, eventually, refused
+from util import blob, eventually, refused
 
 PHOTOS = {"Bucket": "photos"}
 
@@ -543,6 +543,28 @@ def test_a_rate_holds_for_all_transfers_and_can_be_changed(from_fake):
     move.fetch()
     assert move.prove("--bytes") == {"equal": 20}
     assert "requires start" in move("end", "--rate", "1", ok=False)
+
+
+def test_an_erasure_stops_the_transfer_of_what_it_has_erased(from_fake):
+    old, move = from_fake()
+    old.put("ann", blob(3 << 20))
+    move.hold_bytes()
+    move("start", "--rate", "1")
+    move.look()
+    move.new.cli("job", "resume", "move-bytes")
+
+    def fetched():
+        return move.new.metrics()["godwit_move_bytes_total"]
+    eventually(lambda: fetched() > 0, timeout=300)
+    erase(move, "s3://photos/ann")
+    old.put("carol", b"1")  # it has to wait for that transfer
+    before = fetched()
+    move.look()
+    eventually(lambda: ("GET", "carol") in [asked[:2] for asked in old.asked
+                                            if "tagging" not in asked[2]], timeout=300)
+    move("start", "--rate", "0")
+    move.fetch()
+    assert fetched() == before + 1 and move.state()["fetched"]["failed"] == 0
 
 
 def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
