@@ -43,7 +43,8 @@ static const struct config_row table[] = {
         "Use it to keep MinIO's root key, which MinIO does not export."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
-            "check of the old store."),
+            "check of the old store, and any Expires headers and checksums "
+            "that are still to be copied."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
@@ -241,6 +242,27 @@ static int finish_prove(const struct run *r, const char *bucket,
     return rc;
 }
 
+/* A forced end does not wait for the pass that adds what a listing omits. */
+static int begin_end(struct run *r, const char *bucket, struct err *err)
+{
+    const char *move = find_move(&r->before, bucket);
+    int rc = request(r, bucket, err);
+    uint64_t listed = 0;
+
+    if (rc == 0 && r->o->force && move != NULL) {
+        listed = json_u64(move, json_u64(move, "last.done_ms") != 0
+                                    ? "last.only_listed"
+                                    : "pass.only_listed");
+    }
+    if (listed > 0) {
+        printf(
+            "%s: the Expires headers and checksums of up to %llu versions have "
+            "not been copied\n",
+            bucket, (unsigned long long)listed);
+    }
+    return rc;
+}
+
 /* It is called only if the move is still there. */
 static int finish_end(const struct run *r, const char *bucket, const char *move,
                       struct err *err)
@@ -262,7 +284,7 @@ static const struct action {
 } actions[] = {
     {"start", begin_start, NULL},       {"status", show_status, NULL},
     {"switch", request, finish_switch}, {"prove", request, finish_prove},
-    {"end", request, finish_end},
+    {"end", begin_end, finish_end},
 };
 
 static int finish(const struct run *r, const struct action *a,

@@ -111,18 +111,22 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
 enum look { LOOK_NOT, LOOK_AT_LISTING, LOOK_BY_REQUEST };
 
 /* Tags and locks change without a trace in most listings. They are compared if
- * the listing has them, and for every version when clients are switched. */
-static enum look how_to_look(const struct move_state *s,
+ * the listing has them, and for every version when clients are switched. A
+ * link sends a version's headers only once, so they must be complete at once.
+ */
+static enum look how_to_look(const struct move_page *p,
                              const struct move_pair *pair)
 {
+    const struct move_state *s = p->state;
     bool listed = move_source_is_listed(pair->there);
 
     if (pair->there->is_marker) {
         return LOOK_NOT;
     }
     if (pair->standing != MOVE_IS_HERE) {
-        return listed && s->last.done_ms == 0 ? LOOK_AT_LISTING
-                                              : LOOK_BY_REQUEST;
+        return listed && s->last.done_ms == 0 && !p->is_linked
+                   ? LOOK_AT_LISTING
+                   : LOOK_BY_REQUEST;
     }
     if (move_state_lacks_headers(s) || (s->order == MOVE_SWITCH && !listed)) {
         return LOOK_BY_REQUEST;
@@ -135,7 +139,7 @@ static enum look how_to_look(const struct move_state *s,
 static int visit_pair(const struct move_key *k, const struct move_pair *pair,
                       struct move_tally *t, struct err *err)
 {
-    enum look look = how_to_look(k->page->state, pair);
+    enum look look = how_to_look(k->page, pair);
     bool here = pair->standing == MOVE_IS_HERE;
     bool listed = look == LOOK_AT_LISTING;
     struct move_version v = {0};

@@ -283,6 +283,7 @@ static int open_source(struct move_page *p, struct err *err)
         rc = judge_link(p, &bucket, err);
     }
     if (rc == 0) {
+        p->is_linked = bucket.config[META_CONFIG_REPLICATION].len > 0;
         p->site = replica_site(p->store->cluster_id, &bucket);
         rc = move_job_connect(p->job, p->state->remote, err);
     }

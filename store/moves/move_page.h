@@ -65,6 +65,7 @@ struct move_page {
     struct move_source source;
     struct move_erasures erasures;
     uint64_t site;       /* of the bucket here: replica_name.h */
+    bool is_linked;      /* the bucket here is replicated */
     atomic_uint silence; /* how often a store has not answered */
 };
 

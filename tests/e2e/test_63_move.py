@@ -284,6 +284,42 @@ def test_minios_listing_gives_names_and_a_second_pass_the_rest(from_fake):
     assert got["Body"].read() == b"here" and "Expires" not in got
 
 
+def test_a_link_gets_what_minios_listing_omits(from_fake, make_server, tmp):
+    old, move = from_fake(like="minio")
+    unlisted = {"expires": "Tue, 01 Jan 2030 00:00:00 GMT", "x-amz-checksum-crc32": "NSRBwg=="}
+    old.put("a", b"abc", headers=dict(unlisted))
+    far = make_server()
+    copy = far.client()
+    for s3 in move.s3, copy:
+        s3.create_bucket(**PHOTOS)
+        versioning(s3, "Enabled")
+    secret = os.path.join(tmp, "far secret")
+    with open(secret, "w") as file:
+        file.write(far.credentials[1])
+    move.new.cli("remote", "add", "dr", "--url", far.endpoint, "--access-key", far.credentials[0],
+                 "--secret-file", secret)
+    move.new.cli("link", "add", "photos", "dr")
+
+    def before(method, key, query):  # a second pass would come too late
+        if (method, key) == ("HEAD", "a") and keys(move.s3):
+            eventually(lambda: keys(copy), timeout=300)
+    old.before = before
+    move("start")
+    eventually(lambda: keys(copy), timeout=300)
+    got = copy.head_object(**PHOTOS, Key="a", ChecksumMode="ENABLED")
+    assert unlisted.items() <= got["ResponseMetadata"]["HTTPHeaders"].items()
+
+
+def test_a_forced_end_says_which_headers_it_gives_up(from_fake):
+    old, move = from_fake(like="minio")
+    old.put("a", b"abc")
+    old.before = lambda method, key, query: 403 if (method, key) == ("HEAD", "a") else None
+    move("start")
+    move.wait(lambda s: s["last"]["only_listed"] == 1)
+    move.fetch()
+    assert "checksums of up to 1 versions have not been copied" in move("end", "--force")
+
+
 @pytest.mark.parametrize("versioned", [True, False])
 def test_what_is_deleted_during_its_arrival_never_returns(from_fake, versioned):
     old, move = from_fake(versioned=versioned)
