@@ -25,7 +25,10 @@
  */
 #define RETRY_MS 5000
 #define RETRY_FACTOR 4
-#define CHECK_MS 400  /* between looks at whether a version still exists */
+#define CHECK_MS 400 /* between looks at whether a version still exists */
+/* A move with a rate begins no transfer after this much of its turn. Others
+ * finish their page, because threads are idle at the end of a turn. */
+#define TURN_MS 3000
 #define WANTED_MAX 64 /* further ones wait for the walk */
 
 /* The walk over one bucket. */
@@ -74,6 +77,8 @@ struct fetching {
     struct bytes *b;
     const char *bucket;
     struct meta_list list;
+    uint64_t end_ms; /* of the turn, by the monotonic clock */
+    size_t begun;    /* entries; guarded by the job's mutex */
 };
 
 /* Sealed bytes that are away belong to a storage class. */
@@ -216,11 +221,29 @@ static void fetch_wanted(struct bytes *b)
     }
 }
 
+/* Returns NULL if the turn is over. */
+static const struct meta_list_entry *next_entry(struct fetching *f)
+{
+    struct move_job *j = &f->b->job;
+    const struct meta_list_entry *e = NULL;
+
+    pthread_mutex_lock(&j->mutex);
+    if (f->begun == 0 || j->pace.rate == 0 || clock_mono_ms() < f->end_ms) {
+        e = &f->list.entries[f->begun++];
+    }
+    pthread_mutex_unlock(&j->mutex);
+    return e;
+}
+
 static int fetch_one(void *arg, size_t i, struct move_tally *t, struct err *err)
 {
-    const struct fetching *f = arg;
-    const struct meta_list_entry *e = &f->list.entries[i];
+    struct fetching *f = arg;
+    const struct meta_list_entry *e = next_entry(f);
 
+    (void)i; /* next_entry leaves no gaps where a turn ends */
+    if (e == NULL) {
+        return 0;
+    }
     fetch_wanted(f->b);
     if (e->is_replica && e->size_bytes > 0 &&
         fetch(f->b, f->bucket, e->name, e->version, err) != 0) {
@@ -229,7 +252,7 @@ static int fetch_one(void *arg, size_t i, struct move_tally *t, struct err *err)
     return 0;
 }
 
-/* Sets *@more unless this was the last page. */
+/* Sets *@more unless it has reached the end of the bucket. */
 static int fetch_page(struct bytes *b, struct walk *w, bool *more)
 {
     const struct meta_list_query q = {.bucket = w->bucket,
@@ -238,17 +261,18 @@ static int fetch_page(struct bytes *b, struct walk *w, bool *more)
                                       .after = w->after,
                                       .after_version = w->after_version,
                                       .max = PAGE};
-    struct fetching f = {.b = b, .bucket = w->bucket};
+    struct fetching f = {
+        .b = b, .bucket = w->bucket, .end_ms = clock_mono_ms() + TURN_MS};
     int rc = meta_list_versions(b->job.store->meta, &q, &f.list, NULL);
 
     if (rc == 0) {
         rc = move_job_each(&b->job, f.list.count, THREADS, fetch_one, &f,
                            &w->tally, NULL);
     }
-    *more = f.list.truncated;
+    *more = f.list.truncated || f.begun < f.list.count;
     if (rc == 0 && *more) {
-        strcpy(w->after, f.list.entries[f.list.count - 1].name);
-        w->after_version = f.list.entries[f.list.count - 1].version;
+        strcpy(w->after, f.list.entries[f.begun - 1].name);
+        w->after_version = f.list.entries[f.begun - 1].version;
     }
     meta_list_free(&f.list);
     return rc;

@@ -581,6 +581,25 @@ def test_a_rate_holds_for_all_transfers_and_can_be_changed(from_fake):
     assert "requires start" in move("end", "--rate", "1", ok=False)
 
 
+def test_a_move_with_a_rate_lets_others_have_their_turn(from_godwit):
+    old, move = from_godwit
+    for bucket in "photos", "quick":
+        old.create_bucket(Bucket=bucket)
+    for i in range(60):
+        old.put_object(**PHOTOS, Key=f"k{i:02}", Body=blob(1000, i))
+    old.put_object(**PHOTOS, Key="last", Body=blob(4 << 20))  # longer than the test waits
+    old.put_object(Bucket="quick", Key="a", Body=b"1")
+    move.hold_bytes()
+    move("start", "--rate", "6000")
+    move.wait(lambda s: s["state"] == "ready")
+    move.bucket = "quick"
+    move.look()
+    move.fetch()
+    move.bucket = "photos"
+    move("start", "--rate", "0")
+    move.fetch()
+
+
 def test_an_erasure_stops_the_transfer_of_what_it_has_erased(from_fake):
     old, move = from_fake()
     old.put("ann", blob(3 << 20))
