@@ -90,7 +90,7 @@ bool err_is_no_room(int code);
  * it is unknown. */
 const char *err_name(int code);
 
-/* The table's text for @code; "success" for 0. */
+/* Returns the default message of @code, or "success" for 0. */
 const char *err_text(int code);
 
 #endif

@@ -42,7 +42,7 @@ int fs_wipe(const char *path, struct err *err);
  * set; EINVAL or ENOSYS means that the system cannot do it. */
 int fs_exchange(const char *a, const char *b);
 
-/* fsync a folder. */
+/* Makes the entries of a folder durable. */
 int fs_sync_dir(const char *path, struct err *err);
 
 /* Takes an exclusive lock on @path, creating the file if needed, and returns

@@ -32,7 +32,8 @@ struct s3_client;
 #define S3_CLIENT_KEY_MAX 1024
 #define S3_CLIENT_DELETE_MAX 1000 /* keys of one DeleteObjects */
 #define S3_CLIENT_PARTS_MAX 10000
-#define S3_CLIENT_PART_MIN ((uint64_t)5 << 20) /* except for the last part */
+#define S3_CLIENT_PART_MIN \
+    ((uint64_t)5 << 20) /* the last part may be smaller */
 #define S3_CLIENT_PART_MAX ((uint64_t)5 << 30)
 
 struct s3_client_options {

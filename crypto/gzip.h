@@ -12,7 +12,7 @@
 
 struct buf;
 
-#define GZIP_INPUT_MAX ((size_t)1 << 30) /* isa-l counts in 32 bits */
+#define GZIP_INPUT_MAX ((size_t)1 << 30) /* fits isa-l's 32-bit lengths */
 
 /* Appends one gzip member that holds the @len bytes at @p. */
 void gzip_append(struct buf *out, const void *p, size_t len);

@@ -25,8 +25,8 @@ struct err;
 #define SIGV4_EXPIRES_MAX_S 604800 /* seven days */
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
-/* S3 accepts at most 8 KiB of headers, and each signed name appears there
- * twice. */
+/* The longest list of signed header names. A request has at most 8 KiB of
+ * headers, and must also contain each header that the list names. */
 #define SIGV4_SIGNED_HEADERS_MAX 4096
 
 struct sigv4_header {

@@ -78,11 +78,10 @@ unsigned ec_policy_tolerates(struct ec_policy policy);
  * half of ec_policy_tolerates, rounded down, may be missing, so an acknowledged
  * chunk survives the loss of the other half.
  *
- * For Reed-Solomon that is pieces + ceil(m / 2) shards. With local groups it is
- * k + m - 1, which survives g more losses, g being the number of global parity
- * shards. With two shards missing, some patterns of g more losses could not be
- * decoded. The price: with exactly as many drives as shards, 6+2+2 stops
- * accepting writes when two drives are gone, where 6+4 would go on. */
+ * For Reed-Solomon that is pieces + ceil(m / 2) shards. With local groups only
+ * one shard may be missing, because otherwise some of those further losses
+ * could not be decoded. So on exactly ten drives, 6+2+2 refuses writes when two
+ * are gone, while 6+4 accepts them. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,

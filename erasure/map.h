@@ -70,7 +70,7 @@ struct map_drive {
 };
 
 #define MAP_ZONES_MAX 16
-#define MAP_LABEL_MAX 32 /* bytes; a label fits in a column of a table */
+#define MAP_LABEL_MAX 32 /* bytes of a drive's label */
 
 /* The drives to which a map's slots are restricted: those in some zones, or
  * those with a label. The realm is a hash of the names, so a caller can refer
@@ -80,7 +80,7 @@ struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
     uint16_t ids[MAP_ZONES_MAX];   /* in ascending order */
-    char label[MAP_LABEL_MAX + 1]; /* "": the map is for zones */
+    char label[MAP_LABEL_MAX + 1]; /* "" if zones select the drives */
     bool reserves; /* false: the label is ignored, and any drive will do */
 };
 

@@ -36,8 +36,8 @@
 #define MAP_LIST_MAX 32
 #define MAP_GROUPS_FOUNDED 256 /* placement groups in a new cluster */
 
-/* A drive keeps its entry, with an empty name, when its label is removed. So
- * the layout still names every drive while one is between two maps. */
+/* The label of a drive. Removing the label leaves the entry with an empty name,
+ * so that the layout still lists the drive while no map uses it. */
 struct map_label {
     uint16_t drive;
     char name[MAP_LABEL_MAX + 1];

@@ -41,7 +41,8 @@ struct err;
 #define PROTOCOL_VERSION 1
 /* The most messages in a batch. HTTP targets have the same limit. */
 #define PROTOCOL_BATCH_MAX 100
-/* A message has less than 20 KiB, even if every byte of its key is escaped. */
+/* The largest frame. It fits a full batch, because a message has less than 20
+ * KiB. */
 #define PROTOCOL_FRAME_MAX (4 << 20)
 
 struct protocol_message {

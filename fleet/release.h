@@ -30,7 +30,7 @@ struct err;
 #define RELEASE_VERSION_MAX 31
 /* Enough for an agent with debugging symbols. */
 #define RELEASE_SIZE_MAX (16U << 20)
-#define RELEASE_PIECE_MAX (128U << 10) /* a device holds a piece in memory */
+#define RELEASE_PIECE_MAX (128U << 10) /* bytes per download request */
 
 /* The names of the supported processor architectures, followed by NULL. */
 extern const char *const release_archs[];

@@ -61,9 +61,9 @@ struct tar_reader {
 int tar_next(struct tar_reader *r, struct tar_member *out, bool *more,
              struct err *err);
 
-/* Converts a member's path to an object key: points *@key past any leading "./"
- * and '/', and returns NULL. If the path is empty or has a ".." component, it
- * returns the reason for refusing it instead. */
+/* Converts a member's path to an object key, by pointing *@key past any leading
+ * "./" and '/'. Returns NULL on success. For an empty path, or one with a ".."
+ * component, it returns an error message. */
 const char *tar_path_key(const char *path, const char **key);
 
 /* ---- writing ---- */

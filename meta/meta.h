@@ -293,11 +293,11 @@ struct meta_list_query {
      * start. If it is a common prefix that ends in the delimiter, all keys
      * under it are skipped. */
     const char *after;
-    /* Uploads only, or NULL: start with the uploads of the key @after that
-     * follow this id. */
+    /* A listing of uploads resumes after this upload of the key @after. NULL
+     * starts at the next key. */
     const uint8_t *after_upload;
-    /* Versions only, or 0: start with the versions of the key @after that
-     * follow this one. */
+    /* A listing of versions resumes after this version of the key @after. 0
+     * starts at the next key. */
     uint64_t after_version;
     size_t max;     /* 1..1000 entries, keys and prefixes together */
     bool with_tags; /* objects only */
@@ -317,9 +317,8 @@ struct meta_list_entry {
     /* Only in a listing of versions: */
     uint64_t version; /* its name (version_name.h) */
     char *id; /* the S3 version id if @version is its hash; otherwise NULL */
-    /* This number is higher than that of all earlier versions in the partition,
-     * unless the version is a replica that arrived after a newer version of its
-     * key. */
+    /* Orders the versions of a partition by their creation. The exception is a
+     * replica that arrived after a newer version of its key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
 };

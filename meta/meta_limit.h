@@ -8,8 +8,8 @@
  *     2. When all have answered, the rest of the limit is distributed.
  *
  * INVARIANT: the sum of the allowances never exceeds the limit. An interrupted
- * turn only leaves the allowances lower. A turn that is overtaken by a later
- * one raises no allowance that the later turn has not seen.
+ * turn only leaves the allowances lower. If a later turn overtakes it, step 1
+ * of that turn either sees a raised allowance or prevents the raise.
  *
  * Threads: any except event loops and apply threads, unless noted otherwise.
  */

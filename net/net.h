@@ -37,7 +37,8 @@
 struct net;
 struct tls_context;
 
-/* Each bulk thread costs a connection to every other server. */
+/* The most threads that carry shards, called bulk threads. Each needs its own
+ * connection to every other server. */
 #define NET_BULK_THREADS_MAX 8
 #define NET_STRANGERS_MAX 256
 #define NET_STRANGER_MS 10000
@@ -106,7 +107,7 @@ struct net_call {
     size_t head_len;
     const void *body; /* bulk data, or NULL */
     size_t body_len;
-    /* A caller that has the body's CRC32C already may pass it on. */
+    /* The body's CRC32C, if the caller has already computed it. */
     bool has_body_crc;
     uint32_t body_crc;
     unsigned stream; /* NET_SHARD: chooses the connection */
@@ -173,8 +174,8 @@ void net_reply(struct net *n, struct net_request *r, int status,
                const void *body, size_t body_len, void (*release)(void *arg),
                void *arg);
 
-/* A handler that has the CRC32C of its reply's body already may pass it on
- * before it calls net_reply. */
+/* Supplies the CRC32C of the reply's body, so that it is not computed again.
+ * This is optional, and must come before net_reply. */
 void net_reply_body_crc(struct net_request *r, uint32_t crc);
 
 struct net_stats {

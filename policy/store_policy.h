@@ -44,7 +44,7 @@ struct err;
 #define STORE_POLICY_REDACT_MAX 32
 /* The total size of those lists, as JSON. */
 #define STORE_POLICY_REDACT_BYTES 1024
-#define STORE_POLICY_RECIPIENTS_MAX 8 /* as many as an envelope can have */
+#define STORE_POLICY_RECIPIENTS_MAX 8 /* the limit of a sealed object */
 
 enum store_mode {
     STORE_MODE_NONE,

@@ -44,25 +44,25 @@ struct err;
 /* The kinds of entry. Each row has a name, a wire value and a name in JSON. */
 #define AUDIT_KIND_TABLE(X)                                             \
     X(DECISION, 1, "decision") /* on a request */                       \
-    X(CHANGE, 2, "change")     /* in the change's own transaction */    \
+    X(CHANGE, 2, "change")     /* a setting was changed */              \
     X(LOST, 3, "lost")         /* a gateway dropped @count decisions */ \
     X(CUT, 4, "cut")           /* entries up to @count were removed */
 
 /* The kinds of rule that can decide a request. */
-#define AUDIT_RULE_TABLE(X)                                             \
-    X(NONE, 0, "")                                                      \
-    X(ROOT, 1, "root")                                                  \
-    X(USER_POLICY, 2, "user policy")                                    \
-    X(BUCKET_POLICY, 3, "bucket policy")                                \
-    X(OWNER, 4, "owner")                                                \
-    X(BUCKET_ACL, 5, "bucket acl")                                      \
-    X(OBJECT_ACL, 6, "object acl")                                      \
-    X(SIGNATURE, 7, "signature") /* or an invalid key, time or token */ \
-    X(LOCK, 8, "lock")                                                  \
-    X(BLOCK, 9, "public access block")                                  \
-    X(NOBODY, 10, "no rule allows") /* and none denies */               \
-    X(OTHER, 11, "other")                                               \
-    X(SESSION_POLICY, 12, "session policy")                             \
+#define AUDIT_RULE_TABLE(X)                                          \
+    X(NONE, 0, "")                                                   \
+    X(ROOT, 1, "root")                                               \
+    X(USER_POLICY, 2, "user policy")                                 \
+    X(BUCKET_POLICY, 3, "bucket policy")                             \
+    X(OWNER, 4, "owner")                                             \
+    X(BUCKET_ACL, 5, "bucket acl")                                   \
+    X(OBJECT_ACL, 6, "object acl")                                   \
+    X(SIGNATURE, 7, "signature") /* a bad signature, key or token */ \
+    X(LOCK, 8, "lock")                                               \
+    X(BLOCK, 9, "public access block")                               \
+    X(NOBODY, 10, "no rule allows") /* and none denies */            \
+    X(OTHER, 11, "other")                                            \
+    X(SESSION_POLICY, 12, "session policy")                          \
     X(STORE_POLICY, 13, "store policy") /* of the bucket: POLICY.md */
 
 /* The text fields of an entry. Each row has the field's name, its key in JSON

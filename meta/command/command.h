@@ -38,9 +38,9 @@ struct meta_master_key; /* values.h */
 /* Bytes per bucket and kind of configuration; 1,000 lifecycle rules fit. */
 #define META_CONFIG_MAX (1 << 20)
 #define META_UPLOAD_ID 16        /* bytes */
-#define META_TAGS_MAX (16 << 10) /* per object, as the gateway encodes it */
+#define META_TAGS_MAX (16 << 10) /* bytes of an object's encoded tags */
 
-#define META_USER_MAX 128 /* an account's users are named ACCOUNT/NAME */
+#define META_USER_MAX 128 /* bytes of a full name: ACCOUNT/NAME */
 #define META_USER_POLICY_MAX (20 << 10)
 #define META_GROUPS_OF_USER_MAX 10 /* as in AWS IAM */
 #define META_ACCESS_KEY_MIN 3
@@ -51,11 +51,11 @@ struct meta_master_key; /* values.h */
 #define META_MASTER_NAME_MAX 64
 #define META_MASTER_WRAPPED_MAX 256
 #define META_ROOT_MARK 8           /* bytes of a root key's fingerprint */
-#define META_MASTER_KEYS_MAX 10000 /* all versions; servers unwrap them all */
+#define META_MASTER_KEYS_MAX 10000 /* counting each version of each key */
 #define META_DEVICE_MAX 64         /* bytes of a device's name */
 #define META_DEVICE_SETTINGS_MAX (8 << 10) /* bytes of its settings */
 #define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of its last report */
-#define META_CODE_HASH 32                  /* SHA-256 of a code's secret */
+#define META_CODE_HASH 32                  /* an enrolment code's SHA-256 */
 #define META_ERASE_FIELD_MAX 128           /* name of a metadata field */
 #define META_ERASE_VALUE_MAX 1024          /* ... and its value */
 #define META_ERASE_REASON_MAX 1024
@@ -83,10 +83,10 @@ struct meta_master_key; /* values.h */
 #define META_ADDRESS_MAX 255
 #define META_NOTE_MAX 255
 #define META_USES_MAX 100000
-#define META_TOKENS_MAX 1000      /* operators create them by hand */
-#define META_SERVER_DRIVES_MAX 64 /* active drives of one server */
-#define META_SERVERS_MAX 256  /* active servers; each stores the catalogue */
-#define META_DRIVES_MAX 10000 /* active; placement's limit */
+#define META_TOKENS_MAX 1000       /* join tokens that are usable at once */
+#define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
+#define META_SERVERS_MAX 256       /* active servers in a cluster */
+#define META_DRIVES_MAX 10000      /* active; placement's limit */
 #define META_SERVER_ID_MAX 0xffffu /* placement uses 16-bit server ids */
 #define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
 #define META_ZONE_ID_MAX 0xffffu
@@ -138,18 +138,18 @@ void command_key_remove(struct buf *out, const char *access_key);
  * second such command gets ERR_EXISTS. */
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 
-/* Adds version @number (1, 2, ...) of the master key @name, wrapped by the root
- * key. ERR_EXISTS; ERR_NOT_FOUND if an earlier version is missing;
- * ERR_PRECONDITION if @name is disabled; ERR_LIMIT at META_MASTER_KEYS_MAX. */
+/* Adds version @number (from 1) of the master key @name, wrapped by the root
+ * key. Fails if that version exists (ERR_EXISTS), skips one (ERR_NOT_FOUND), is
+ * one too many (ERR_LIMIT), or if @name is disabled (ERR_PRECONDITION). */
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
 /* Disables or enables every version of key @name. Fails with ERR_NOT_FOUND. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
-/* Replaces the root key; @keys are all master keys, rewrapped. Each starts with
- * its root key's fingerprint; MASTER_KEY_PUT then refuses any other with
- * ERR_MISMATCH. @revision is 0, or the registry revision at which all servers
- * had the new key. ERR_PRECONDITION if keys, servers or @from changed. */
+/* Replaces the root key @from. @keys are all master keys, wrapped by the new
+ * one; adding a key wrapped by another then gets ERR_MISMATCH. @revision is 0,
+ * or the registry revision at which all servers had the new key. Fails with
+ * ERR_PRECONDITION if the master keys, the servers or @from have changed. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -294,11 +294,11 @@ struct command_more {
     /* For OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE: the sending device (or
      * 0), its sequence number (from 1), and the lowest that it may still send.
      * Lower ones count as delivered. A repeated delivery changes nothing and
-     * gets ERR_EXISTS. ERR_DENIED if the device is unknown or revoked;
-     * ERR_LIMIT if @sequence is META_DELIVERED_MAX or more above @floor. */
+     * gets ERR_EXISTS. An unknown or revoked device gets ERR_DENIED, and a
+     * @sequence of META_DELIVERED_MAX or more above @floor gets ERR_LIMIT. */
     uint64_t device, sequence, floor;
-    /* A fingerprint of the delivered object, or 0; it needs format 7.
-     * ERR_MISMATCH if this sequence number was delivered with another one. */
+    /* A fingerprint of the delivered object (from format 7), or 0. Repeating a
+     * sequence number with another fingerprint gets ERR_MISMATCH. */
     uint64_t mark;
     struct command_replica replica;
 };
@@ -357,8 +357,8 @@ enum meta_config_kind {
 
 /* Sets a configuration; @len 0 removes it, except VERSIONING and OBJECT_LOCK.
  * NOTIFICATION starts with rules (event.h), REPLICATION with a remote's name
- * (command_link.h). ERR_NO_BUCKET; ERR_NOT_FOUND (unknown target or remote);
- * ERR_BUCKET_STATE if Object Lock or replication would lack versioning. */
+ * (command_link.h); an unknown target or remote gets ERR_NOT_FOUND. Fails with
+ * ERR_NO_BUCKET, or ERR_BUCKET_STATE if a setting would lack versioning. */
 void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
@@ -401,10 +401,10 @@ void command_object_copy(struct buf *out, const char *src_bucket,
                          const struct meta_condition *condition,
                          const char *etag, const void *attrs, size_t attrs_len,
                          uint64_t time_ms);
-/* Sets a version's tags, retention or hold (@type OBJECT_TAGS, _RETAIN, _HOLD)
- * from @more. ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION, ERR_IS_MARKER,
- * ERR_NO_LOCK; ERR_RETAINED if it would shorten or weaken a retention without
- * the right to; ERR_BAD_INPUT if the retention ends in the past. */
+/* Sets a version's tags, retention or hold from @more, as @type says. Fails
+ * with ERR_NO_BUCKET, _NO_KEY, _NO_VERSION, _IS_MARKER or _NO_LOCK. A new
+ * retention must end in the future (else ERR_BAD_INPUT), and may be weaker than
+ * the old one only with the right to bypass it (else ERR_RETAINED). */
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
@@ -432,9 +432,9 @@ struct command_part {
 
 /* Joins the parts into an object; unlisted parts become garbage. The proposer
  * computes the object's @etag and @attrs from the parts, and apply checks that
- * their ETags are unchanged. ERR_NO_UPLOAD (also for a wrong bucket or key),
- * ERR_BAD_PART, ERR_PART_ORDER, ERR_PRECONDITION; ERR_PART_TOO_SMALL if a part
- * other than the last has fewer than @part_min bytes. */
+ * the parts are unchanged (ERR_BAD_PART) and in order (ERR_PART_ORDER). All but
+ * the last need @part_min bytes (ERR_PART_TOO_SMALL). Fails with ERR_NO_UPLOAD
+ * if the key has no such upload, or with ERR_PRECONDITION. */
 void command_upload_complete(
     struct buf *out, const char *bucket, const char *key,
     const uint8_t upload[META_UPLOAD_ID], const struct command_part *parts,
@@ -542,10 +542,10 @@ struct command_drive {
 
 struct command_server {
     const char *name;
-    const char *address;  /* of the cluster port; printable, no blanks */
-    const char *endpoint; /* of the S3 port; may be "" */
+    const char *address;  /* the cluster port; printable, no blanks */
+    const char *endpoint; /* the S3 port's URL; may be "" */
     const char *zone;
-    uint32_t roles; /* of enum meta_server_role, at least one */
+    uint32_t roles; /* one or more meta_server_role bits */
     const uint8_t *fingerprint;
     uint32_t format; /* the highest format it supports, > 0 */
     /* At most META_SERVER_DRIVES_MAX, and only if the server is a node. */
@@ -560,19 +560,19 @@ void command_cluster_init(struct buf *out,
                           const uint8_t cluster[META_CLUSTER_ID],
                           const struct command_server *server,
                           uint64_t time_ms);
-/* Creates a token for @uses joins before @expires_ms (> @time_ms). ERR_EXISTS
- * for a duplicate; ERR_LIMIT beyond META_TOKENS_MAX usable tokens. */
+/* Creates a token for @uses joins before @expires_ms (> @time_ms). Fails with
+ * ERR_EXISTS, or with ERR_LIMIT beyond META_TOKENS_MAX usable tokens. */
 void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
                           uint32_t uses, uint64_t expires_ms, const char *note,
                           uint64_t time_ms);
 /* Revokes a join token. Fails with ERR_NOT_FOUND. */
 void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
-/* Adds a server and answers with its id. ERR_DENIED if the token is unknown,
- * expired at @time_ms or used up, or the fingerprint is a removed server's.
- * ERR_EXISTS if an active server has the name or address, or a drive is known.
- * ERR_LIMIT. A repeated join (same fingerprint) changes nothing and gets the
- * same id, whatever the other fields say. It needs an unexpired token that has
- * a use left or is the one that the server joined with. */
+/* Adds a server and answers with its id. Fails with ERR_DENIED if the token is
+ * unknown, expired or used up, or the server was removed; with ERR_EXISTS if
+ * its name, address or a drive is taken; with ERR_LIMIT if the cluster is full.
+ * A repeated join (same fingerprint) changes nothing and gets the same id,
+ * whatever its other fields say. It needs an unexpired token: either its
+ * original one, or one with a use left. */
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
@@ -587,8 +587,8 @@ struct command_server_update {
  * last server with that role. */
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update);
-/* Sets JOINED or DRAINING. Draining a server empties its drives, but does not
- * change their states. ERR_NOT_FOUND; ERR_PRECONDITION if it was removed. */
+/* Sets JOINED or DRAINING, which empties the server's drives but keeps their
+ * states. Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if it was removed. */
 void command_server_state(struct buf *out, uint32_t server,
                           enum meta_server_state state);
 /* Removes a server, and with @force its drives too. It is idempotent. Fails
@@ -626,17 +626,17 @@ void command_expire(struct buf *out, const char *bucket,
                     uint64_t time_ms);
 /* Sets the state of a bucket's expiry index (meta_due.h): META_DUE_FILLING
  * during a build, then an id of the rules. @position is the meta_position at
- * the build's start; ERR_PRECONDITION if another has begun since or the bucket
- * was recreated. META_DUE_NONE drops up to META_DELETE_MAX rows of the index;
- * the answer's body says whether more remain. Fails with ERR_NO_BUCKET. */
+ * the build's start. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if
+ * another build began or the bucket was recreated. META_DUE_NONE drops up to
+ * META_DELETE_MAX index rows; the answer's body says whether more remain. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
                        uint64_t position);
-/* Sets when to check up to META_DELETE_MAX keys again (0: when they change),
- * and marks changes up to number @changes (0: none) as seen. @position is the
- * meta_position at which the caller began to read; ERR_PRECONDITION if another
- * caller has read keys at a later one. Also fails with ERR_NO_BUCKET. */
+/* Schedules the next check of up to META_DELETE_MAX keys (0: when they change),
+ * and marks changes up to number @changes as seen. @position is the
+ * meta_position at which the caller began to read. Fails with ERR_NO_BUCKET, or
+ * with ERR_PRECONDITION if another caller has read keys at a later one. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -670,9 +670,9 @@ void command_erase_place(struct buf *out, const char *bucket, uint64_t request);
 void command_erase_cancel(struct buf *out, uint64_t request);
 /* Records that @server has no trace of erasures up to log index @upto. */
 void command_erase_clean(struct buf *out, uint32_t server, uint64_t upto);
-/* Reports the servers' clocks, ordered by id; a single server reports one, with
- * any id. The cluster time advances to the time that a majority of the active
- * meta servers have reached. ERR_PRECONDITION if no majority is listed. */
+/* Reports the servers' clocks, ordered by id; a single server may use any id.
+ * The cluster time advances to the time that a majority of the active meta
+ * servers have reached. Listing fewer than a majority gets ERR_PRECONDITION. */
 struct command_clock {
     uint32_t server;
     uint64_t time_ms;
@@ -704,9 +704,9 @@ enum meta_shadow_state {
     META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
-/* Updates a shadow to the bucket's state at @revision. ERR_PRECONDITION if the
- * shadow is newer; the proposer must then read again. If this partition holds
- * data of the bucket, CLOSED answers 1 and GONE gets ERR_BUCKET_NOT_EMPTY. */
+/* Updates this partition's copy of a bucket (its shadow) to @revision. Fails
+ * with ERR_PRECONDITION if the shadow is newer. If this partition holds data of
+ * the bucket, CLOSED answers 1 and GONE gets ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
     const char *bucket;
     uint64_t revision;
@@ -724,7 +724,7 @@ void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
  * with a ticket, or ERR_BUSY if a deletion is already running. Otherwise it
  * releases @ticket, which is idempotent. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
-/* Copies the BUCKET_DELETE at @p and adds @ticket (ERR_BUSY if wrong). */
+/* Copies the BUCKET_DELETE at @p, adding @ticket. A wrong one gets ERR_BUSY. */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
 /* Marks the last command in @out, an AUDIT_APPEND at @start, as holding entries
@@ -855,7 +855,7 @@ struct command_item {
     uint8_t how; /* ERASE_SOME */
 };
 
-/* Decodes a command and its items. ERR_BAD_INPUT says what is bad and where. */
+/* Decodes a command and its items, or returns ERR_BAD_INPUT with the reason. */
 int command_decode(const void *p, size_t len, struct command *out,
                    struct err *err);
 /* Reads the next item of @c. Start with *@at 0, and stop after @c->count. */

@@ -36,20 +36,20 @@
 #define META_AWAY_ETAG_MAX 127
 #define META_AWAY_WRAPPED_MAX 128
 #define META_AWAY_SHIFT_MIN 20
-#define META_AWAY_SHIFT_MAX 32   /* a PUT may have at most 5 GiB */
+#define META_AWAY_SHIFT_MAX 32   /* 2^32 bytes fit into one PUT */
 #define META_AWAY_BATCH_MAX 1000 /* ids in one command */
 
 #define META_CLASS_NAME_MAX 63
 #define META_CLASS_DOCUMENT_MAX 4096
-#define META_CLASSES_MAX 64 /* operators create them by hand */
+#define META_CLASSES_MAX 64 /* storage classes in a cluster */
 
 struct meta_away {
     /* This id is random, except that bytes 8 to 10 are zero. It takes the place
      * of a run's id. */
     uint8_t id[META_AWAY_ID];
     uint64_t bytes; /* size of this body or part, at least 1 */
-    /* The name under which the bytes are counted (meta_away.h): a storage
-     * class, or any name with a '/' for plain bytes. */
+    /* Usage is counted under this name (meta_away.h). Sealed bytes use their
+     * storage class. Plain bytes may use any name that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
@@ -111,9 +111,9 @@ void command_away_change(struct buf *out, const char *place,
                          size_t count);
 
 struct command_place_event {
-    unsigned type;       /* an enum event_type for which event_is_of_class */
+    unsigned type;       /* a restore or transition event (enum event_type) */
     const char *class;   /* the version's class afterwards */
-    uint64_t expires_ms; /* of the restored copy; 0 if there is none */
+    uint64_t expires_ms; /* when the restored copy expires, or 0 */
 };
 
 /* A change of where one version is stored. The read_* fields hold the values

@@ -25,8 +25,9 @@ struct meta_content;
 /* Used instead of a chunk's percentage of dead space if part of the chunk was
  * erased, so that it ranks above all others. */
 #define META_HOLLOW_ERASED 101
-/* The least percentage of a chunk that holds old bytes of a recoded body. It is
- * just below that of the chunks which are rewritten at once. */
+/* A chunk that holds the old bytes of a recoded body counts as having at least
+ * this percentage of dead space. Such chunks are rewritten hourly, not at once.
+ */
 #define META_HOLLOW_RECODED 49
 
 struct command_slice {

@@ -17,8 +17,8 @@
 
 struct buf;
 
-/* Computes the digest of two texts, which a conditional command carries so
- * that it cannot undo a change that its sender has not seen. */
+/* Computes the digest of two texts. A conditional command carries the digest of
+ * the values that its sender read, and fails if they have changed. */
 void command_device_digest(const void *first, size_t first_len,
                            const void *second, size_t second_len,
                            uint8_t out[META_FINGERPRINT]);

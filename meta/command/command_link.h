@@ -77,11 +77,11 @@ enum meta_owed_what {
 #define META_OWED_TIME_SHIFT 8
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
-/* In the tables link and owed, a bucket's second queue has the bucket's id with
- * this bit. */
+/* In a group of three sites, a bucket has a queue for each of the two others.
+ * This gives the id of a queue in the tables "link" and "owed". */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
-/* Commands for the second queue have this bit in the version or the walk's id.
- * They need format 8. */
+/* A command selects the second queue by setting this bit in its version or its
+ * walk id. That needs format 8. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
@@ -119,7 +119,7 @@ void command_remote_remove(struct buf *out, const char *name);
  * only postponed. The command can fail with ERR_NO_BUCKET. */
 struct command_owed {
     const char *key;
-    uint64_t version; /* as in the row, and META_OWED_SECOND */
+    uint64_t version; /* the row's version; may have META_OWED_SECOND */
     uint64_t number;
     uint64_t again_ms;
     uint32_t fails; /* consecutive failures */

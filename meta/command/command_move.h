@@ -1,17 +1,19 @@
 /* command_move.h: what the catalogue remembers while a bucket is moved in.
  *
- * A move lists the old store again and again. So that it brings nothing back,
- * each partition records in the table gone what is deleted here meanwhile, even
- * if it had not arrived yet. A command with a moved replica (command_link.h)
- * gets ERR_EXISTS for a version id that is gone, and for a null version that is
- * not newer than the deletion. Removals by the move itself are not recorded.
+ * A move lists the old store repeatedly, and must not bring back what clients
+ * have deleted here. So each partition records these deletions in the table
+ * "gone", even for versions that have not arrived yet. Moving in a version
+ * (command_link.h) fails with ERR_EXISTS if that table has its id, or if it is
+ * a null version that is not newer than the deletion. Removals by the move
+ * itself are not recorded.
  *
- * A moved version's stamp is the first id of an erasure that its proposer has
- * not read. It gets ERR_PRECONDITION if the bucket has an erasure from that id
- * on, which may cover it. A stamp of 0 is not checked.
+ * A version must not slip past a new erasure. So its stamp holds the lowest
+ * erasure id that its proposer has not seen, and it gets ERR_PRECONDITION if
+ * the bucket has an erasure with that id or a higher one. A stamp of 0 is not
+ * checked.
  *
- * A removed version's row in the table replica refuses it too, so that it stays
- * away during a move that begins within a week.
+ * A removed version also keeps its row in the table "replica" for a week. That
+ * row keeps a later move from bringing the version back.
  *
  * Pure functions. Threads: any.
  */
@@ -20,8 +22,9 @@
 
 #include "meta/command/command.h"
 
-/* The tags stamp in the table replica of a version that a move has removed
- * because the old store had deleted it. A move may bring it again. */
+/* Marks a version that a move removed because the old store had deleted it. A
+ * move may bring such a version again. The value is stored as the stamp of the
+ * version's tags in the table "replica". */
 #define META_MOVE_WITHDRAWN 1
 
 /* Makes one partition record the deletions of @bucket, or stop that. Stopping

@@ -20,7 +20,7 @@ struct buf;
 #define META_ROOT_USER "/"
 /* Enough for a policy of 20 KiB, escaped as JSON. */
 #define META_KEY_TERMS_MAX (48 << 10)
-#define META_SERVICE_MAX 16 /* "s3", "iam", "sts" or "godwit" */
+#define META_SERVICE_MAX 16 /* bytes of a service's name, such as "s3" */
 
 /* Like command_user_remove, but returns ERR_PRECONDITION if the user's policy
  * no longer equals @read. */

@@ -29,22 +29,22 @@ bool event_target_is_broker(const struct command *c);
 
 /* Each row has an event type and its S3 name without "s3:". The catalogue
  * stores a type by its index, so keep the order. */
-#define EVENT_TABLE(X)                                              \
-    X(PUT, "ObjectCreated:Put")                                     \
-    X(POST, "ObjectCreated:Post")                                   \
-    X(COPY, "ObjectCreated:Copy")                                   \
-    X(UPLOAD, "ObjectCreated:CompleteMultipartUpload")              \
-    X(DELETE, "ObjectRemoved:Delete")                               \
-    X(MARKER, "ObjectRemoved:DeleteMarkerCreated")                  \
-    X(EXPIRED, "LifecycleExpiration:Delete")                        \
-    X(EXPIRED_MARKER, "LifecycleExpiration:DeleteMarkerCreated")    \
-    X(TAGGED, "ObjectTagging:Put")                                  \
-    X(UNTAGGED, "ObjectTagging:Delete")                             \
-    X(ACL, "ObjectAcl:Put")                                         \
-    X(TEST, "TestEvent") /* the bucket was set to use the target */ \
-    X(RESTORE_ASKED, "ObjectRestore:Post")                          \
-    X(RESTORED, "ObjectRestore:Completed")                          \
-    X(RESTORE_EXPIRED, "ObjectRestore:Delete")                      \
+#define EVENT_TABLE(X)                                            \
+    X(PUT, "ObjectCreated:Put")                                   \
+    X(POST, "ObjectCreated:Post")                                 \
+    X(COPY, "ObjectCreated:Copy")                                 \
+    X(UPLOAD, "ObjectCreated:CompleteMultipartUpload")            \
+    X(DELETE, "ObjectRemoved:Delete")                             \
+    X(MARKER, "ObjectRemoved:DeleteMarkerCreated")                \
+    X(EXPIRED, "LifecycleExpiration:Delete")                      \
+    X(EXPIRED_MARKER, "LifecycleExpiration:DeleteMarkerCreated")  \
+    X(TAGGED, "ObjectTagging:Put")                                \
+    X(UNTAGGED, "ObjectTagging:Delete")                           \
+    X(ACL, "ObjectAcl:Put")                                       \
+    X(TEST, "TestEvent") /* sent when a bucket gets the target */ \
+    X(RESTORE_ASKED, "ObjectRestore:Post")                        \
+    X(RESTORED, "ObjectRestore:Completed")                        \
+    X(RESTORE_EXPIRED, "ObjectRestore:Delete")                    \
     X(TRANSITION, "LifecycleTransition")
 
 enum event_type {
@@ -99,7 +99,7 @@ struct event {
     struct command_bytes id; /* the version's id, if its name is a hash */
     /* These are for the events of storage classes. */
     struct command_bytes class; /* the version's class afterwards */
-    uint64_t expires_ms;        /* of the restored copy; 0 if there is none */
+    uint64_t expires_ms;        /* when the restored copy expires, or 0 */
 };
 void event_put(struct buf *out, const struct event *e);
 /* Decodes an event, which then points into @p. Returns false if malformed. */

@@ -33,7 +33,7 @@
 /* Set in an answer's version if that version is a delete marker. */
 #define META_VERSION_MARKER ((uint64_t)1 << 63)
 
-#define META_VERSION_ID_MAX 128 /* Backblaze B2's have about 100 characters */
+#define META_VERSION_ID_MAX 128 /* fits the long ids of Backblaze B2 */
 /* The first format in which a version's name can differ from its number. */
 #define META_FORMAT_IDS 8
 

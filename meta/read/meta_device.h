@@ -21,7 +21,7 @@ struct meta_device {
     uint64_t number; /* 0: never enrolled */
     enum meta_device_state state;
     uint64_t created_ms, enrolled_ms;
-    uint64_t code_expires_ms; /* of the pending enrolment code; 0 if none */
+    uint64_t code_expires_ms; /* when its enrolment code expires, or 0 */
     uint8_t fingerprint[META_FINGERPRINT]; /* of its public key */
     char *policy;                          /* an IAM document, NUL-terminated */
     size_t policy_len;

@@ -47,7 +47,7 @@ s3_config_judge s3_request_payment_judge;
  * frees it. */
 char *s3_logging_target(const void *p, size_t len);
 
-#define S3_LOGGING_PREFIX_MAX 800 /* so that log names fit in a key */
+#define S3_LOGGING_PREFIX_MAX 800 /* leaves room for a log's name */
 
 struct s3_logging {
     char target[META_BUCKET_MAX + 1];

@@ -46,8 +46,8 @@ enum move_count {
 };
 
 #define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
-#define MOVE_RATE_MAX ((uint64_t)1 << 40)    /* pace.c multiplies it by 10^6 */
-#define MOVE_PROBLEMS_SIZE 2048 /* the record is written for each page */
+#define MOVE_RATE_MAX ((uint64_t)1 << 40)    /* avoids an overflow in pace.c */
+#define MOVE_PROBLEMS_SIZE 2048 /* small, as it is saved after each page */
 
 struct move_tally {
     uint64_t count[MOVE_COUNT_KINDS];
@@ -61,29 +61,30 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t);
 
 /* A pass or a proof. */
 struct move_walk {
-    uint64_t number;            /* grows whenever it begins anew; 0: never */
-    uint64_t began_ms, done_ms; /* 0: not yet */
-    uint64_t due_ms;            /* it rests until then */
+    uint64_t number;                /* counts its starts; 0 if it never ran */
+    uint64_t began_ms, done_ms;     /* 0: not yet */
+    uint64_t due_ms;                /* it rests until then */
     char reached[META_KEY_MAX + 1]; /* the last key that is counted */
-    char trouble[ERR_TEXT_SIZE];    /* why it does not get on, or "" */
+    char trouble[ERR_TEXT_SIZE];    /* why it is stuck, or "" */
     struct move_tally tally;
 };
 
-/* What an operator has asked for, and the next complete pass decides. */
+/* An operator's request, which the next complete pass carries out. */
 enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
 
 struct move_state {
     char remote[META_REMOTE_NAME_MAX + 1];
     uint64_t started_ms, switched_ms;
-    /* The bucket was empty at the start, so all its moved versions are of this
-     * move. Otherwise no pass removes anything. */
+    /* Passes also remove what the old store has deleted. This is set only if
+     * the bucket was empty at the start, so that it has nothing from earlier
+     * moves. */
     bool mirrors;
     uint64_t first_erasure; /* store/moves/move_erased.h */
     uint64_t
         rate; /* bytes a second that jobs read from the old store; 0: any */
     enum move_order order;
     bool force;
-    struct move_walk pass, last; /* the running one, and the last complete */
+    struct move_walk pass, last; /* the current pass, and the one before */
     struct move_walk proof;
     bool proof_bytes;                        /* the proof reads all bytes */
     char proof_url[META_REMOTE_URL_MAX + 1]; /* of the store that it compares */
@@ -103,13 +104,13 @@ const char *move_state_name(const struct move_state *s);
  * running pass must ask the old store for each. */
 bool move_state_lacks_headers(const struct move_state *s);
 
-/* Makes @w begin anew, so that what its running page finds is discarded. */
+/* Restarts @w. The results of the page in progress are discarded. */
 void move_walk_restart(struct move_walk *w);
-/* Returns true if @w has begun, is not done, and does not rest. */
+/* Returns true if @w has begun, is unfinished, and is not pausing. */
 bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
-/* Notes an order, which a pass that begins after it will carry out. @away is
- * the number of bytes that are away. Returns ERR_PRECONDITION, with the reason,
- * if the move is not ready for it. */
+/* Records an order, which the next pass to begin will carry out. @away is the
+ * number of bytes that are still in the old store. Returns ERR_PRECONDITION,
+ * with the reason, if the move is not ready for it. */
 int move_state_order(struct move_state *s, enum move_order order, bool force,
                      uint64_t away, struct err *err);
 /* Completes the running pass, and carries out the order if the pass allows it.

@@ -9,8 +9,8 @@
  *     lifetime_ms   how long a rotated key was meant to last, or 2^53 for no
  *                   end. A second rotation needs that.
  *     disabled      true while the key is not valid
- *     configured    true if the row only sets an end for a key of root that
- *                   servers have in their configuration. Its secret is unused.
+ *     configured    true for root's key from the servers' configuration. The
+ *                   row only sets its expiry; the row's secret is unused.
  *     name          a label, which has no effect
  *     description   another label
  *     original      the policy as a client of MinIO's admin API wrote it

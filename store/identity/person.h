@@ -76,9 +76,9 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* Ends the person's sessions if they rely on a rule of @p that is not in
- * @grant, the person's current grant. Returns true if it did; the caller must
- * then store the row @person. */
+/* @grant lists the rules of @p that the person matches now. Ends the person's
+ * sessions if they rely on any other rule. Returns true if it did; the caller
+ * must then store the row @person. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

@@ -41,8 +41,9 @@ struct web_token;
  * rules and sign-outs. */
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
-#define PROVIDER_SECRET_MAX 1024 /* bytes; Microsoft Entra's have 40 */
-/* Leaves room for settings among a record's 100 entries. */
+#define PROVIDER_SECRET_MAX 1024 /* bytes of a client secret or password */
+/* The most rules of a provider. They share a record's 100 entries with its
+ * settings. */
 #define PROVIDER_RULES_MAX 80
 /* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
 #define PROVIDER_RULE_MAX 1024

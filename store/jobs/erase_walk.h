@@ -4,8 +4,8 @@
  * covers the versions that existed when it was requested, as decided by the
  * order of each partition's log. Deciding by time would let an object escape
  * that was dated by a fast clock. Only requests made by older releases, which
- * have no log position, go by the time. A version that was moved in is covered
- * by either (store/moves/move_erased.h).
+ * have no log position, go by the time. A version from an old store is covered
+ * if it is older by either measure (store/moves/move_erased.h).
  *
  * Unfinished uploads are aborted before that position is taken, because they
  * would count as new objects if completed later.

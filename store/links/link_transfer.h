@@ -35,8 +35,8 @@ struct store;
 struct link_shared {
     /* The remote bucket's site (replica_name.h), or LINK_SITE_*. */
     atomic_ullong site;
-    atomic_bool ended; /* transfers that wait for the rate limit must end */
-    atomic_ullong silent_until_ms;  /* the ring's next site is not asked */
+    atomic_bool ended;              /* tells waiting transfers to give up */
+    atomic_ullong silent_until_ms;  /* skip the next site until then */
     uint64_t own_site;              /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
     uint64_t rate;                  /* bytes a second; 0: no limit */

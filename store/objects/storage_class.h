@@ -39,7 +39,7 @@ struct storage_class {
     /* These fields are for a class on the drives. */
     struct ec_policy policy;
     char zones[CLASS_ZONES_MAX + 1]; /* sorted, with commas; "": any */
-    char label[MAP_LABEL_MAX + 1];   /* of the drives that it reserves, or "" */
+    char label[MAP_LABEL_MAX + 1];   /* its reserved drives' label, or "" */
     uint32_t realm; /* identifies the zones or the label (erasure/map.h) */
 
     /* These fields are for a class at a remote. Otherwise @remote is "". */

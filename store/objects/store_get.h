@@ -30,7 +30,7 @@ struct store_get {
     uint64_t offset;    /* position of the next byte in the object */
     uint64_t left;      /* bytes still to read */
     const uint8_t *key; /* data key (sse.h); NULL: not encrypted */
-    bool for_store; /* a job moves the bytes; no client has asked for them */
+    bool for_store;     /* the reader is a background job, not a client */
     /* Private: */
     bool begun;             /* some bytes were returned */
     struct meta_part part;  /* the current part */

@@ -19,10 +19,10 @@ struct store;
 #define LABELS_FORMAT 8
 #define LABELS_WARNING_MAX 256
 
-/* Gives @label to the @count drives @ids, or to none of them if it fails; ""
- * removes their label. @warning says which failures the data will no longer
- * survive, or is empty. Returns the errors of map_label_set, and
- * ERR_PRECONDITION while the cluster has older servers. */
+/* Atomically gives @label to the @count drives @ids; "" removes their label.
+ * @warning says which failures the data will no longer survive, or is empty.
+ * Returns the errors of map_label_set, and ERR_PRECONDITION while the cluster
+ * has older servers. */
 int labels_set(struct store *store, const uint16_t *ids, size_t count,
                const char *label, char warning[LABELS_WARNING_MAX],
                struct err *err);

@@ -31,8 +31,8 @@ int store_verify(const struct server_options *options, bool repair,
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
 /* Rebuilds the catalogue from the backup in @r or, if there is none, from this
- * server's copy. The caller sets the fields from and replace of @r; this
- * function sets log_unread, applied, made_ms and aside. */
+ * server's copy. The caller sets @r->from and @r->replace; this function fills
+ * in the output fields of @r. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
 /* Moves the catalogue aside, so that the server fetches a copy from the others.

@@ -35,7 +35,7 @@ struct meta_bucket;
 struct s3_client;
 struct store;
 
-#define SITES_MAX 3 /* a bucket has a queue for each other site */
+#define SITES_MAX 3 /* a bucket has two queues, one for each other site */
 #define SITE_ID_TEXT 17
 #define SITE_CLUSTER_TEXT 33
 /* This prefix and a site's id form its access key at the other sites. */
@@ -59,9 +59,9 @@ enum site_kind {
 };
 enum site_kind site_kind_of(const char *name);
 
-/* The fields of a name after its kind, or of a value after its '+'. Missing
- * fields are "". If a value has more than @count fields, the last field holds
- * the whole remainder. */
+/* An item's name or value, split into fields. The kind that begins a name, and
+ * the '+' that begins a value, are left out. Missing fields are "". If a value
+ * has more than @count fields, the last field holds the whole remainder. */
 struct site_fields {
     char *copy;
     size_t len;
@@ -113,10 +113,10 @@ struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
 /* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes the field @seen of an item from half of each of two digests: that of
- * the value that was present, and that of the value about to be applied. After
- * a crash either value may be present, and neither counts as a change made
- * here. */
+/* Computes the field @seen of an item. It combines half of the present value's
+ * digest with half of the digest of the value about to be applied. After a
+ * crash either value may be present, and neither counts as a change made here.
+ */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a copy of the name, stamp and value of @item. */
 struct site_item *site_copy(const struct site_item *item,
