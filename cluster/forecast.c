@@ -84,15 +84,8 @@ int cluster_forecast(struct cluster *c, uint32_t server, uint16_t drive,
 {
     struct meta_registry r = {0};
     struct map_list maps = {0};
-    int rc = meta_registry_get(c->meta, &r, err);
+    int rc = cluster_layout_get(c, &r, &maps, err);
 
-    if (rc == 0) {
-        rc = cluster_layout_read(&r, &maps, err);
-    }
-    if (rc == 0 && maps.count == 0) {
-        rc =
-            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
-    }
     if (rc == 0) {
         rc = forecast(c, &r, &maps, (struct subject){server, drive}, out, err);
     }

@@ -23,6 +23,21 @@ int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
                : map_list_decode(r->layout.data, r->layout.len, maps, err);
 }
 
+int cluster_layout_get(struct cluster *c, struct meta_registry *r,
+                       struct map_list *maps, struct err *err)
+{
+    int rc = meta_registry_get(c->meta, r, err);
+
+    if (rc == 0) {
+        rc = cluster_layout_read(r, maps, err);
+    }
+    if (rc == 0 && maps->count == 0) {
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
+    }
+    return rc;
+}
+
 static uint32_t slots_on(const struct map_list *maps, uint16_t drive)
 {
     uint32_t slots = 0;

@@ -109,16 +109,9 @@ static int edit_once(struct cluster *c, map_list_edit *edit, void *arg,
     struct plan_drives now = {0};
     struct meta_registry r = {0};
     struct map_list maps = {0};
-    int rc = meta_registry_get(c->meta, &r, err);
+    int rc = cluster_layout_get(c, &r, &maps, err);
 
     *raced = false;
-    if (rc == 0) {
-        rc = cluster_layout_read(&r, &maps, err);
-    }
-    if (rc == 0 && maps.count == 0) {
-        rc =
-            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
-    }
     if (rc == 0) {
         plan_drives_look(&now, &r, c->drive_peers, c->repair_after_ms,
                          clock_mono_ms());

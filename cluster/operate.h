@@ -113,5 +113,9 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
  * map_list_free. Can return ERR_CORRUPT or ERR_VERSION. */
 int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
                         struct err *err);
+/* Reads the registry and its layout into zeroed structs, which the caller frees
+ * also after an error. Returns ERR_UNAVAILABLE if there is no layout yet. */
+int cluster_layout_get(struct cluster *c, struct meta_registry *r,
+                       struct map_list *maps, struct err *err);
 
 #endif
