@@ -640,4 +640,5 @@ def main():
         sys.exit(f"bench: could not measure {' '.join(failed)}")
 
 
-main()
+if __name__ == "__main__":
+    main()
