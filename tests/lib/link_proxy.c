@@ -39,6 +39,7 @@ struct link_proxy {
     atomic_int mode;
     atomic_bool stop;
     atomic_ullong bytes;
+    atomic_llong until_cut; /* bytes from the target; no cut unless above 0 */
     pthread_t thread;
     struct pair *pairs[PAIRS_MAX]; /* the thread's */
 };
@@ -96,6 +97,10 @@ static bool move(struct link_proxy *p, struct pipe_way *w, bool to_target)
         n = recv(w->from, w->bytes, sizeof w->bytes, 0);
         if (n <= 0) {
             return n < 0;
+        }
+        if (!to_target && atomic_load(&p->until_cut) > 0 &&
+            atomic_fetch_sub(&p->until_cut, n) <= n) {
+            return false;
         }
         w->at = 0;
         w->len = (size_t)n;
@@ -206,6 +211,11 @@ const char *link_proxy_address(const struct link_proxy *p)
 void link_proxy_set(struct link_proxy *p, enum link_mode mode)
 {
     atomic_store(&p->mode, (int)mode);
+}
+
+void link_proxy_cut_after(struct link_proxy *p, int64_t bytes)
+{
+    atomic_store(&p->until_cut, bytes);
 }
 
 uint64_t link_proxy_bytes(struct link_proxy *p)

@@ -23,6 +23,9 @@ void link_proxy_free(struct link_proxy *p);
 /* "ADDR:PORT" that it listens on. */
 const char *link_proxy_address(const struct link_proxy *p);
 void link_proxy_set(struct link_proxy *p, enum link_mode mode);
+/* Closes one connection: the one on which the target sends its @bytes-th byte
+ * from now on. */
+void link_proxy_cut_after(struct link_proxy *p, int64_t bytes);
 /* Bytes passed on to the target so far. */
 uint64_t link_proxy_bytes(struct link_proxy *p);
 

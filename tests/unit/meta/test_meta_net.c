@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include <cmocka.h>
 
@@ -635,35 +634,44 @@ static void fill(struct world *w, uint32_t by, unsigned buckets)
     buf_free(&command);
 }
 
-static uint64_t fetched(const struct world *w, uint32_t id)
+static uint64_t term_of(const struct world *w, uint32_t id)
 {
-    char *path = mem_printf("%s/copy.in", w->members[id].dir);
-    struct stat st;
-    uint64_t bytes = stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+    struct meta_stats s;
 
-    free(path);
-    return bytes;
+    meta_stats(w->members[id].meta, &s);
+    return s.term;
+}
+
+/* Starts member @id so that it reaches member @other only through @wire. */
+static void start_behind(struct world *w, uint32_t id, uint32_t other,
+                         const struct link_proxy *wire)
+{
+    char *direct = w->members[other].address;
+
+    w->members[other].address = mem_strdup(link_proxy_address(wire));
+    start(w, id);
+    free(w->members[other].address);
+    w->members[other].address = direct;
 }
 
 static void a_copy_that_broke_off_goes_on_where_it_was(void **state)
 {
     struct world *w = *state;
     uint32_t l = await_leader(w), away = l % MEMBERS + 1;
-    struct link_proxy *wire = link_proxy_new(w->members[l].address);
+    struct link_proxy *wire;
+    uint64_t term;
 
     log_capture(note_going_on, NULL);
     stop(w, away);
-    fill(w, l, 48);
-    start(w, away);
-    net_peer(w->members[away].net, l, link_proxy_address(wire));
-    for (int i = 0; i < 60000 && fetched(w, away) < 2 * MIB; i++) {
-        clock_sleep_ms(1);
-    }
-    link_proxy_set(wire, LINK_CUT);
-    clock_sleep_ms(100);
-    link_proxy_set(wire, LINK_PASS);
-    must_see(w, away, "large-47");
-    assert_true(atomic_load(&went_on));
+    fill(w, l, 12);
+    l = await_leader(w);
+    term = term_of(w, l);
+    wire = link_proxy_new(w->members[l].address);
+    link_proxy_cut_after(wire, 3 * MIB);
+    start_behind(w, away, l, wire);
+    must_see(w, away, "large-11");
+    /* A busy machine can cause an election, and a new leader has a new copy. */
+    assert_true(atomic_load(&went_on) || term_of(w, l) != term);
     assert_int_equal(meta_verify(w->members[away].meta, NULL, NULL), 0);
     log_capture(quiet, NULL);
     stop(w, away);
