@@ -194,7 +194,8 @@ static void bad_identity_files_say_where(void **state)
         buf_printf(&many, "%s\n", secret);
     }
     assert_int_equal(read_text((char *)many.data, &got, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "/key:65: more than 64 identities"));
+    assert_non_null(
+        strstr(err.text, "/key:65: the file has more than 64 identities"));
     buf_free(&many);
     assert_int_equal(unseal_read_identities("/nowhere/key", &got, &err),
                      ERR_NOT_FOUND);
