@@ -42,7 +42,7 @@ static const struct config_row table[] = {
             "x-amz-meta-FIELD. By default, FIELD is the one that \"subject\" "
             "names in the bucket's policy."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
-            "Erase all objects of the bucket that this device delivered."),
+            "Erase every object that this device delivered to the bucket."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
             "The reason, which appears in the receipt."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,

@@ -6,10 +6,11 @@
  * expires, it is replaced by a new one for the same key (cluster/ca.c).
  *
  * Clocks may be wrong when a certificate is issued or checked. So the CA is
- * valid from 2000, other certificates from 90 days before their issue, and
- * lifetimes never count from before PKI_FLOOR_S. Servers and devices of this
- * version ignore the CA's end date (x509_dates.h). They also ignore all start
- * dates, which add no security when only one CA is trusted.
+ * valid from the year 2000, and other certificates from 90 days before they are
+ * issued. If the clock is earlier than PKI_FLOOR_S, expiry is calculated from
+ * PKI_FLOOR_S. Servers and devices of this version ignore the CA's end date
+ * (x509_dates.h). They also ignore all start dates, which add no security when
+ * only one CA is trusted.
  *
  *     of        subject                               good for
  *     a server  O = <cluster id, 32 hex>, CN = server-<id>   both ends of TLS
