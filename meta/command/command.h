@@ -600,10 +600,11 @@ void command_server_remove(struct buf *out, uint32_t server, bool force);
  * taken; with ERR_PRECONDITION if the server is removed or is not a node. */
 void command_drive_add(struct buf *out, uint32_t server,
                        const struct command_drive *drive, uint64_t time_ms);
-/* Sets a drive's state. Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if it was
- * removed, but removal is idempotent. Before a removal the proposer checks that
- * no placement group in layout @epoch (0: none) uses the drive. If that layout
- * is no longer current, the answer is ERR_PRECONDITION unless @force is set. */
+/* Sets a drive's state. An unknown drive gets ERR_NOT_FOUND. A removed one gets
+ * ERR_PRECONDITION, but removing it again succeeds. Before a removal the
+ * proposer checks that no placement group in layout @epoch (0: none) uses the
+ * drive. If that layout is no longer current, the answer is ERR_PRECONDITION
+ * unless @force is set. */
 void command_drive_state(struct buf *out, uint16_t drive,
                          enum meta_drive_state state, uint32_t epoch,
                          bool force);

@@ -21,10 +21,10 @@ struct buf;
 
 #define META_ACCOUNT_PREFIX "account/"
 #define META_SUBJECT_MAX (sizeof META_ACCOUNT_PREFIX - 1 + META_USER_MAX)
-/* The most rows that one command counts, because it blocks all others. */
+/* One command counts at most this many rows, because other commands must wait
+ * while it runs. */
 #define META_COUNT_ROWS_MAX 10000
-/* Once all buckets are counted, this value is stored in place of the position
- * that counting has reached. */
+/* The counting position is set to this value once all buckets are counted. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */

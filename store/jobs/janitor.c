@@ -111,8 +111,8 @@ static void collect_garbage(struct janitor *j)
     }
     if (early > 0) {
         log_errf(LOG_WARN, "garbage",
-                 "a drive is short of space, so %zu shared chunks that backups "
-                 "of the catalogue may need were deleted: make a new backup",
+                 "a drive is short of space, so %zu shared chunks were deleted "
+                 "early. Catalogue backups may need them: make a new backup",
                  early);
     }
 }
