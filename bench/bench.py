@@ -21,7 +21,7 @@ from contextlib import ExitStack, closing
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../tests/e2e"))
 
-from peers import Nginx, bench  # noqa: E402
+from peers import Nginx, bench, ratio  # noqa: E402
 from server import GODWIT, Server, environment  # noqa: E402
 from s3http import head_bytes, read_reply  # noqa: E402
 
@@ -151,11 +151,6 @@ def md5_mb_per_s():
         digest.update(block)
         count += 1
     return count * MIB / (time.perf_counter() - start) / 1e6
-
-
-def ratio(ours, peers):
-    """The median of the rounds' ratios."""
-    return statistics.median(a / b for a, b in zip(ours, peers))
 
 
 def per_core(n):

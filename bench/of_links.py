@@ -6,12 +6,11 @@ import contextlib
 import json
 import os
 import signal
-import statistics
 import time
 from collections.abc import Iterator
 from typing import Any
 
-from peers import bench
+from peers import bench, ratio
 from server import Server
 
 OBJECTS, OBJECT_BYTES = 2000, 64 << 10
@@ -89,15 +88,14 @@ def one_round(flags: list[str], seconds: float) -> dict[str, float]:
 
 def measure(result: Any, flags: list[str], rounds: int, seconds: float) -> None:
     got = [one_round(flags, seconds) for _ in range(rounds)]
-    medians = []
-    for name in got[0]:
-        values = [one[name] for one in got]
+    series = {name: [one[name] for one in got] for name in got[0]}
+    for name, values in series.items():
         result.measured(name, values, "ms" if name.startswith("p99") else "/s")
-        medians.append(statistics.median(values))
-    plain, queued, by_link, by_cp, idle, busy = medians
-    result.figure("PUT rate, linked / not linked", queued / plain, 0.95)
-    result.figure("catching up / godwit cp", by_link / by_cp, 0.8)
-    result.figure("clients' p99, catching up / idle", busy / idle, 1.2, at_least=False)
+    plain, queued, by_link, by_cp, idle, busy = series.values()
+    result.figure("PUT rate, linked / not linked", ratio(queued, plain), 0.95)
+    result.figure("catching up / godwit cp", ratio(by_link, by_cp), 0.8)
+    result.figure("clients' p99, catching up / idle", ratio(busy, idle), 1.2,
+                  at_least=False)
     result.text += ["Both servers and the load share this machine's processors and disk. So the",
                     "clients' p99 includes the work of the remote, too. A linked PUT also writes",
                     "its row of the backlog.", ""]

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from of_links import add_remote
-from peers import Godwit, MinIO, Peer
+from peers import Godwit, MinIO, Peer, ratio
 from s3http import S3
 from server import Server
 
@@ -79,15 +79,13 @@ def measure(result: Any, flags: list[str], rounds: int) -> None:
             got = [one_round(old, flags) for _ in range(rounds)]
         finally:
             old.stop()
-    medians = []
-    for name in got[0]:
-        values = [one[name] for one in got]
+    series = {name: [one[name] for one in got] for name in got[0]}
+    for name, values in series.items():
         result.measured(name, values, "ms" if name.startswith("time") else "/s")
-        medians.append(statistics.median(values))
-    listed, _, moved, _, direct, through = medians
-    result.figure("names taken / bare listing", moved / listed, 0.5)
-    result.figure("first byte, through Godwit / from the old store", through / direct, 1.2,
-                  at_least=False)
+    listed, _, moved, _, direct, through = series.values()
+    result.figure("names taken / bare listing", ratio(moved, listed), 0.5)
+    result.figure("first byte, through Godwit / from the old store",
+                  ratio(through, direct), 1.2, at_least=False)
     result.text += [f"The old store is {old.name}, on loopback, with {OBJECTS:,} objects of 4 KiB.",
                     "A move cannot be faster than the listing with metadata. MinIO omits Expires and",
                     "checksums from it, so a second pass asks for each version with a HEAD.", ""]

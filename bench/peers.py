@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import statistics
 import subprocess
 import time
 from collections.abc import Callable
@@ -117,6 +118,11 @@ class Peer:
             match = re.search(r"\tmod\t\S+\t(\S+)",
                               self.ask("go", "version", "-m", self.path))
         return match[1] if match else "unknown"
+
+
+def ratio(ours: list[float], peers: list[float]) -> float:
+    """The median of the rounds' ratios."""
+    return statistics.median(a / b for a, b in zip(ours, peers))
 
 
 def bench(endpoint: str, keys: tuple[str, str],
