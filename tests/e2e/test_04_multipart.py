@@ -561,10 +561,13 @@ def test_uploads_outlive_a_restart(make_server):
 
 
 def test_expired_uploads_are_aborted(make_server):
-    s = make_server("--upload-expiry", "500ms", "--gc-interval", "200ms")
+    s = make_server("--gc-interval", "200ms")
     client = s.client()
     client.create_bucket(Bucket="bkt")
     upload, _ = upload_all(client, "bkt", "k", [blob(MIB)])
+    # Only now may the upload expire, however long its part took.
+    s.flags += ["--upload-expiry", "500ms"]
+    client = s.restart().client()
     eventually(lambda: "Uploads" not in client.list_multipart_uploads(
         Bucket="bkt"), what="the end of an abandoned upload")
     with refused(404, "NoSuchUpload"):

@@ -81,7 +81,7 @@ def test_shared_data_goes_with_its_last_name(make_server):
 
 
 def test_aborted_and_expired_uploads_are_collected(make_server):
-    s = make(make_server, "--upload-expiry", "3s")
+    s = make(make_server)
     s3 = s.raw()
     assert s3.request("PUT", "bkt").status == 200
     for turn in range(2):
@@ -98,6 +98,9 @@ def test_aborted_and_expired_uploads_are_collected(make_server):
         if turn == 0:
             assert s3.request("DELETE", "bkt", "k0",
                               {"uploadId": upload}).status == 204
+    # Only now may uploads expire, however long their parts took.
+    s.flags += ["--upload-expiry", "1s"]
+    s.restart()
     eventually(lambda: drives_use(s) <= READY, timeout=60,
                what="the parts to be collected")
 
