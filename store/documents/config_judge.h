@@ -17,9 +17,11 @@
 struct buf;
 struct err;
 
-/* On S3_OK, @out has the document to store, without its XML declaration; an
- * empty @out clears the setting. Otherwise it returns the S3 error and puts its
- * message in @err. */
+/* Validates the configuration document of @len bytes at @p. If it is valid, the
+ * function returns S3_OK and writes the form to store, without an XML
+ * declaration, to @out. An empty @out means that the bucket's setting is to be
+ * removed. If the document is invalid, the function returns the S3 error and
+ * puts its message in @err. */
 typedef enum s3_error s3_config_judge(const void *p, size_t len,
                                       struct buf *out, struct err *err);
 
@@ -47,12 +49,16 @@ s3_config_judge s3_request_payment_judge;
  * frees it. */
 char *s3_logging_target(const void *p, size_t len);
 
-#define S3_LOGGING_PREFIX_MAX 800 /* leaves room for a log's name */
+/* The longest key prefix for access logs. It leaves room for the rest of a log
+ * object's key. */
+#define S3_LOGGING_PREFIX_MAX 800
 
 struct s3_logging {
     char target[META_BUCKET_MAX + 1];
     char prefix[S3_LOGGING_PREFIX_MAX + 1];
-    bool partitioned; /* PartitionedPrefix; always uses the delivery time */
+    /* The keys of log objects use the format PartitionedPrefix. The date in
+     * them is always the time of delivery, never that of the event. */
+    bool partitioned;
 };
 /* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller
  * frees the result. */

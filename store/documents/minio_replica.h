@@ -1,8 +1,8 @@
 /* minio_replica.h: the headers of MinIO's bucket replication.
  *
- * With them and the query parameter versionId, a PutObject, a multipart upload
- * or a DeleteObject makes a version with a given id, time and ETag. The id must
- * be a UUID or "null".
+ * When a PutObject, a multipart upload or a DeleteObject carries these headers
+ * and the query parameter versionId, MinIO creates a version with the id, time
+ * and ETag that the request gives. The id must be a UUID or "null".
  *
  * Source: the requests of a MinIO server that replicates to another one.
  */
@@ -14,10 +14,10 @@
 #define MINIO_TIME "x-minio-source-mtime"
 #define MINIO_ETAG "x-minio-source-etag"
 #define MINIO_MARKER "x-minio-source-deletemarker"
-/* If this header is "false", MinIO does not ask its own replication targets for
- * a version that it lacks. */
+/* MinIO normally forwards a request for a version that it lacks to its own
+ * replication targets. Setting this header to "false" prevents that. */
 #define MINIO_PROXY "x-minio-source-proxy-request"
-/* When the tags and the legal hold were last set. */
+/* These headers say when the tags and the legal hold were last set. */
 #define MINIO_TAGS_TIME "x-minio-source-replication-tagging-timestamp"
 #define MINIO_HOLD_TIME "x-minio-source-replication-legalhold-timestamp"
 /* With this header, the body is an SSE-C object in MinIO's encrypted format. */

@@ -1,18 +1,22 @@
-/* move_state.h: how far the move of one bucket from an old store has come.
+/* move_state.h: the progress of a *move*, which migrates one bucket from
+ * another S3 store (the old store) into this one.
  *
- * A *pass* compares all versions of the old store with those here, and takes
- * over what is new. The bytes of those versions are *away* until another job
- * has fetched them. Passes repeat until the move ends:
+ * A *pass* compares all versions in the old store with those in this store, and
+ * adds the missing ones to the catalogue. Their bytes stay in the old store
+ * (they are *away*) until another job has fetched them. Passes repeat until the
+ * move ends. A move goes through these states:
  *
  *     listing -> ready -> switched -> (no record)
  *
- * A move is ready, so that clients may be switched, once a pass had no failure.
- * Until it is switched, passes also remove what the old store has deleted. The
- * state is stored as JSON in the bucket's record META_RECORD_MOVE.
+ * A move is ready once a pass has finished without a failure. The operator may
+ * then switch the clients to this store. Until that switch, passes also remove
+ * the versions that were deleted in the old store. The state is stored as JSON
+ * in the bucket's record META_RECORD_MOVE.
  *
- * The first pass takes versions from MinIO's listing alone, and counts them as
- * MOVE_LISTED. That listing omits Expires and checksums, so the second pass
- * follows at once and asks for each version.
+ * If the old store is MinIO, the first pass creates versions from the bucket
+ * listing alone, and counts them as MOVE_LISTED. The listing omits the Expires
+ * header and checksums, so the second pass starts at once and requests the
+ * headers of each version.
  *
  * Pure functions. Threads: any.
  */
@@ -22,7 +26,8 @@
 #include "base/err.h"
 #include "meta/command/command_link.h"
 
-/* What a pass or a proof counts. docs/openapi.yaml explains each. */
+/* The counters that a move keeps while it compares a bucket with the old store.
+ * docs/openapi.yaml explains each of them. */
 #define MOVE_COUNTS(X)         \
     X(VERSIONS, "versions")    \
     X(BYTES, "bytes")          \
@@ -46,75 +51,104 @@ enum move_count {
 };
 
 #define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
-#define MOVE_RATE_MAX ((uint64_t)1 << 40)    /* avoids an overflow in pace.c */
-#define MOVE_PROBLEMS_SIZE 2048 /* small, as it is saved after each page */
+/* The highest rate limit of a move, in bytes per second. A higher one would
+ * cause an overflow in pace.c. */
+#define MOVE_RATE_MAX ((uint64_t)1 << 40)
+/* The space for descriptions of problems. It is small because the state of a
+ * move is saved after each page of a listing. */
+#define MOVE_PROBLEMS_SIZE 2048
 
 struct move_tally {
     uint64_t count[MOVE_COUNT_KINDS];
-    char problems[MOVE_PROBLEMS_SIZE]; /* the first few, a line for each */
+    /* Describes the first few problems, one per line. */
+    char problems[MOVE_PROBLEMS_SIZE];
 };
 
-/* Counts a problem with @key as @kind, and describes it if there is room. */
+/* Records a problem with the object @key: increments the counter @kind, and
+ * adds a line to @t->problems if there is room. */
 void move_tally_problem(struct move_tally *t, enum move_count kind,
                         const char *key, const char *why);
 void move_tally_add(struct move_tally *sum, const struct move_tally *t);
 
-/* A pass or a proof. */
+/* The progress of one scan over all versions of a bucket. The scan is either a
+ * pass, which brings this store up to date with the old store, or a proof,
+ * which only compares the two stores. */
 struct move_walk {
-    uint64_t number;                /* counts its starts; 0 if it never ran */
-    uint64_t began_ms, done_ms;     /* 0: not yet */
-    uint64_t due_ms;                /* it rests until then */
-    char reached[META_KEY_MAX + 1]; /* the last key that is counted */
-    char trouble[ERR_TEXT_SIZE];    /* why it is stuck, or "" */
+    /* How many times the scan was started; 0 if it never ran. */
+    uint64_t number;
+    uint64_t began_ms, done_ms; /* 0: not yet */
+    uint64_t due_ms;            /* the scan pauses until then */
+    /* The last object key that the scan has processed and counted. */
+    char reached[META_KEY_MAX + 1];
+    /* Why the scan cannot continue, or "" if it can. */
+    char trouble[ERR_TEXT_SIZE];
     struct move_tally tally;
 };
 
-/* An operator's request, which the next complete pass carries out. */
+/* An operator's pending request for a move: either to mark the clients as
+ * switched to this store, or to end the move. The request takes effect when the
+ * next full pass has finished. MOVE_ENDING means that a request to end has
+ * taken effect. */
 enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
 
 struct move_state {
     char remote[META_REMOTE_NAME_MAX + 1];
     uint64_t started_ms, switched_ms;
-    /* Passes also remove what the old store has deleted. This is set only if
-     * the bucket was empty at the start, so that it has nothing from earlier
-     * moves. */
+    /* If true, passes also remove the versions that were deleted in the old
+     * store. It is true only if the bucket was empty when the move started,
+     * because otherwise the bucket might hold objects from earlier moves. */
     bool mirrors;
     uint64_t first_erasure; /* store/moves/move_erased.h */
-    uint64_t
-        rate; /* bytes a second that jobs read from the old store; 0: any */
+    /* How many bytes per second the jobs may read from the old store. 0 means
+     * no limit. */
+    uint64_t rate;
     enum move_order order;
     bool force;
     struct move_walk pass, last; /* the current pass, and the one before */
     struct move_walk proof;
-    bool proof_bytes;                        /* the proof reads all bytes */
-    char proof_url[META_REMOTE_URL_MAX + 1]; /* of the store that it compares */
-    struct move_tally fetched; /* the last complete attempt to fetch bytes */
+    /* The proof (the comparison with the old store) also reads and compares the
+     * bytes of every version. */
+    bool proof_bytes;
+    /* The URL of the old store that the proof compares this bucket with. */
+    char proof_url[META_REMOTE_URL_MAX + 1];
+    /* The results of the last finished attempt to fetch the objects' bytes from
+     * the old store. */
+    struct move_tally fetched;
 };
 
-/* Returns false if @record is empty or damaged. */
+/* Parses the stored state of a move into @out. Returns false if @record is
+ * empty or damaged. */
 bool move_state_read(const void *record, size_t len, struct move_state *out);
 void move_state_write(const struct move_state *s, struct buf *out);
-/* These append members of a JSON object, without its braces. */
+/* These two functions append a struct's fields to @out as members of a JSON
+ * object, without the enclosing braces. */
 void move_state_members(const struct move_state *s, struct buf *out);
 void move_tally_members(const struct move_tally *t, struct buf *out);
-/* Returns listing, incomplete, ready, switching, switched or ending. */
+/* Returns the name of the move's state: "listing", "incomplete", "ready",
+ * "switching", "switched" or "ending". */
 const char *move_state_name(const struct move_state *s);
 
-/* Returns true if versions here may lack what a listing omits, so that the
- * running pass must ask the old store for each. */
+/* Returns true if some versions may have been created from the old store's
+ * listing alone, which omits some headers. The running pass must then request
+ * the headers of each version from the old store. */
 bool move_state_lacks_headers(const struct move_state *s);
 
-/* Restarts @w. The results of the page in progress are discarded. */
+/* Restarts the scan @w from the first key. If a job is working on a page of the
+ * listing, its results are discarded. */
 void move_walk_restart(struct move_walk *w);
-/* Returns true if @w has begun, is unfinished, and is not pausing. */
+/* Returns true if the scan @w should run now: it was started, has not finished,
+ * and is not pausing. */
 bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
-/* Records an order, which the next pass to begin will carry out. @away is the
- * number of bytes that are still in the old store. Returns ERR_PRECONDITION,
- * with the reason, if the move is not ready for it. */
+/* Records the operator's request @order and restarts the pass. The request
+ * takes effect when that pass has finished. @away is the number of bytes that
+ * are still only in the old store. Returns ERR_PRECONDITION, with the reason,
+ * if the move is not ready for the request. */
 int move_state_order(struct move_state *s, enum move_order order, bool force,
                      uint64_t away, struct err *err);
-/* Completes the running pass, and carries out the order if the pass allows it.
- */
+/* Marks the running pass as finished, and schedules the next one. A pending
+ * request to switch or end takes effect if the pass had no failure or the
+ * request was forced. To end, the move also needs @away, the number of bytes
+ * that are still only in the old store, to be 0. */
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms);
 
 #endif

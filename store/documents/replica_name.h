@@ -1,7 +1,8 @@
 /* replica_name.h: how a version is identified in replication requests.
  *
- * A *site* is a bucket of a cluster. A version is named by the site that made
- * it, its number there and its time, all in decimal:
+ * A *site* is one bucket in one cluster. A version is identified by three
+ * decimal numbers: the id of the site that created it, its version number at
+ * that site, and its modification time:
  *
  *     x-amz-godwit-replica: SITE/NUMBER/MILLISECONDS
  *
@@ -22,39 +23,46 @@ struct meta_bucket;
 #define REPLICA_HEADER "x-amz-godwit-replica"
 #define REPLICA_ID_HEADER "x-amz-godwit-version-id"
 #define REPLICA_ETAG_HEADER "x-amz-godwit-etag"
-/* The body is encrypted with SSE-C (sse_make_sealed). A server that does not
- * know this header refuses it because of its prefix. */
+/* This header says that the request's body is already encrypted with SSE-C (see
+ * sse_make_sealed). Its name begins with x-amz-server-side-encryption so that a
+ * server that does not know the header refuses the request. */
 #define REPLICA_SEALED_HEADER "x-amz-server-side-encryption-godwit-sealed"
-/* The checksum that the replica keeps: "x-amz-checksum-crc32:VALUE". */
+/* This header carries the checksum to store with the replica, in the form
+ * "x-amz-checksum-crc32:VALUE". */
 #define REPLICA_CHECKSUM_HEADER "x-amz-godwit-checksum"
-/* A link that replicates in both directions sends this header. The value is
- * REPLICA_BOTH, except in a site group, where it is the bucket's owner or
- * META_ROOT_USER. */
+/* Requests of a two-way replication link carry this header. Its value is
+ * normally REPLICA_BOTH. If the link belongs to a site group (clusters that
+ * replicate all their buckets to each other), the value is the name of the
+ * bucket's owner, or META_ROOT_USER if root owns the bucket. */
 #define REPLICA_LINK_HEADER "x-amz-godwit-link"
 #define REPLICA_BOTH "*"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
-/* The two response bodies that say whether the remote knew the version. */
+/* When a request replicates a change to an existing version, the receiver
+ * answers with one of these two bodies to say whether it knows that version. */
 #define REPLICA_KNOWN "known\n"
 #define REPLICA_UNKNOWN "unknown\n"
 #define REPLICA_NAME_MAX 64
 
-/* Returns the site id of @bucket in this cluster, which is at least 2. A bucket
- * that is deleted and created again gets a new id, so other sites replicate the
- * old bucket's versions back to it. */
+/* Returns the site id, which identifies @bucket of this cluster in replication.
+ * The id is at least 2. A bucket that is deleted and created again gets a new
+ * id. Other sites therefore treat it as a new site, and replicate the deleted
+ * bucket's versions back to it. */
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket);
 
 const char *replica_name_text(const struct command_replica *r,
                               char out[REPLICA_NAME_MAX]);
-/* Sets the site, origin and time of @out. Returns false if @text is invalid. */
+/* Parses @text, the value of REPLICA_HEADER, into the fields site, origin and
+ * modified_ms of @out. Returns false if @text is invalid. */
 bool replica_name_parse(const char *text, struct command_replica *out);
-/* Stores in @out that the replica keeps the version id @id, which must stay
- * valid as long as @out is in use. Returns false if it is not a valid id. */
+/* Sets the S3 version id of the replica @out to @id. The string is not copied,
+ * so it must stay valid while @out is in use. Returns false if @id is not a
+ * valid version id. */
 bool replica_keep_id(const char *id, struct command_replica *out);
-/* Fills @out for a version that goes to the site @here and comes from a store
- * other than a linked Godwit. Returns false if @id or @modified_ms is
- * invalid. */
+/* Fills @out to describe a version that does not come from a linked Godwit
+ * bucket, but from another store such as MinIO. @here is the site id of the
+ * receiving bucket. Returns false if @id or @modified_ms is invalid. */
 bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
                      struct command_replica *out);
 

@@ -6,7 +6,8 @@
 #ifndef GODWIT_STORE_S3_ERROR_H
 #define GODWIT_STORE_S3_ERROR_H
 
-/* Each row is X(code, HTTP status, message). In a code, '_' stands for '.'. */
+/* The table of S3's errors. Each row is X(code, HTTP status, message). An '_'
+ * in a code is sent to the client as '.'. */
 #define S3_ERROR_TABLE(X)                                                      \
     X(AccessDenied, 403, "Access Denied")                                      \
     X(AccessForbidden, 403, "Access Forbidden")                                \

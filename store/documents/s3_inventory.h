@@ -17,11 +17,13 @@ struct buf;
 struct err;
 
 #define S3_INVENTORY_ID_MAX 64
-#define S3_INVENTORIES_MAX 1000 /* in a bucket, as on AWS */
-/* This limit lets the names of a report's objects fit in a key. */
+/* The most inventory configurations that a bucket may have, as on AWS. */
+#define S3_INVENTORIES_MAX 1000
+/* The longest destination prefix. It leaves room for the rest of the keys of an
+ * inventory report's objects. */
 #define S3_INVENTORY_PREFIX_MAX 800
 
-/* The optional fields, in the order of their columns. */
+/* The optional fields of an inventory report, in the order of their columns. */
 #define S3_INVENTORY_FIELDS(X)      \
     X(Size)                         \
     X(LastModifiedDate)             \
@@ -50,16 +52,16 @@ struct s3_inventory {
     bool enabled, all_versions, weekly;
     uint32_t fields;               /* a bit for each enum s3_inventory_field */
     char filter[META_KEY_MAX + 1]; /* only keys with this prefix are listed */
-    /* The destination: */
+    /* The following fields say where the reports are written. */
     char bucket[META_BUCKET_MAX + 1];
     char account[13]; /* the account that must own the bucket; "" for any */
     char prefix[S3_INVENTORY_PREFIX_MAX + 1];
     struct s3_encryption encryption; /* SSE_NONE: the bucket's default */
 };
 
-/* Parses an <InventoryConfiguration>, and appends the form in which it is
- * stored to @stored, unless that is NULL. Returns S3_OK, or an error with its
- * message in @err. */
+/* Parses an <InventoryConfiguration> into @out. If @stored is not NULL, it also
+ * appends the document's stored form to @stored. Returns S3_OK, or an S3 error
+ * with its message in @err. */
 enum s3_error s3_inventory_read(const void *p, size_t len,
                                 struct s3_inventory *out, struct buf *stored,
                                 struct err *err);
@@ -68,10 +70,10 @@ enum s3_error s3_inventory_read(const void *p, size_t len,
  * next Sunday. */
 uint64_t s3_inventory_next_ms(bool weekly, uint64_t now_ms);
 
-/* One configuration in the record. */
+/* One inventory configuration, as stored in the bucket's record. */
 struct s3_inventory_entry {
     char id[S3_INVENTORY_ID_MAX + 1];
-    uint64_t due_ms; /* when its next report is to be written */
+    uint64_t due_ms; /* when the next inventory report is due */
     const uint8_t *document;
     size_t len;
 };
@@ -81,9 +83,10 @@ bool s3_inventory_next(struct wire_reader *r, struct s3_inventory_entry *out);
 /* Finds the entry @id. Returns false if there is none. */
 bool s3_inventory_find(const struct buf *record, const char *id,
                        struct s3_inventory_entry *out);
-/* Appends a copy of @record in which @entry is added, or replaces the one with
- * its id. If @entry has no document, the entry with its id is removed instead.
- * Returns the number of entries in the copy. */
+/* Appends an updated copy of @record to @out. @entry is added to the copy, and
+ * replaces any entry with the same id. If @entry has no document, the entry
+ * with that id is removed instead. Returns the number of entries in the
+ * copy. */
 size_t s3_inventory_set(const struct buf *record,
                         const struct s3_inventory_entry *entry,
                         struct buf *out);

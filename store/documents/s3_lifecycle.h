@@ -1,9 +1,10 @@
 /* s3_lifecycle.h: computes when lifecycle rules expire or move objects.
  *
  * The rules come from the bucket's <LifecycleConfiguration>. Given the rules
- * and an object or upload, these pure functions return when it is due and by
- * which rule. Times are cluster times. As on AWS, they are rounded up to the
- * next midnight (UTC), so nothing expires early.
+ * and an object or upload, these pure functions return when an action on it is
+ * due, and which rule causes the action. Times refer to the cluster's clock. As
+ * on AWS, they are rounded up to the next midnight (UTC), so nothing expires
+ * early.
  *
  * When several rules match, the earliest time decides.
  *
@@ -30,8 +31,8 @@ struct err;
 #define S3_LIFECYCLE_CLASS_MAX 63
 #define S3_LIFECYCLE_NEVER UINT64_MAX
 
-/* A transition to another storage class. It has an effect only if that
- * class is defined (store/objects/storage_class.h). */
+/* A transition to another storage class. It has an effect only if an operator
+ * has defined that class (store/objects/storage_class.h). */
 struct s3_transition {
     bool noncurrent;
     uint32_t days, newer; /* @newer is NewerNoncurrentVersions */
@@ -41,17 +42,19 @@ struct s3_transition {
 };
 
 struct s3_lifecycle_rule {
-    char *id; /* generated if none was sent */
+    char *id; /* generated if the client sent no id */
     bool enabled;
-    bool old_form; /* <Prefix> in the rule, not in a filter */
+    /* The rule uses the old syntax, with <Prefix> outside of a <Filter>. */
+    bool old_form;
 
-    /* The filter: */
+    /* The following fields select the objects that the rule applies to. */
     char *prefix; /* NULL: none was sent */
     struct s3_tags tags;
     bool has_greater, has_less;
     uint64_t greater_than, less_than;
 
-    /* The actions; 0 or false means none. */
+    /* The following fields are the rule's actions. 0 or false means that the
+     * rule does not have that action. */
     uint32_t days;
     uint64_t date_ms;
     bool has_date, expired_marker, has_expired_marker;
@@ -80,31 +83,34 @@ struct s3_lifecycle_object {
     const struct s3_tags *tags; /* NULL: none */
 };
 
-/* Each of the following returns when its subject is due, or S3_LIFECYCLE_NEVER.
- * It sets *@rule to the deciding rule, unless @rule is NULL. */
+/* Each of the next four functions returns the time at which a version or upload
+ * is to be removed, or S3_LIFECYCLE_NEVER. If @rule is not NULL, *@rule is set
+ * to the rule that determines this time. */
 
 /* Returns when the current version of a key expires. */
 uint64_t s3_lifecycle_current(const struct s3_lifecycle *l,
                               const struct s3_lifecycle_object *o,
                               const struct s3_lifecycle_rule **rule);
-/* Returns when a version expires that became noncurrent at @since_ms and has
- * @newer newer noncurrent versions. */
+/* Returns when a noncurrent version expires. @since_ms is when it became
+ * noncurrent, and @newer is how many noncurrent versions of its key are
+ * newer. */
 uint64_t s3_lifecycle_noncurrent(const struct s3_lifecycle *l,
                                  const struct s3_lifecycle_object *o,
                                  uint64_t since_ms, size_t newer,
                                  const struct s3_lifecycle_rule **rule);
-/* Returns when a delete marker expires that is the only version of its key. */
+/* Returns when a delete marker expires, given that its key has no other
+ * version. */
 uint64_t s3_lifecycle_marker(const struct s3_lifecycle *l, const char *key,
                              uint64_t modified_ms,
                              const struct s3_lifecycle_rule **rule);
-/* Returns when an upload that began at @begun_ms is aborted. */
+/* Returns when the rules abort a multipart upload that began at @begun_ms. */
 uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
                              uint64_t begun_ms,
                              const struct s3_lifecycle_rule **rule);
 
-/* Calls @fn with the class and the due time of each transition that applies to
- * a version. If the version is @noncurrent, @since_ms and @newer are as in
- * s3_lifecycle_noncurrent. */
+/* Calls @fn for each transition that applies to the version @o, passing the
+ * target class and the time at which it is due. If @noncurrent is true,
+ * @since_ms and @newer mean the same as in s3_lifecycle_noncurrent. */
 void s3_lifecycle_transitions(
     const struct s3_lifecycle *l, const struct s3_lifecycle_object *o,
     bool noncurrent, uint64_t since_ms, size_t newer,
@@ -112,9 +118,10 @@ void s3_lifecycle_transitions(
 /* Returns the first midnight that is more than @days after @time_ms. */
 uint64_t s3_lifecycle_days_after(uint64_t time_ms, uint32_t days);
 
-/* Returns true if a storage class can be called @name. */
+/* Returns true if @name is a valid name for a new storage class. */
 bool s3_lifecycle_is_class_name(const char *name);
-/* Returns true if AWS has transitions to a class called @name. */
+/* Returns true if AWS accepts the storage class @name as the target of a
+ * transition. */
 bool s3_lifecycle_is_aws_class(const char *name);
 
 /* Returns true if any rule makes versions expire. */

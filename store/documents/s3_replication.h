@@ -1,15 +1,18 @@
-/* s3_replication.h: which objects of a bucket go to another store.
+/* s3_replication.h: a bucket's replication configuration, which says which
+ * objects are replicated to another store.
  *
- * All rules of a ReplicationConfiguration must have the same destination. Its
- * ARN names the remote (meta/command/command_link.h) in the place of the
- * region:
+ * All rules of a ReplicationConfiguration must have the same destination. In
+ * the destination's ARN, the region field holds the name of a *remote*, which
+ * is another store that the operator has registered
+ * (meta/command/command_link.h):
  *
  *     arn:aws:s3:REMOTE::BUCKET
  *     arn:minio:replication::REMOTE:BUCKET
  *
  * If several rules match an object, the one with the highest priority applies.
  *
- * The element Godwit has the settings of struct s3_link_options:
+ * <Godwit> is an extension of S3's schema. It holds the settings of struct
+ * s3_link_options:
  *
  *     <Godwit><Both>true</Both><Rate>1048576</Rate><Hours>22-6</Hours></Godwit>
  *
@@ -36,13 +39,16 @@ struct s3_replication_rule {
     bool removals; /* also replicate deletes by version id */
     bool existing; /* also replicate objects older than the rules */
     uint64_t priority;
-    char *prefix;  /* "" for none */
-    char *kms_key; /* the remote's key for encrypted objects; NULL: AES256 */
+    char *prefix; /* "" for none */
+    /* The KMS key with which the remote encrypts the replicas of encrypted
+     * objects. If it is NULL, the remote uses SSE-S3 (AES256). */
+    char *kms_key;
     struct s3_tags tags;
 };
 
 #define S3_REPLICATION_RATE_MIN 1024
-/* The cluster format that the elements Godwit and ReplicaKmsKeyID need. */
+/* A configuration may use the elements <Godwit> and <ReplicaKmsKeyID> only if
+ * all servers support at least this format number (meta/format.h). */
 #define S3_REPLICATION_FORMAT 8
 
 struct s3_link_options {
@@ -50,8 +56,9 @@ struct s3_link_options {
      * replicates back to this bucket. */
     bool both;
     bool group; /* a site group manages this link (store/sites/site_state.h) */
-    /* In a group of three sites, the remote that leads to the previous site of
-     * the ring. It gets the second queue. Otherwise "". */
+    /* This is "" unless the link belongs to a group of three sites. Those sites
+     * form a ring, and this field names the remote of the previous site in the
+     * ring. The bucket's second replication queue is sent to that remote. */
     char previous[META_REMOTE_NAME_MAX + 1];
     uint64_t rate; /* bytes a second; 0: no limit */
     /* The link sends only from the start of @from_hour to the start of
@@ -63,9 +70,11 @@ struct s3_replication {
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
-    uint64_t since_ms; /* when the bucket was linked */
-    uint64_t walk;     /* id of the scan for older objects; 0: none needed */
-    bool has_options;  /* the document needs S3_REPLICATION_FORMAT */
+    uint64_t since_ms; /* when replication was set up for the bucket */
+    /* The id of the scan that finds the objects that existed before the rules
+     * did, so that they are replicated too. It is 0 if no scan is needed. */
+    uint64_t walk;
+    bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;
@@ -75,17 +84,19 @@ struct s3_replication {
  * META_CONFIG_REPLICATION. */
 s3_config_judge s3_replication_judge;
 
-/* Decodes a stored value, or returns false. Free it with s3_replication_free.
- */
+/* Decodes a stored replication configuration into @out. Returns false if it is
+ * invalid. Free @out with s3_replication_free. */
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
 
-/* Returns the id of the walk that the @queue needs, or 0 if it needs none. */
+/* Returns the id of the scan that adds already existing objects to the
+ * replication queue @queue, or 0 if that queue needs no scan. */
 uint64_t s3_replication_walk(const struct s3_replication *r,
                              enum meta_queue_kind queue);
 
-/* A link with one rule, which covers existing objects and delete markers. */
+/* Describes a simple replication configuration. It has a single rule, which
+ * also replicates existing objects and delete markers. */
 struct s3_link_plan {
     const char *remote, *bucket, *prefix;
     bool removals;
@@ -93,14 +104,15 @@ struct s3_link_plan {
 };
 /* Appends the ReplicationConfiguration for @plan. */
 void s3_replication_write(const struct s3_link_plan *plan, struct buf *out);
-/* Appends the document in the stored @value, with its destination changed to
- * @bucket at @remote. */
+/* Appends the XML document of the stored configuration @value to @out, with the
+ * destination changed to the bucket @bucket at the remote @remote. */
 void s3_replication_redirect(const struct buf *value, const char *remote,
                              const char *bucket, struct buf *out);
 
-/* Parses hours such as "22-6". Returns false if @text is invalid. */
+/* Parses a range of hours, such as "22-6", into from_hour and to_hour of @out.
+ * Returns false if @text is invalid. */
 bool s3_link_hours_parse(const char *text, struct s3_link_options *out);
-/* Returns true if the link's hours let it send at @now_ms. */
+/* Returns true if @now_ms is within the hours in which the link may send. */
 bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 
 /* Returns the rule for an object with these stored tags, or NULL if the object
@@ -108,9 +120,11 @@ bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);
-/* Returns true if the removal of a version of @key is replicated. Its tags are
- * gone, so only prefixes count. An erasure is replicated under any rule, even a
- * disabled one, because the version may have been sent earlier. */
+/* Returns true if the deletion of a version of @key must be replicated. Only
+ * the rules' prefixes are compared, because the version's tags no longer exist.
+ * If @erased is true, the version was removed by an erasure request. Then any
+ * rule counts, even a disabled one, because the version may have been
+ * replicated earlier. */
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased);
 

@@ -36,10 +36,11 @@ struct s3_tags {
     struct s3_tag *list; /* in the order sent */
 };
 
-/* The following parsers return S3_OK, or an S3 error with its message in @err
- * (empty for the standard message), and then leave @out untouched. @max is one
- * of S3_TAGS_*_MAX, and also tells bucket tags from object tags. Free the
- * result with s3_tags_free. */
+/* The following parsers return S3_OK or an S3 error. After an error, @out is
+ * unchanged and @err holds the message, or is empty if S3's standard message
+ * applies. @max is S3_TAGS_OBJECT_MAX or S3_TAGS_BUCKET_MAX. It limits the
+ * number of tags, and also tells the parser whether they belong to an object or
+ * to a bucket. Free the result with s3_tags_free. */
 
 /* Parses a <Tagging> document. */
 enum s3_error s3_tags_read(const void *p, size_t len, size_t max,

@@ -21,7 +21,8 @@
 struct buf;
 struct err;
 
-/* Enough for 1,000 rules of 40 elements each. */
+/* The most elements in a document: enough for 1,000 rules of 40 elements
+ * each. */
 #define S3_TREE_NODES_MAX 40000
 
 struct s3_node {
@@ -31,8 +32,8 @@ struct s3_node {
     size_t children;
 };
 
-/* Parses a document whose root element must be called @root; an empty one is an
- * error. Free the tree with s3_tree_free. */
+/* Parses an XML document whose root element must be called @root. An empty
+ * document is an error. Free the tree with s3_tree_free. */
 int s3_tree_read(const void *p, size_t len, const char *root,
                  struct s3_node **out, struct err *err);
 void s3_tree_free(struct s3_node *n);
@@ -45,9 +46,10 @@ const struct s3_node *s3_node_child(const struct s3_node *n, const char *name);
 /* Returns the next sibling of @n with the same name, or NULL. */
 const struct s3_node *s3_node_again(const struct s3_node *n);
 
-/* Checks that all children are in the NULL-terminated list @names. A name with
- * the prefix '*' may repeat, and one with '!' is required; all others may occur
- * once. */
+/* Checks that the name of each child of @n is in the NULL-terminated list
+ * @names. In the list, the prefix '*' marks an element that may repeat, and the
+ * prefix '!' marks a required element. An element without a prefix may occur at
+ * most once. */
 int s3_node_check(const struct s3_node *n, const char *const *names,
                   struct err *err);
 /* Returns the trimmed text of the leaf @n in *@out, which the caller frees. */

@@ -4,9 +4,10 @@
  * redirect rules. A rule matches on a key prefix, an error status, or both; the
  * first match decides. RedirectAllRequestsTo is a rule that always matches.
  *
- * Redirect locations are escaped, so they are safe in a header and on a page.
- * Unless the rule names a host or protocol they are only paths, because a proxy
- * may serve the site under another name or with TLS.
+ * Redirect locations are escaped, so they are safe in a header and on a page. A
+ * location is a full URL only if its rule names a host or protocol. Otherwise
+ * it is just a path, because a proxy may serve the site under another name or
+ * with TLS.
  *
  * Source: AWS S3 API Reference, PutBucketWebsite; S3 User Guide, "Configuring
  * an index document", "Configuring a webpage redirect".
@@ -25,28 +26,35 @@ struct buf;
 
 struct s3_website_rule {
     char *prefix; /* key prefix to match; NULL matches any */
-    /* The rule applies to requests that failed with this HTTP status. With 0 it
-     * applies before the object is looked up. */
+    /* The rule applies to requests that failed with this HTTP status. If this
+     * field is 0, the rule applies before the object is looked up. */
     unsigned error;
-    unsigned status;       /* HTTP status of the redirect */
-    char *protocol, *host; /* the redirect's host; NULL keeps the request's */
-    char *with;            /* replaces the prefix; NULL: keep the key */
-    bool whole;            /* @with replaces the whole key */
+    unsigned status; /* HTTP status of the redirect */
+    /* The protocol and host to redirect to. NULL keeps those of the request. */
+    char *protocol, *host;
+    /* The text that replaces @prefix in the key. NULL leaves the key
+     * unchanged. */
+    char *with;
+    bool whole; /* @with replaces the whole key, not only the prefix */
 };
 
 struct s3_website {
-    char *index; /* index document; NULL: redirect all requests */
+    /* The name of the index document, or NULL if all requests are
+     * redirected. */
+    char *index;
     char *error; /* key of the error document, or NULL */
     size_t count;
     struct s3_website_rule *rules;
 };
 
-/* Parses a stored document, or returns NULL. Free it with s3_website_free. */
+/* Parses a stored <WebsiteConfiguration>. Returns NULL if it is invalid. Free
+ * the result with s3_website_free. */
 struct s3_website *s3_website_read(const void *p, size_t len);
 void s3_website_free(struct s3_website *w); /* accepts NULL */
 
-/* Returns the rule for a request of @key that failed with the status @error, or
- * NULL. @error is 0 before the object has been looked up. */
+/* Returns the first redirect rule that matches a request for @key, or NULL.
+ * @error is the HTTP status with which the request failed, or 0 if the object
+ * has not been looked up yet. */
 const struct s3_website_rule *s3_website_match(const struct s3_website *w,
                                                const char *key, unsigned error);
 

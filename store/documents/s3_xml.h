@@ -65,8 +65,9 @@ void xml_delete_free(struct xml_delete *d);
 struct xml_complete {
     size_t count;
     struct command_part *parts; /* etags without quotes; owned */
-    char **checks; /* the part's checksum as "x-amz-checksum-crc32:VALUE", the
-                      form in which meta_part keeps it; entries may be NULL */
+    /* The checksum of each part, or NULL for a part without one. It has the
+     * form "x-amz-checksum-crc32:VALUE", as in struct meta_part. */
+    char **checks;
 };
 /* Parses a <CompleteMultipartUpload> document with 1..META_PARTS_MAX parts, and
  * keeps their order. */

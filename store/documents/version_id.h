@@ -1,5 +1,6 @@
-/* version_id.h: S3's version ids. The catalogue knows a version by a name that
- * stands for its id (meta/command/version_name.h).
+/* version_id.h: parses and formats S3's version ids. The catalogue identifies a
+ * version by a 64-bit integer, called its *name*, which corresponds to its id
+ * (meta/command/version_name.h).
  *
  * Threads: any.
  */
@@ -13,16 +14,17 @@
 
 #define VERSION_ID_TEXT (META_VERSION_ID_MAX + 1)
 
-/* Parses a version id; a NULL @text means the current version. Returns false,
- * with the reason in *@why, if it is invalid. */
+/* Parses the version id @text into *@which. A NULL @text selects the current
+ * version. If the id is invalid, returns false and sets *@why to the reason. */
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
 bool version_id_valid(const char *text);
-/* Formats a version's name, ignoring the META_VERSION_MARKER bit. If the
- * version keeps another store's id, the result is not that id but an alias,
- * which finds the same version. */
+/* Formats @version, the catalogue's 64-bit name of a version, as an S3 version
+ * id. The bit META_VERSION_MARKER is ignored. If the version came from another
+ * store and kept that store's id, the result is not the original id but an
+ * alias that finds the same version. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
-/* Returns the id that S3 shows for a version. @id is the field "id" of the
- * version's struct meta_object or meta_list_entry. */
+/* Returns the version id that clients see. Pass as @id the field "id" of the
+ * version's struct meta_object or struct meta_list_entry. */
 const char *version_id_shown(uint64_t version, const char *id,
                              char out[VERSION_ID_TEXT]);
 
