@@ -1,18 +1,23 @@
 /* master_keys.h: the keys that wrap the data keys of objects.
  *
- * A master key has a name and versions 1, 2, ...; the newest encrypts, and all
- * decrypt. They are stored in the catalogue, wrapped by the root key, which is
- * stored elsewhere (store/keys/root_source.h). The key "s3" serves AES256, and
- * aws:kms without a key id.
+ * A master key has a name and versions 1, 2, and so on. The newest version
+ * encrypts, and every version can decrypt. Master keys are stored in the
+ * catalogue, wrapped (encrypted) by the root key, which is stored elsewhere
+ * (store/keys/root_source.h). The master key "s3" is used for SSE-S3 (AES256),
+ * and for SSE-KMS requests that name no key.
  *
- *     in the catalogue   8 bytes mark of the root key (older rows have none),
- *                        12 bytes nonce, 32 bytes sealed, 16 bytes tag;
- *                        AES-256-GCM by the root key, with "godwit master key
- *                        1", name, NUL and u32 big-endian number as AD
- *     a data key         16 bytes object id, 32 bytes sealed, 16 bytes tag;
- *                        AES-256-GCM by HKDF-SHA256(master key, object id,
- *                        "godwit object key 1"), nonce 0, with name, NUL and
- *                        u32 big-endian number as AD
+ * Both master keys and data keys are wrapped with AES-256-GCM. The associated
+ * data (AD) is the master key's name, a NUL, and its version as a big-endian
+ * u32.
+ *
+ * A wrapped master key consists of an 8-byte mark that identifies the root key
+ * (older rows have none), a 12-byte nonce, 32 bytes of ciphertext and a 16-byte
+ * tag. It is encrypted with the root key, and its AD has the additional prefix
+ * "godwit master key 1".
+ *
+ * A wrapped data key consists of a 16-byte object id, 32 bytes of ciphertext
+ * and a 16-byte tag. It is encrypted with nonce 0 and the derived key
+ * HKDF-SHA256(master key, object id, "godwit object key 1").
  *
  * The object id is random, and new whenever a key is wrapped. So each derived
  * key is used only once, and a master key can wrap any number of data keys.
@@ -39,33 +44,35 @@ struct master_keys;
 #define MASTER_KEY 32
 #define MASTER_ID 16
 #define MASTER_WRAPPED (MASTER_ID + MASTER_KEY + 16)
-#define MASTER_S3 "s3" /* the key used for AES256 */
+#define MASTER_S3 "s3" /* the master key for SSE-S3 */
 
 struct master_keys *master_keys_new(void);
 void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 
-/* Loads the root keys. With @make, the store's own key file is created if
- * missing. Otherwise a missing file is not an error, but nothing can be
- * encrypted or decrypted. */
+/* Loads the root keys. If the store's own key file is missing and @make is
+ * true, the file is created. If it is missing and @make is false, the call
+ * succeeds, but nothing can be encrypted or decrypted. */
 int master_keys_load(struct store *store, bool make, struct err *err);
-/* Creates the key "s3" if needed, and checks that the root keys open the stored
- * master keys. Call it once the catalogue is readable; it blocks. Returns
- * ERR_NOT_FOUND if root keys are needed but missing, and ERR_MISMATCH if they
- * are wrong. */
+/* Creates the master key "s3" if needed, and checks that the root keys can
+ * decrypt the stored master keys. Call it once the catalogue is readable. It
+ * blocks. Returns ERR_NOT_FOUND if root keys are needed but missing, and
+ * ERR_MISMATCH if they are wrong. */
 int master_keys_begin(struct store *store, struct err *err);
 
-/* Copies the current root key, from which the keys for receipts, audit
- * checkpoints and sessions are also derived. The caller wipes it. Returns false
- * if this server has none. */
+/* Copies the current root key to @out, which the caller must wipe. Returns
+ * false if this server has no root key. The keys that sign receipts, audit
+ * checkpoints and sessions are derived from this key. */
 bool master_keys_root(const struct store *store, uint8_t out[ROOT_KEY]);
 bool master_keys_has_root(const struct store *store);
-/* Copies all root keys, the newest first; the caller wipes them. *@wraps is the
- * index of the current one. */
+/* Copies all root keys to @out, the newest first. The caller must wipe them.
+ * *@wraps is set to the index of the current key, which is the one that wraps
+ * the master keys. */
 void master_keys_roots(const struct store *store, struct root_keys *out,
                        size_t *wraps);
 void master_keys_use(struct store *store, const struct root_keys *roots);
-/* Builds the command that wraps all master keys with @root. Returns
- * ERR_UNAVAILABLE if they cannot be opened. Blocks. */
+/* Builds the catalogue command that wraps all master keys again, with the new
+ * root key @root. Returns ERR_UNAVAILABLE if the master keys cannot be
+ * decrypted. It blocks. */
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err);
 
@@ -73,11 +80,12 @@ int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
  * characters of "-_./". */
 bool master_key_name_valid(const char *name);
 
-/* Wrap and unwrap a data key. They return ERR_NOT_FOUND for an unknown name or
- * version, ERR_DENIED for a disabled key, ERR_UNAVAILABLE if the root key is
- * missing or wrong, and ERR_MISMATCH for damaged input. With @wait, a key that
- * the local catalogue lacks is requested from the other servers, and "s3" is
- * created if missing. */
+/* These two functions wrap and unwrap a data key with the master key @name.
+ * They return ERR_NOT_FOUND for an unknown name or version, ERR_DENIED for a
+ * disabled master key, ERR_UNAVAILABLE if the root key is missing or wrong, and
+ * ERR_MISMATCH for damaged input. If @wait is true, a master key that is not in
+ * the local copy of the catalogue is requested from the other servers, and the
+ * master key "s3" is created if it does not exist. */
 int master_keys_wrap(struct store *store, const char *name, bool wait,
                      const uint8_t key[MASTER_KEY], uint32_t *number,
                      uint8_t out[MASTER_WRAPPED], struct err *err);

@@ -1,10 +1,11 @@
-/* remote.h: keys for other stores, sealed in the catalogue.
+/* remote.h: the credentials of other S3 stores (*remotes*), which the catalogue
+ * holds in encrypted form.
  *
  * A remote's secret key is encrypted with a key derived from the master key
  * "s3" (store/keys/master_keys.h), so neither the catalogue nor its backups
- * reveal it. The stored form is the u32 number of the master key, a 12-byte
- * nonce, and the secret encrypted by AES-256-GCM with the remote's name as
- * associated data.
+ * reveal it. The stored form consists of the master key's version as a u32, a
+ * 12-byte nonce, and the secret. The secret is encrypted by AES-256-GCM, with
+ * the remote's name as associated data.
  *
  * Threads: any that may block.
  */
@@ -29,9 +30,10 @@ int remote_seal(struct store *store, const char *name, const char *secret,
  * ERR_MISMATCH if it is damaged, or an error of master_keys_derive. */
 int remote_secret(struct store *store, const struct meta_remote *r,
                   char out[META_SECRET_KEY_MAX + 1], struct err *err);
-/* Creates a client that does not retry, and gives up after @answer_ms without
- * progress. Returns ERR_BAD_INPUT for an invalid address or plain HTTP to
- * another machine, or an error of master_keys_derive. */
+/* Creates an S3 client for the remote @r. The client does not retry, and gives
+ * up after @answer_ms without progress. Returns ERR_BAD_INPUT if the address is
+ * invalid or would use plain HTTP to another machine. Other errors are those of
+ * master_keys_derive. */
 int remote_client(struct store *store, const struct meta_remote *r,
                   uint64_t answer_ms, struct s3_client **out, struct err *err);
 

@@ -1,24 +1,28 @@
 /* root_change.h: rotates the root key, in three steps.
  *
- *   1. The new key is sent to every server that has root keys. Nothing is
- *      wrapped by it yet. So all servers must be up.
+ *   1. The new key is sent to every server that has root keys, so all of them
+ *      must be up. Nothing is wrapped by the new key yet.
  *   2. One command (COMMAND_ROOT_KEY) wraps all master keys with the new key.
- *      It is refused if a server has joined or another rotation has happened
- *      meanwhile.
+ *      The catalogue refuses it if a server has joined or another rotation has
+ *      happened meanwhile.
  *   3. Each server removes the old key from DATA/master.key once it has applied
  *      that command. It also overwrites the old wrapped keys in its catalogue,
- *      as after an erasure (meta/meta_wipe.c).
+ *      so that the files keep no trace of them (meta/meta_wipe.c).
  *
- * A server may crash between any two steps: it has both keys, and the catalogue
- * says which is current. A rotation that stopped before step 2 restarts with
- * the same new key. Each wrapped key names its root key, so the catalogue
- * refuses a master key from a server that missed the rotation.
+ * A crash between two steps does no harm, because the server then has both
+ * keys, and the catalogue says which one is current. A rotation that stopped
+ * before step 2 restarts with the same new key. Each wrapped master key records
+ * which root key wrapped it, so the catalogue refuses a master key from a
+ * server that missed the rotation.
  *
- * The procedure is the same for every key source (store/keys/root_source.h),
- * but the operator must add and remove keys outside DATA/master.key. An extra
- * key that encrypts that file would not help, because replacing it would not
- * replace the root key itself. The keys for sessions, receipts and the audit
- * log change too, so that whoever had the old key can no longer sign.
+ * The steps are the same for every key source (store/keys/root_source.h). But
+ * if the source is not DATA/master.key, the operator must add the new key and
+ * remove the old one by hand.
+ *
+ * Encrypting DATA/master.key with a further key and rotating only that key
+ * would be no substitute, because the root key itself would stay the same. A
+ * rotation also changes the keys for sessions, receipts and the audit log, so
+ * that anyone who had the old root key can no longer sign.
  *
  * Threads: any; functions that block say so.
  */
@@ -31,16 +35,19 @@ struct buf;
 struct err;
 struct store;
 
-/* Performs steps 1 and 2, and blocks. Returns ERR_PRECONDITION if any server's
- * key source has no new key, and ERR_UNAVAILABLE if a server does not answer.
- */
+/* Rotates the root key: sends the new key to all servers, and wraps the master
+ * keys with it (steps 1 and 2 above). It blocks. Returns ERR_PRECONDITION if
+ * any server's key source has no new key, and ERR_UNAVAILABLE if a server does
+ * not answer. */
 int root_change(struct store *store, struct err *err);
-/* Performs step 1 on this server. @keys are the new key and the current one.
- * Here and below, @arg is the struct store. */
+/* Accepts a new root key on this server (step 1 above). @keys holds the new
+ * key, followed by the current one. @arg is the struct store. */
 int root_change_take(void *arg, const uint8_t *keys, struct err *err);
-/* Appends all root keys, the newest first, for a server that joins. */
+/* Appends all root keys to @out, the newest first, for a server that is joining
+ * the cluster. @arg is the struct store. */
 void root_change_give(void *arg, struct buf *out);
-/* Performs step 3 if it is due. */
+/* Removes the old root key from DATA/master.key if a rotation has made it
+ * unnecessary (step 3 above). */
 void root_change_end(struct store *store);
 
 #endif

@@ -26,7 +26,8 @@ int root_source_check(const struct server_options *o, struct err *err);
  * otherwise. The caller frees it. */
 char *root_source_own(const struct store *store);
 bool root_source_is_none(const struct store *store);
-/* Describes the source for error messages. The caller frees the text. */
+/* Returns a description of where the root keys come from, for use in error
+ * messages. The caller frees it. */
 char *root_source_text(const struct store *store);
 
 /* Reads the root keys. Returns ERR_NOT_FOUND for a missing file, or an error of

@@ -1,13 +1,14 @@
 /* rates.h: cluster-wide limits on request rates and bandwidth.
  *
- * Each server has a *meter* for every limited rate: a token bucket that fills
- * at this server's share of the limit and holds one second of it. Once a second
- * the servers tell each other their demand, and each computes the same max-min
- * fair division: a server that wants little gets that, and the others share the
- * rest equally. No request waits for another server.
+ * Each server has a *meter* for every limited rate. A meter is a token bucket
+ * that fills at this server's share of the limit, and holds one second's worth
+ * of tokens. Once a second the servers tell each other their demand, and each
+ * computes the same max-min fair shares: a server with a low demand gets all it
+ * asks for, and the others divide the rest equally. No request waits for
+ * another server.
  *
- * It does no I/O, and the caller passes the time (clock_mono_us);
- * store/jobs/rates_job.c drives it.
+ * This module does no I/O and reads no clock: the caller passes the time
+ * (clock_mono_us). store/jobs/rates_job.c calls it periodically.
  *
  * Threads: any.
  */
@@ -37,42 +38,46 @@ struct rate_subject {
     const char *bucket, *owner;
 };
 
-/* A transfer's position in the queues of its bucket's and its account's meters.
- */
+/* An upload or download waits in two queues: one for its bucket's bandwidth
+ * limit, and one for its account's. A ticket holds its position in both. */
 struct rate_ticket {
     double place[2];
 };
 
-/* Returns false if no rate at all is limited. It takes no lock. */
+/* Returns true if any rate limit is set. It takes no lock. */
 bool rates_any(struct rates *r);
-/* Returns true if this rate of @who is limited. */
+/* Returns true if the bucket or the account of @who has a limit on the rate
+ * @kind. */
 bool rates_apply(struct rates *r, const struct rate_subject *who,
                  enum rate_kind kind);
 /* Counts a request. Returns false if it exceeds the limit. */
 bool rates_admit(struct rates *r, const struct rate_subject *who,
                  uint64_t now_us);
-/* Queues @bytes behind those of other transfers. */
+/* Requests bandwidth for @bytes, queued behind the bytes of other transfers.
+ * Pass the ticket @out to rates_wait_ms. */
 void rates_queue(struct rates *r, const struct rate_subject *who,
                  enum rate_kind kind, uint64_t bytes, uint64_t now_us,
                  struct rate_ticket *out);
-/* Returns 0 once these bytes may pass, or the milliseconds after which to ask
- * again. */
+/* Returns 0 if the bytes that were queued with @ticket may be transferred now.
+ * Otherwise returns how many milliseconds to wait before calling again. */
 uint64_t rates_wait_ms(struct rates *r, const struct rate_subject *who,
                        enum rate_kind kind, const struct rate_ticket *ticket,
                        uint64_t now_us);
 
 /* ---- limits and shares ---- */
 
-/* Replaces all limits. @limits must be sorted by subject. @servers is the
- * number of servers that accept requests, including this one. */
+/* Replaces all limits. @limits must be sorted by their field subject. @servers
+ * is the number of servers that accept requests, including this one. */
 void rates_set(struct rates *r, const struct meta_limit *limits, size_t count,
                size_t servers, uint64_t now_us);
-/* Ends a period: recomputes the shares, and appends this server's demand to
- * @message, which goes to all other servers. For each busy subject it holds a
- * u8 length, the name, and a u64 for each rate_kind in thousandths per
- * second. */
+/* Call this every RATES_TICK_MS. It recomputes this server's shares of the
+ * limits, and appends this server's demand to @message, which the caller sends
+ * to all other servers. For each busy bucket or account, the message holds the
+ * length of the name (u8), the name, and the demand for each rate_kind (u64, in
+ * thousandths of a request or byte per second). */
 void rates_tick(struct rates *r, uint64_t now_us, struct buf *message);
-/* Keeps the @message of another @server for the next ticks. */
+/* Stores the demand that another @server has reported in @message, for use by
+ * the next calls of rates_tick. */
 void rates_hear(struct rates *r, uint32_t server, const void *message,
                 size_t len, uint64_t now_us);
 

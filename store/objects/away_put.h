@@ -1,9 +1,9 @@
-/* away_put.h: uploads, restores and deletes the encrypted bytes that a storage
- * class keeps at a remote.
+/* away_put.h: uploads, restores and deletes the encrypted object data that a
+ * storage class keeps in another S3 store (a *remote*).
  *
- * The remote gets only ciphertext under random names. away_get.h describes the
- * pieces into which the bytes are split, and meta/command/command_away.h how
- * the catalogue tracks them.
+ * The remote receives only ciphertext, under random names. away_get.h describes
+ * how the data is split into pieces, and meta/command/command_away.h describes
+ * how the catalogue tracks it.
  *
  * Threads: any that may block.
  */
@@ -24,22 +24,27 @@ struct s3_client;
 struct storage_class;
 struct store;
 
-/* Returns the prefix of the remote keys under which the class @c stores the
- * bytes of one catalogue partition. The caller frees it. */
+/* Returns the key prefix under which the storage class @c stores, at its
+ * remote, the objects of the catalogue partition @partition. The caller frees
+ * it. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
-/* Uploads the stored bytes of @run, whose body is in @partition, and reads all
- * of them back. Only if they match does it append their manifest to @manifest.
- * The caller then proposes the manifest. An upload that is never used is
- * deleted from the remote later, even after a crash. Returns ERR_PRECONDITION
- * if the class no longer accepts objects, or an error of store_get_take or the
- * S3 client. */
+/* Uploads the stored bytes of @run to the remote of the class @c. @partition is
+ * the catalogue partition of the object that they belong to. The function reads
+ * the whole upload back, and appends a manifest for it to @manifest only if the
+ * bytes match. The caller then commits that manifest to the catalogue. If it
+ * never does, the upload is deleted from the remote later, even after a crash.
+ *
+ * Returns ERR_PRECONDITION if the class no longer accepts objects, or an error
+ * of store_get_take or of the S3 client. */
 int away_put(struct store *store, const struct storage_class *c,
              unsigned partition, const struct meta_part *run,
              const struct away_pace *pace, struct buf *manifest,
              struct err *err);
 
-/* Proposes AWAY_CHANGE to the partition @one. */
+/* Applies the state change @change to the @count uploads @ids, which the
+ * catalogue partition @one tracks. It proposes the command AWAY_CHANGE and
+ * waits for the result. */
 int away_change(struct meta *one, const char *place,
                 enum meta_away_change change, const uint8_t *ids, size_t count,
                 struct err *err);

@@ -28,33 +28,34 @@ struct away *away_new(void);
 void away_leave(struct away *away);
 void away_free(struct away *away);
 
-/* Gets a client with the remote's present address and key; give it back with
- * away_client_put, which accepts NULL. Errors are those of meta_remote_get and
- * remote_client. After away_leave, the client's requests fail with
- * ERR_CLOSED. */
+/* Gets an S3 client that uses the current address and credentials of @remote.
+ * Release it with away_client_put, which accepts NULL. Errors are those of
+ * meta_remote_get and remote_client. After away_leave, the client's requests
+ * fail with ERR_CLOSED. */
 int away_client_get(struct store *store, const char *remote,
                     struct s3_client **out, struct err *err);
 void away_client_put(struct store *store, struct s3_client *client);
 
 /* Returns the threads for reads from @remote. */
 struct workers *away_workers(struct store *store, const char *remote);
-/* Call this before one of the store's common worker threads waits for a remote,
- * and away_wait_end afterwards. Returns false if a quarter of these workers are
- * already waiting for remotes. */
+/* Limits how many of the store's shared worker threads wait for remotes. A
+ * worker calls this before it waits, and away_wait_end afterwards. Returns
+ * false if a quarter of the workers are already waiting. */
 bool away_wait_begin(struct store *store);
 void away_wait_end(struct store *store);
 
-/* Allocates a buffer for a read from a remote: @wanted bytes if the pool can
- * spare them, or else @least. Returns false if there is no memory. */
+/* Allocates a buffer for a read from a remote. The buffer has @wanted bytes if
+ * the memory pool can spare that many, and otherwise @least bytes. Returns
+ * false if there is no memory. */
 bool away_buffer_new(struct store *store, size_t least, size_t wanted,
                      struct object_bytes *out);
 void away_buffer_free(struct store *store, struct object_bytes *b);
 
-/* Adds @bytes to what this server has read from @place today (UTC), and returns
- * the sum. */
+/* Counts @bytes as read by this server from @place, which is usually the name
+ * of a storage class. Returns the total for @place on the current day (UTC). */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
-/* Reports a read of @a to the callback registered with away_on_read (away.h),
- * if there is one. */
+/* Reports that the remote data @a was read, by calling the callback that was
+ * registered with away_on_read (away.h), if there is one. */
 void away_note_read(struct store *store, const struct meta_away *a);
 
 #endif

@@ -1,11 +1,12 @@
 /* bucket_rules.h: how the bytes of a bucket are to be stored.
  *
- * The rules come from three parts of the bucket's configuration: ERASURE and
- * COMPRESSION, which hold the same text as the command line, and STORE_POLICY,
- * which may name zones. They are cached for RULES_KEEP_MS, so on other servers
- * a change takes effect up to that much later.
+ * The rules come from three parts of the bucket's configuration. ERASURE and
+ * COMPRESSION hold the erasure code and the compression, written as on the
+ * command line. STORE_POLICY may restrict the bucket to some zones. Each server
+ * caches the rules for RULES_KEEP_MS, so a change can take that long to reach
+ * other servers.
  *
- * Threads: any; asking may read the catalogue and block.
+ * Threads: any. Getting a rule may read the catalogue and block.
  */
 #ifndef GODWIT_STORE_BUCKET_RULES_H
 #define GODWIT_STORE_BUCKET_RULES_H
@@ -16,7 +17,8 @@
 #include "meta/command/command.h"
 
 #define RULES_KEEP_MS 1000
-/* The default for new buckets; see docs/DECISIONS.md, "Compression". */
+/* Whether new buckets compress their objects by default. See docs/DECISIONS.md,
+ * "Compression". */
 #define RULES_COMPRESS false
 
 struct bucket_rules;
@@ -28,9 +30,15 @@ struct object_put;
 struct bucket_rule {
     bool compress;
     struct ec_policy policy;
-    uint32_t realm;                /* allowed zones (erasure/map.h); 0: any */
-    uint32_t recodes;              /* hash of the recode rules; 0: none */
-    bool compress_set, policy_set; /* set explicitly for the bucket */
+    /* Identifies the set of zones that may store the data (erasure/map.h). 0
+     * allows all zones. */
+    uint32_t realm;
+    /* A hash of the policy's rules that change the erasure code of older
+     * versions, or 0 if there are no such rules. */
+    uint32_t recodes;
+    /* True if the bucket's configuration sets @compress or @policy, and false
+     * if the default applies. */
+    bool compress_set, policy_set;
 };
 
 struct bucket_rules *bucket_rules_new(void);
@@ -39,24 +47,27 @@ void bucket_rules_free(struct bucket_rules *rules); /* accepts NULL */
 /* Computes the rule from the configuration of a loaded bucket. */
 void bucket_rule_of(const struct store *store, const struct meta_bucket *bucket,
                     struct bucket_rule *out);
-/* Gets a bucket's rule. A missing bucket gets the defaults, because the
- * catalogue will refuse the put anyway. */
+/* Gets the storage rule of @bucket. If the bucket does not exist, the result is
+ * the default rule. That is harmless, because the catalogue will refuse any put
+ * to that bucket. */
 void bucket_rules_get(struct store *store, const char *bucket,
                       struct bucket_rule *out);
-/* Like bucket_rules_get, but returns false instead of reading the catalogue. */
+/* Like bucket_rules_get, but never reads the catalogue. Returns false if the
+ * rule is not in the cache. */
 bool bucket_rules_known(struct store *store, const char *bucket,
                         struct bucket_rule *out);
 /* Drops the cached rule after the bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
 
-/* Returns true if these kinds of configuration are unchanged since @bucket was
- * loaded. Long jobs call it before each step, so that they stop when their rule
- * is removed. */
+/* Returns true if the parts of the bucket's configuration that @kinds lists are
+ * unchanged since @bucket was loaded. Long jobs call it before each step, so
+ * that they stop when the rule that they are applying is removed. */
 bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
                       const enum meta_config_kind *kinds, size_t count);
 
-/* Opens a put with the rules of @bucket. Data that is @sealed is not
- * compressed, because it would not shrink. */
+/* Starts a write that uses the storage rule of @bucket. Pass true for @sealed
+ * if the data is encrypted. Such data is not compressed, because it would not
+ * shrink. */
 struct object_put *bucket_put_open(struct store *store, const char *bucket,
                                    bool sealed);
 

@@ -1,21 +1,25 @@
-/* bundle.h: small bodies that are put at the same time share a chunk.
+/* bundle.h: packs the bodies of small objects that are uploaded at the same
+ * time into one shared chunk.
  *
- * If no write is running, a body is stored alone at once. Otherwise it is
- * queued, and the next writer takes all queued bodies that may share a chunk
- * (bundle_fill.h). So a body is never delayed just to fill a chunk, and chunks
- * get fuller as the load grows. No thread blocks on the queue.
+ * If no write is in progress, a body is stored at once, by itself. Otherwise
+ * the body is queued, and the next thread that writes takes all queued bodies
+ * that may share a chunk (bundle_fill.h). So a body is never delayed just to
+ * fill a chunk, and chunks get fuller as the load grows. No thread blocks on
+ * the queue.
  *
- * A body's manifest has the run, its slice of the chunk, and a checksum. So the
- * code that reads, repairs or moves runs needs no special case. Each body is
- * encrypted by its own key before it joins. store/jobs/bundles.c compacts
- * chunks that are largely deleted. Erasing one body means rewriting the others,
- * which is why a chunk is limited to 1 MiB and 1,000 bodies.
+ * A body's manifest names an ordinary run, and adds the body's byte range in
+ * the chunk and a checksum. So the code that reads, repairs or moves runs needs
+ * no special case. A body that is to be encrypted is encrypted with its own key
+ * before it is packed. store/jobs/bundles.c compacts chunks in which many
+ * bodies were deleted. To erase one body from the drives, the others must be
+ * rewritten, which is why a chunk is limited to 1 MiB and 1,000 bodies.
  *
- * The chunk counts as in flight (object_put.h) until the catalogue has accepted
- * or refused each of its bodies. If all other bodies, and with them the chunk,
- * were deleted before a body is committed, the catalogue refuses it with
- * ERR_BUSY (meta/apply/apply_bundle.c). The gateway still has the bytes, and
- * then stores that body alone.
+ * The chunk counts as a write in progress (object_put.h) until the catalogue
+ * has accepted or refused each of its bodies. Before one body is committed, all
+ * the others may already have been committed and deleted, which deletes the
+ * chunk too. The catalogue then refuses the late body with ERR_BUSY
+ * (meta/apply/apply_bundle.c). The gateway still has that body's bytes, and
+ * stores them separately.
  *
  * Threads: any, unless noted otherwise.
  */
@@ -44,37 +48,42 @@ void bundler_free(struct bundler *b);
  * and all servers must be able to read the format. */
 bool bundle_wanted(const struct store *store, uint64_t bytes);
 
-/* A body in the queue. The caller keeps it and its bytes until @done is called.
- */
+/* The body of a small object that is waiting to be written. The caller must
+ * keep this struct and the bytes valid until @done is called. */
 struct bundle_body {
     struct bundle_kind kind;
     const void *bytes;
     uint32_t len;
     const uint64_t *crc64; /* the CRC64NVME of the bytes if known, or NULL */
-    bool always; /* use a chunk even if no other body is in the queue */
-    /* Called once, by a worker, in one of these cases:
-     * - @status is 0 and @bundle is set: the body is durable. Continue with
-     *   bundle_manifest and bundle_close.
-     * - @bundle is NULL: the body was alone in the queue. Store it separately
-     *   before returning, so that new bodies queue up meanwhile.
-     * - ERR_BUSY: there is no memory for a chunk. Store the body separately.
-     * - An error of object_put.h. */
+    /* Write the body to a shared chunk even if no other body is queued. */
+    bool always;
+    /* A worker thread calls this once, with one of these outcomes:
+     * - @status is 0 and the field @bundle is set: the body is durable.
+     *   Continue with bundle_manifest and bundle_close.
+     * - @status is 0 and @bundle is NULL: no other body was queued, and nothing
+     *   was written. Store the body separately before returning, so that new
+     *   bodies queue up meanwhile.
+     * - @status is ERR_BUSY: there is no memory for a chunk. Store the body
+     *   separately.
+     * - @status is another error of object_put.h: the write failed. */
     void (*done)(struct bundle_body *b, int status, const struct err *err);
     struct bundle *bundle;
     struct manifest_slice slice;
     struct list_node node;
 };
 
-/* Queues a body. Pass true for @works on a worker thread, which then writes the
- * queued bodies itself if no other thread is doing so. Returns false, and never
- * calls @done, if a worker is needed and none is free. */
+/* Queues a body for writing. Pass true for @works if the caller is a worker
+ * thread. The caller then writes the queued bodies itself, unless another
+ * thread is already doing so. If a worker is needed and none is free, the
+ * function returns false and never calls @body->done. */
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 
-/* Append the manifest of the body's slice. */
+/* Appends the manifest of @body, which says where in the shared chunk it is. */
 void bundle_manifest(const struct bundle_body *body, struct buf *out);
 
-/* Like store_put_close, for a body of @len bytes. Only a worker may pass false
- * for @stored. */
+/* Releases the shared chunk @b on behalf of one body of @len bytes. @stored
+ * says whether the catalogue may refer to that body, as in store_put_close.
+ * Only a worker thread may pass false. */
 void bundle_close(struct bundle *b, uint32_t len, bool stored);
 
 #endif

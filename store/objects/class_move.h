@@ -1,9 +1,9 @@
 /* class_move.h: moves one version between storage classes, as planned by
  * class_plan.h.
  *
- * Each part is stored in its new place and committed by itself, so after a
- * crash only the part in progress is repeated. The old bytes are released by
- * the same commit.
+ * Each part of the version is stored in its new place and committed separately,
+ * so after a crash only the part in progress is repeated. The commit of a part
+ * also releases its old bytes.
  *
  * Threads: any that may block.
  */
@@ -20,22 +20,26 @@ struct class_move {
     struct store *store;
     const struct classes *classes;
     const char *bucket, *key;
-    /* The version, read with its content. class_move keeps it up to date. */
+    /* The version to move. It must have been read from the catalogue together
+     * with its content. class_move updates it as parts are moved. */
     struct meta_object *object;
     const struct class_plan *plan;
     const struct away_pace *pace;
-    const struct command_actor *actor; /* who asked for it, or NULL */
+    /* Who requested the move, or NULL. */
+    const struct command_actor *actor;
 };
 
-/* Carries out the plan. Returns ERR_PRECONDITION if the version or its rules
- * changed meanwhile. ERR_LOCKED means that the move has to wait: for the remote
- * to restore archived bytes, for the class's limit on reads, or for the
- * bucket's migration from an old store to finish. */
+/* Carries out @m->plan. Returns ERR_PRECONDITION if the version or its rules
+ * changed meanwhile. Returns ERR_LOCKED if the move has to wait, for one of
+ * three reasons: the remote must first restore archived bytes, the class's
+ * daily read limit is reached, or the bucket is still being migrated from
+ * another store. */
 int class_move(const struct class_move *m, struct err *err);
 
 /* Sets the storage class attributes of the version @o to @marks, without moving
- * its bytes. If that starts a restore, its event names @actor. Returns
- * ERR_PRECONDITION if the version has changed since it was read. */
+ * its bytes. If the change starts a restore, the event notification names
+ * @actor as the requester. Returns ERR_PRECONDITION if the version has changed
+ * since it was read. */
 int class_mark(struct store *store, const char *bucket, const char *key,
                struct meta_object *o, const struct class_marks *marks,
                const struct command_actor *actor, struct err *err);

@@ -1,11 +1,15 @@
 /* class_plan.h: decides where the bytes of a version belong.
  *
- * A version belongs to the class that it was put with, or to the class of the
- * lifecycle transition that became due last. A rule never moves it from a
- * remote to a class on the drives. A version stays on its bucket's own drives
- * if it is small, if the bucket is restricted to some zones, or if its class is
- * not defined or is being emptied. A version is not stored at a remote while it
- * is retained or held, because a remote could lose it.
+ * A version belongs to the storage class that it was uploaded with or, once
+ * lifecycle transitions are due, to the class of the latest one. There are
+ * three exceptions:
+ *
+ * - A lifecycle rule never moves a version from a remote (another S3 store) to
+ *   a class on the drives.
+ * - A version stays on its bucket's own drives if it is small, if the bucket is
+ *   restricted to some zones, or if its class is undefined or being emptied.
+ * - A version under Object Lock retention or a legal hold is not stored at a
+ *   remote, because a remote could lose it.
  *
  * Three attributes of the version (s3_attrs.h), called its *marks*, record its
  * state:
@@ -28,26 +32,32 @@
 #include "store/documents/s3_lifecycle.h"
 #include "store/objects/storage_class.h"
 
-/* As on AWS, smaller objects never move: it would cost more than it saves. */
+/* Objects smaller than this never move to another storage class, as on AWS,
+ * because moving them would cost more than it saves. */
 #define CLASS_BYTES_MIN ((uint64_t)128 << 10)
 #define CLASS_MIXED "*"
 #define CLASS_RESTORE_ATTR "godwit-restore"
 
 struct class_marks {
-    char shown[META_CLASS_NAME_MAX + 1];  /* "": STANDARD */
-    char placed[META_CLASS_NAME_MAX + 1]; /* "": the bucket's own drives */
-    uint32_t restore_days; /* not 0 while a restore is in progress */
-    uint64_t restored_ms;  /* when the restored copy expires; 0: none */
+    char shown[META_CLASS_NAME_MAX + 1]; /* "": STANDARD */
+    /* The class that holds the bytes, or "" for the bucket's own drives. */
+    char placed[META_CLASS_NAME_MAX + 1];
+    /* While a restore is in progress, the number of days that were requested.
+     * Otherwise 0. */
+    uint32_t restore_days;
+    uint64_t restored_ms; /* when the restored copy expires; 0: none */
 };
 
 void class_marks_read(const void *attrs, size_t len, struct class_marks *out);
-/* Copies the attribute list @attrs to the empty @out, and sets the three
- * attributes above from @marks. */
+/* Copies the attribute list @attrs to the empty buffer @out. In the copy, the
+ * three attributes that record the storage class and the restore state are set
+ * from @marks. */
 void class_marks_write(const void *attrs, size_t len,
                        const struct class_marks *marks, struct buf *out);
 
-/* Returns true and sets *@type if S3 has an event for a version whose marks
- * change from @before to @after. */
+/* Returns true if S3 sends an event notification when a version's storage class
+ * attributes change from @before to @after. *@type is then set to the type of
+ * the event. */
 bool class_marks_event(const struct class_marks *before,
                        const struct class_marks *after, enum event_type *type);
 
@@ -55,9 +65,11 @@ struct class_facts {
     struct s3_lifecycle_object object;
     struct class_marks marks;
     bool is_latest;
-    uint64_t since_ms; /* if noncurrent: when it was replaced */
-    size_t newer;  /* if noncurrent: the number of newer noncurrent versions */
-    bool resident; /* its bucket is restricted to some zones */
+    /* For a noncurrent version, the time at which it became noncurrent. */
+    uint64_t since_ms;
+    /* For a noncurrent version, how many noncurrent versions are newer. */
+    size_t newer;
+    bool resident; /* the bucket's data is restricted to some zones */
     /* When the version's retention ends. It is 0 if there is no retention, and
      * S3_LIFECYCLE_NEVER under a legal hold. */
     uint64_t kept_ms;
@@ -75,7 +87,8 @@ struct class_plan {
     /* Where the bytes belong; NULL means the bucket's own drives. */
     const struct storage_class *to;
     struct class_marks marks; /* the version's marks after the action */
-    /* For CLASS_STAY: when to decide again, or S3_LIFECYCLE_NEVER. */
+    /* If the action is CLASS_STAY, this is the time at which the version should
+     * be planned again, or S3_LIFECYCLE_NEVER. */
     uint64_t again_ms;
 };
 

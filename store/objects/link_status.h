@@ -9,8 +9,9 @@ struct meta_object;
 struct s3_replication;
 struct store;
 
-/* Returns REPLICA, PENDING, COMPLETED or FAILED, or "" if no rule covers the
- * version @o. @rules may be NULL. */
+/* Returns the S3 replication status of the version @o: "REPLICA", "PENDING",
+ * "COMPLETED" or "FAILED". Returns "" if no replication rule covers it. @rules
+ * may be NULL. */
 const char *link_status(struct store *store, const struct s3_replication *rules,
                         const char *bucket, const char *key,
                         const struct meta_object *o);

@@ -23,31 +23,35 @@ struct sse;
 struct store_put;
 
 struct s3_move {
-    /* Input: */
+    /* The caller sets the following fields. */
     struct store *store;
-    const char *bucket;      /* the target bucket */
-    struct store_get reader; /* the caller sets it up; the copy closes it */
-    /* If set, this supplies exactly @len bytes instead of @reader, which then
-     * only gives the size. */
+    const char *bucket; /* the target bucket */
+    /* Reads the source. The caller sets it up, and this module closes it. */
+    struct store_get reader;
+    /* An optional callback that supplies the source's bytes in place of
+     * @reader. Each call must write exactly @len bytes to @out. @reader is then
+     * used only for the total size. */
     int (*read)(void *arg, uint8_t *out, size_t len, struct err *err);
     void *arg;
-    struct sse *sse;       /* NULL for no encryption; must stay valid */
+    /* Encrypts the copy, and must stay valid while it is made. NULL means no
+     * encryption. */
+    struct sse *sse;
     enum digest_kind kind; /* of the checksum */
-    /* Output: */
+    /* s3_move_bytes sets the following fields. */
     struct meta_content content;
     char etag[33];
     char value[S3_CHECKSUM_TEXT]; /* the checksum in base64 */
-    /* Private: */
+    /* The remaining fields are private. */
     struct digest md5, check;
     struct store_put *put;
 };
 
-/* Copies the bytes and makes them durable. A failure leaves nothing behind.
- * Returns ERR_UNAVAILABLE also if the source is damaged, or was collected after
- * its row was read. */
+/* Copies the bytes and makes them durable. A failed copy leaves nothing behind.
+ * If the source is damaged, or was garbage-collected after its catalogue row
+ * was read, the error is ERR_UNAVAILABLE. */
 int s3_move_bytes(struct s3_move *m, struct err *err);
-/* Ends a copy. @stored means that a command that refers to the bytes was, or
- * may have been, committed. */
+/* Ends a copy. Pass true for @stored if a catalogue command that refers to the
+ * copied bytes was committed, or may have been. */
 void s3_move_close(struct s3_move *m, bool stored);
 
 #endif

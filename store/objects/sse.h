@@ -2,8 +2,9 @@
  *
  * Each object has its own random data key. Its bytes are encrypted in segments
  * (crypto/aead.h) before they are erasure-coded, so plaintext reaches neither
- * drives nor the catalogue. Segment i of a run begins at i * SSE_SEALED; the
- * last segment is marked as such if it is not full. The data key is wrapped by:
+ * the drives nor the catalogue. Segment i of a run begins at offset
+ * i * SSE_SEALED. If the last segment is not full, it is marked as the last.
+ * The key that wraps the data key depends on the mode:
  *
  *     SSE-C    the client's key; only its MD5 is stored, as on AWS
  *     SSE-S3   the master key "s3" (store/keys/master_keys.h)
@@ -11,9 +12,10 @@
  *
  * A multipart upload has one data key. Each part's key is HKDF-SHA256(data key,
  * salt, "godwit part key 1"), with a new random salt whenever the part is
- * uploaded. Using the part's number instead would repeat key and nonces when a
- * part is uploaded again. The catalogue stores the salt in front of the part's
- * checksum: "godwit-salt:<32 hex digits>;x-amz-checksum-...".
+ * uploaded. If the key were derived from the part's number instead, uploading a
+ * part again would reuse the key and its nonces. The catalogue stores the salt
+ * in front of the part's checksum:
+ * "godwit-salt:<32 hex digits>;x-amz-checksum-...".
  *
  * The object's attributes (s3_attrs.h) record the encryption. Clients never see
  * those that begin with "godwit-". For SSE-S3 and SSE-KMS they are:
@@ -30,13 +32,14 @@
  *     x-amz-server-side-encryption-customer-key-MD5     base64
  *     godwit-sse-c-key    base64 of a 12-byte nonce, the wrapped key and a tag
  *
- * With SSE-S3 the ETag is the MD5 of the plaintext; with the other modes it
- * reveals nothing about it. Small objects are also encrypted and written to
- * drives, so only empty ones are stored in the catalogue.
+ * With SSE-S3 the ETag is the MD5 of the plaintext. With the other modes the
+ * ETag reveals nothing about the plaintext. Encrypted objects are written to
+ * drives even if they are small; only empty ones are stored in the catalogue.
  *
  * Source: AWS S3 User Guide, "Protecting data with server-side encryption".
- * Threads: one at a time. With @wait, a call blocks for master keys that the
- * local catalogue lacks, so only a thread that may block can pass it.
+ * Threads: one at a time. If @wait is true, a call blocks while it fetches a
+ * master key that is not in the local catalogue. Pass true only on a thread
+ * that may block.
  */
 #ifndef GODWIT_STORE_SSE_H
 #define GODWIT_STORE_SSE_H
@@ -61,20 +64,21 @@ struct sse;
 
 /* ---- how an object is encrypted ---- */
 
-/* The encryption settings of a request. It can hold a key, so its owner wipes
- * it. */
+/* The encryption settings of a request. The struct can hold the client's key,
+ * so wipe it after use. */
 struct sse_how {
     enum sse_kind kind;
     uint8_t client[AEAD_KEY];            /* SSE-C: the client's key */
-    char md5[SSE_MD5_TEXT];              /* SSE-C: the MD5 of that key */
+    char md5[SSE_MD5_TEXT];              /* SSE-C: the client key's MD5 */
     char name[META_MASTER_NAME_MAX + 1]; /* SSE-S3, SSE-KMS: the master key */
     bool bucket_key; /* SSE-KMS: a bucket key was requested */
 };
-/* Reads the settings from the attributes of an object or upload. They do not
- * include the client's key. */
+/* Reads the encryption settings from the attributes of an object or upload. The
+ * client's SSE-C key is not stored, so the result does not include it. */
 void sse_how_of(const void *attrs, size_t len, struct sse_how *how);
-/* Gets the bucket's default encryption, or what its policy requires for @key.
- * Returns false if this server does not know the bucket. */
+/* Gets the encryption for an upload that requests none. That is the bucket's
+ * default encryption, unless the bucket's storage policy requires another for
+ * the object @key. Returns false if this server does not know the bucket. */
 bool sse_default(struct store *store, const char *bucket, const char *key,
                  bool wait, struct sse_how *how);
 
@@ -82,8 +86,9 @@ bool sse_default(struct store *store, const char *bucket, const char *key,
 
 /* Returns the encrypted size of @plain bytes. */
 uint64_t sse_sealed_bytes(uint64_t plain);
-/* Returns how many plaintext bytes fit into @room once encrypted. The result is
- * whole segments, if at least one fits. */
+/* Returns how many plaintext bytes fit into @room bytes once they are
+ * encrypted. If at least one whole segment fits, the result is rounded down to
+ * whole segments. */
 uint32_t sse_room(uint32_t room);
 
 /* ---- sealing ----
@@ -91,18 +96,20 @@ uint32_t sse_room(uint32_t room);
  * name), ERR_DENIED (it is disabled), ERR_MISMATCH (it does not open the data
  * key), ERR_UNAVAILABLE. */
 
-/* Prepares to encrypt an object with the settings @how and the data key @key,
- * or a new one if @key is NULL. *@out is NULL for SSE_NONE. */
+/* Prepares to encrypt an object with the settings @how. @key is the data key;
+ * if it is NULL, a new one is generated. If @how asks for no encryption
+ * (SSE_NONE), *@out is set to NULL. */
 int sse_make(struct store *store, const struct sse_how *how, bool wait,
              const uint8_t *key, struct sse **out, struct err *err);
-/* Prepares to encrypt a part of the upload with the attributes @attrs. The part
- * gets its own key. For SSE-C, @client has the client's key. */
+/* Prepares to encrypt one part of a multipart upload. @attrs are the upload's
+ * attributes. The part gets its own key. For SSE-C, @client holds the client's
+ * key. */
 int sse_make_part(struct store *store, const void *attrs, size_t len,
                   const struct sse_how *client, bool wait, struct sse **out,
                   struct err *err);
 void sse_free(struct sse *s); /* wipes */
-/* Returns the key that decrypts what @s encrypts, for store_get.h. It belongs
- * to @s. */
+/* Returns the key with which a reader (store_get.h) can decrypt the data that
+ * @s encrypts. The key belongs to @s. */
 const uint8_t *sse_key(const struct sse *s);
 const struct sse_how *sse_how(const struct sse *s);
 /* Encrypts the next @len bytes in place and returns the encrypted length. Only
@@ -111,37 +118,43 @@ uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len);
 /* Computes the ETag of an encrypted object from the MD5 of its plaintext. */
 void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33]);
 void sse_attrs(const struct sse *s, struct buf *attrs);
-/* Returns a part's checksum @check with the salt in front, or a plain copy if
- * @s is NULL. The caller frees it. */
+/* Returns a copy of a part's checksum @check, prefixed with the salt of the
+ * part's key. If @s is NULL, no prefix is added. The caller frees the copy. */
 char *sse_salted(const struct sse *s, const char *check);
 
 /* ---- bytes that another store has encrypted with SSE-C ---- */
 
-/* Returns false if no plaintext has the encrypted size @sealed. */
+/* Returns true if @sealed is a possible size of encrypted data. */
 bool sse_is_sealed_size(uint64_t sealed);
-/* These return what another store needs beside the encrypted bytes: the
- * envelope "MD5 WRAPPED-KEY" from an object's @attrs, and the salt in hex from
- * a part's @check. The caller frees it. */
+/* These two functions return what another store needs in order to decrypt a
+ * replica of an SSE-C object. sse_envelope_text returns the object's
+ * *envelope*, "MD5 WRAPPED-KEY", which holds the MD5 of the client's key and
+ * the wrapped data key. sse_salt_text returns a part's salt in hex, taken from
+ * its stored checksum @check. The caller frees the results. */
 char *sse_envelope_text(const void *attrs, size_t len);
 char *sse_salt_text(const char *check);
-/* Prepares to store bytes that are already encrypted: sse_seal leaves them as
- * they are, and sse_key is of no use. @text is a salt if @is_part is set, and
- * otherwise an envelope. Returns NULL if it is invalid. */
+/* Prepares to store bytes that another store has already encrypted. With the
+ * result, sse_seal leaves the bytes unchanged, and sse_key returns no usable
+ * key. @text comes from sse_salt_text if @is_part is true, and otherwise from
+ * sse_envelope_text. Returns NULL if @text is invalid. */
 struct sse *sse_make_sealed(const char *text, bool is_part);
-/* These return how many bytes are stored, and the size that clients see, when
- * @given bytes are passed to sse_seal. @s may be NULL. */
+/* For an object of which @given bytes are passed to sse_seal, sse_stored_size
+ * returns how many bytes are stored, and sse_plain_size returns the size that
+ * clients see. @s may be NULL. */
 uint64_t sse_stored_size(const struct sse *s, uint64_t given);
 uint64_t sse_plain_size(const struct sse *s, uint64_t given);
 
 /* ---- opening ---- */
 
-/* Unwraps the data key of an encrypted object or upload. @client has the
- * client's key for SSE-C, and is NULL for callers such as jobs. With SSE-C,
- * ERR_MISMATCH means that the key is wrong or missing. */
+/* Unwraps the data key of an encrypted object or upload. For SSE-C, @client
+ * holds the client's key. Callers without a client, such as background jobs,
+ * pass NULL. With SSE-C, ERR_MISMATCH means that the client's key is wrong or
+ * missing. */
 int sse_unwrap(struct store *store, const void *attrs, size_t len,
                const struct sse_how *client, bool wait, uint8_t key[AEAD_KEY],
                struct err *err);
-/* Derives the key of a part. Returns false if its @check has no salt. */
+/* Derives the key of a part from the upload's data key @key and the salt in the
+ * part's stored checksum @check. Returns false if @check contains no salt. */
 bool sse_part_key(const uint8_t key[AEAD_KEY], const char *check,
                   uint8_t out[AEAD_KEY]);
 /* Returns a part's checksum without the salt. */

@@ -3,11 +3,13 @@
  *     open -> room, add, room, add ... -> commit -> close(true or false)
  *        \---------------------------------------> close(false)
  *
- * The bytes are encrypted on request, compressed and erasure-coded according to
- * the bucket's settings, and written to drives. A small unencrypted object goes
- * into its catalogue row instead. After commit the bytes are durable, and the
- * caller puts the returned content into a catalogue command. It then tells
- * close whether the catalogue may refer to the bytes; if not, they are deleted.
+ * The bytes are encrypted if the caller asks for it, compressed and
+ * erasure-coded according to the bucket's settings, and written to drives. A
+ * small unencrypted object is stored in its catalogue row instead. After
+ * store_put_commit the bytes are durable, and the caller puts the returned
+ * struct meta_content into a catalogue command. The caller then tells
+ * store_put_close whether the catalogue may refer to the bytes. If it cannot,
+ * they are deleted.
  *
  * Threads: one at a time. Every call except close may block until a deadline,
  * so use them on workers and in jobs.
@@ -30,24 +32,29 @@ struct store_put;
 #define STORE_PUT_UNKNOWN UINT64_MAX
 
 struct store_put_how {
-    const char *bucket; /* its settings decide how the bytes are stored */
-    struct sse *sse;    /* NULL for no encryption; must be valid until commit */
+    /* The bucket whose settings decide how the bytes are stored. */
+    const char *bucket;
+    /* Encrypts the bytes, and must stay valid until the commit. NULL means no
+     * encryption. */
+    struct sse *sse;
     uint64_t size_bytes; /* the exact size, or STORE_PUT_UNKNOWN */
-    /* Set this only if the bytes are a whole object for OBJECT_PUT, and either
-     * arrive in one store_put_chunk or go into the row. store_put_commit_then
-     * may then store them in a chunk shared with other objects. It must be
-     * valid until close. */
+    /* The object's key, or NULL. Setting it allows store_put_commit_then to
+     * store the bytes in a chunk shared with other objects. Set it only for a
+     * whole object (the command OBJECT_PUT) that either arrives in a single
+     * call of store_put_chunk or is small enough for its catalogue row. The
+     * string must stay valid until the put is closed. */
     const char *key;
-    /* If set, the bytes always go to drives, with these options instead of the
-     * bucket's settings. */
+    /* If this is not NULL, these options replace the bucket's settings, and the
+     * bytes are written to drives even if they would fit in the catalogue
+     * row. */
     const struct object_put_how *as;
 };
 
 struct store_put *store_put_open(struct store *store,
                                  const struct store_put_how *how);
 
-/* Sets *@out to space for up to *@room more bytes. Returns ERR_BUSY if no
- * buffer became free in time. */
+/* Provides a buffer for the next bytes: *@out is its address, and *@room is its
+ * size. Returns ERR_BUSY if no buffer became free in time. */
 int store_put_room(struct store_put *p, uint8_t **out, size_t *room,
                    struct err *err);
 /* Adds the @len bytes that the caller wrote to the space from
@@ -57,43 +64,51 @@ int store_put_add(struct store_put *p, size_t len, struct err *err);
 int store_put_write(struct store_put *p, const void *bytes, size_t len,
                     struct err *err);
 
-/* Adds the @len bytes at the start of @chunk, a pool buffer of
- * object_buffer_bytes(@room) bytes. They must leave space for the overhead of
- * encryption (sse_room). On success the put owns @chunk. @crc64 is the
- * CRC64NVME of the bytes if the caller has it, or NULL.
+/* Adds the first @len bytes of @chunk to the put. @chunk must be a buffer of
+ * object_buffer_bytes(@room) bytes from the memory pool. @len must leave space
+ * within @room for the overhead of encryption (see sse_room). On success the
+ * put owns @chunk. @crc64 points to the CRC64NVME of the bytes, or is NULL if
+ * the caller does not have it.
  *
- * This is for callers that fill buffers on a thread that must not block. Do not
- * mix it with the three functions above. */
+ * This function is for callers that fill buffers on a thread that must not
+ * block. Do not use it on the same put as store_put_room, store_put_add or
+ * store_put_write. */
 int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
                     uint32_t len, const uint64_t *crc64, struct err *err);
 
-/* Makes all bytes durable. @bytes is the caller's own count of received bytes;
- * if it differs from those added, the process stops before it acknowledges
- * anything. @content points into the put and is valid until close. */
+/* Makes all bytes durable, and describes them in @content. @content points into
+ * the put and is valid until the put is closed. As a safety check, @bytes is
+ * the caller's own count of the bytes that it received. If that differs from
+ * the number of bytes added, the process aborts before anything is
+ * acknowledged. */
 int store_put_commit(struct store_put *p, uint64_t bytes,
                      struct meta_content *content, struct err *err);
 
-/* The asynchronous form of store_put_commit. A worker calls @done once with the
- * status, possibly before this function returns. @works tells whether the
- * caller is a worker thread. If it is not and this commit needs one, the
- * function returns false and @done is not called. */
+/* store_put_commit_then is the asynchronous form of store_put_commit, and this
+ * struct holds its callback. A worker thread calls @done once with the status,
+ * possibly before store_put_commit_then returns. Pass true for @works if the
+ * caller is itself a worker thread. If the commit must run on a worker and the
+ * caller is not one, the function returns false and @done is not called. */
 struct store_put_then {
     void (*done)(struct store_put_then *t, int status);
 };
 bool store_put_commit_then(struct store_put *p, uint64_t bytes,
                            struct meta_content *content, struct err *err,
                            struct store_put_then *then, bool works);
-/* Returns true if the bytes share a chunk with other objects, and false for
- * NULL. If the catalogue answers ERR_BUSY for shared bytes, the chunk may have
- * been deleted along with all the other objects. Then call store_put_again to
- * store the bytes separately, and propose the new @content. */
+/* Returns true if the put's bytes share a chunk with other objects. Returns
+ * false if @p is NULL.
+ *
+ * A shared chunk is deleted when all the other objects in it are deleted, and
+ * that can happen before this object is in the catalogue. The catalogue then
+ * refuses the object with ERR_BUSY. In that case, call store_put_again to store
+ * the bytes separately, and propose the command again with the new @content. */
 bool store_put_is_shared(const struct store_put *p);
 int store_put_again(struct store_put *p, struct meta_content *content,
                     struct err *err);
 /* Frees the put. Pass true for @stored if a command that refers to the bytes
  * was applied, or may have been. Accepts NULL. */
 void store_put_close(struct store_put *p, bool stored);
-/* Closes a put that was not stored. It never blocks. */
+/* Closes a put whose bytes the catalogue does not refer to. It never blocks. */
 void store_put_drop(struct store_put *p);
 
 #endif
