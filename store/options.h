@@ -19,11 +19,13 @@ struct server_options {
     char *admin_listen;
     bool minio_admin;
     uint64_t drives;
-    /* 0 keeps the number that the store was created with. */
+    /* The number of catalogue partitions. 0 keeps the number that the store was
+     * created with. */
     uint64_t partitions;
     struct config_list drive;
     char *ec;
-    /* If NULL, signatures may name any region. See also server_region. */
+    /* The region that request signatures must name. If it is NULL, they may
+     * name any region. See also server_region. */
     char *region;
     char *domain;
     struct config_list website_domain;
@@ -75,8 +77,8 @@ extern const struct config_row server_table[];
 /* Returns the region that the server reports for its buckets. */
 const char *server_region(const struct server_options *o);
 
-/* Returns ERR_BAD_INPUT, naming the option, for an invalid value or for options
- * that conflict. */
+/* Validates the options. Returns ERR_BAD_INPUT, with a message that names the
+ * option, if a value is invalid or two options conflict. */
 int options_check(const struct server_options *o, struct err *err);
 
 #endif

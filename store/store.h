@@ -1,8 +1,8 @@
 /* store.h: a whole store: catalogue, drives, objects, identities, keys and
  * jobs.
  *
- * It knows nothing of HTTP: gateway/ serves it, and background jobs work on it
- * directly.
+ * The store contains no HTTP code. gateway/ serves it over HTTP, and background
+ * jobs use it directly. Its functions are called in this order:
  *
  *     store_new -> store_open -> store_begin -> store_leave -> store_end
  *
@@ -56,11 +56,13 @@ struct store {
     struct ec_policy policy;
     uint64_t start_ms;
     atomic_bool ready;
-    atomic_bool leaving; /* shutting down: serving, but closing connections */
+    /* The server is shutting down. It still answers requests, but closes each
+     * connection after the response. */
+    atomic_bool leaving;
     struct cluster *cluster; /* NULL on a standalone server */
     struct workers *cluster_workers;
-    /* In a cluster, this thread opens the objects once the catalogue has a
-     * majority. */
+    /* In a cluster, this thread waits until a majority of the catalogue's Raft
+     * members is available, and then opens @objects. */
     pthread_t opener;
     pthread_mutex_t opener_mutex; /* guards stopping */
     pthread_cond_t opener_cond;
@@ -82,25 +84,29 @@ struct store {
     struct server_logs *server_logs;
     struct master_keys *master;
     struct lifecycle *lifecycle;
-    /* All jobs. The next three fields point to the state of one job each. */
+    /* All background jobs. @eraser, @events and @recode each point to the state
+     * of one of these jobs. */
     struct jobs *jobs;
     struct eraser *eraser;
     struct event_sender *events;
     struct recode *recode;
-    atomic_ullong told_ms; /* when timekeeper.c last reported the time */
+    /* When timekeeper_tell_soon last sent this server's time to the
+     * catalogue. */
+    atomic_ullong told_ms;
 };
 
 struct store *store_new(const struct server_options *options);
 void store_free(struct store *store);
-/* Opens the folder, the catalogue and the drives, and loads root's credentials.
- * In a cluster, the objects are opened later, once the catalogue is readable.
- * After a failure, call store_end to clean up. */
+/* Opens the data folder, the catalogue and the drives, and loads root's
+ * credentials. In a cluster, @store->objects is opened later, once the
+ * catalogue is readable. After a failure, call store_end to clean up. */
 int store_open(struct store *store, struct err *err);
-/* Makes the store ready; in a cluster, a thread first waits for the catalogue.
- * Announces that S3 is served at @endpoint. */
+/* Makes the store ready for requests. In a cluster this happens later, on a
+ * thread that first waits for the catalogue, and the other servers are told
+ * that this one serves S3 at @endpoint. */
 void store_begin(struct store *store, const char *endpoint);
-/* Call it after the last request. From then on nothing waits for other servers.
- */
+/* Prepares the store for shutdown. Call it after the last request has finished.
+ * From then on, no operation waits for other servers. */
 void store_leave(struct store *store);
 /* Flushes buffered logs, stops all jobs, hands over leadership, closes
  * everything and frees @store. */
@@ -109,8 +115,9 @@ void store_end(struct store *store);
 /* Returns true if this server is the leader, which runs the cluster-wide jobs.
  */
 bool store_leads(const struct store *store);
-/* Returns the time for new objects: the local clock, but never earlier than the
- * cluster's time, by which ages are measured. */
+/* Returns the timestamp for a new object. That is the local time or the
+ * cluster's time, whichever is later, because the ages of objects are measured
+ * against the cluster's time. */
 uint64_t store_date_ms(const struct store *store);
 
 #endif

@@ -1,5 +1,6 @@
-/* labels.h: changes drive labels and reservations (erasure/map_label.h), on a
- * single server and in a cluster.
+/* labels.h: changes the labels of drives, and reserves labelled drives for
+ * storage classes (erasure/map_label.h). It works both on a single server and
+ * in a cluster.
  *
  * Threads: any that may block on the catalogue.
  */
@@ -15,29 +16,32 @@
 struct err;
 struct store;
 
-/* The program's format (meta/format.h) that can read labels. */
+/* Labels can be used only if all servers support at least this format number
+ * (meta/format.h). */
 #define LABELS_FORMAT 8
 #define LABELS_WARNING_MAX 256
 
-/* Atomically gives @label to the @count drives @ids; "" removes their label.
- * @warning says which failures the data will no longer survive, or is empty.
- * Returns the errors of map_label_set, and ERR_PRECONDITION while the cluster
- * has older servers. */
+/* Atomically sets the label of the @count drives @ids to @label. An empty
+ * @label removes their label. If the data will survive fewer failures
+ * afterwards, @warning receives a text that says so; otherwise it is empty.
+ * Returns the errors of map_label_set, and ERR_PRECONDITION while some servers
+ * run a version without labels. */
 int labels_set(struct store *store, const uint16_t *ids, size_t count,
                const char *label, char warning[LABELS_WARNING_MAX],
                struct err *err);
 
-/* Sets *@used if a drive has @label. */
+/* Sets *@used to true if any drive has the label @label. */
 int labels_have(struct store *store, const char *label, bool *used,
                 struct err *err);
 
-/* Checks that drives can be reserved for the class @c in addition to the stored
- * classes, and changes nothing. @warning is as above. Returns the errors of
- * map_label_reserve. */
+/* Checks whether drives can be reserved for the new storage class @c in
+ * addition to the existing classes. It changes nothing. @warning is set as in
+ * labels_set. Returns the errors of map_label_reserve. */
 int labels_check_class(struct store *store, const struct map_class *c,
                        char warning[LABELS_WARNING_MAX], struct err *err);
-/* Makes the reservations match the stored classes. Call it after a class was
- * added or removed. It writes nothing if they match already. */
+/* Reserves and releases drives so that the layout matches the storage classes
+ * in the catalogue. Call it after a class was added or removed. It writes
+ * nothing if the layout already matches. */
 int labels_follow_classes(struct store *store, struct err *err);
 
 #endif

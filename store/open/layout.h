@@ -18,40 +18,47 @@ struct store_policy;
 #define LAYOUT_GROUPS 64
 #define LAYOUT_POLICY "4+2" /* the default of --ec */
 
-/* Reads the layout from the catalogue. In a new store it creates one for this
- * server's drives and proposes it. Free it with map_list_free. */
+/* Reads the layout from the catalogue into @out. If the store is new, it
+ * creates a layout for this server's drives and commits it. Free @out with
+ * map_list_free. */
 int layout_load(struct store *store, struct map_list *out, struct err *err);
-/* Returns ERR_BAD_INPUT if an existing store was created with another number of
- * drives. Call it before opening them, because that turns empty folders into
- * drives. */
+/* Returns ERR_BAD_INPUT if the store already exists and its number of drives is
+ * not @drives. Call it before opening the drives, because opening initialises
+ * every empty folder as a new drive. */
 int layout_check_drives(const struct store *store, size_t drives,
                         struct err *err);
-/* Reads the layout from this server's copy of the catalogue, without waiting.
- * Returns its epoch, or 0 and leaves the zeroed @out empty if there is none.
- * Free it with map_list_free. */
+/* Reads the layout from this server's copy of the catalogue, without waiting,
+ * and returns its epoch. If there is no layout, it returns 0 and @out stays
+ * empty. Zero @out before the call, and free it with map_list_free. */
 uint32_t layout_read_local(const struct store *store, struct map_list *out);
 /* Makes the object store use the layout @maps. */
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err);
-/* Describes the drives of a single server for the planner, with the
- * reservations of @maps. @out needs DRIVES_MAX entries. Returns the count. */
+/* Fills @out with a standalone server's drives, as input for the placement
+ * planner. @maps tells which drives are reserved for storage classes. @out
+ * needs room for DRIVES_MAX entries. Returns the number of drives. */
 size_t layout_own_drives(const struct store *store, const struct map_list *maps,
                          struct map_drive *out);
-/* Lets @edit change the layout, and commits the result unless it is unchanged
- * or @look_only is set. @edit may be called more than once. Returns an error of
- * @edit or of the catalogue. */
+/* Calls @edit to change the layout, and commits the result to the catalogue.
+ * Nothing is committed if the layout is unchanged or @look_only is true. @edit
+ * may be called more than once. Returns an error of @edit or of the
+ * catalogue. */
 int layout_edit(struct store *store, map_list_edit *edit, void *arg,
                 bool look_only, struct err *err);
-/* Ensures that the layout supports the code @policy in the zones of @demands,
- * which may be NULL. This server can use it on return, and others once they
- * have the change. With @look_only, it only checks. Returns ERR_NOT_FOUND for
- * an unknown zone, and ERR_PRECONDITION if the drives cannot hold the code; the
- * message says which failures the code would survive. */
+/* Adds placement groups for the erasure code @policy to the layout, unless it
+ * already has them. If @demands is not NULL, the groups use only the zones that
+ * it allows. This server can use the code when the call returns, and other
+ * servers once they have applied the change. If @look_only is true, the
+ * function only checks that the change is possible.
+ *
+ * Returns ERR_NOT_FOUND for an unknown zone. Returns ERR_PRECONDITION if the
+ * drives are not sufficient for the code; the message then says which failures
+ * the code would survive. */
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err);
-/* Returns ERR_BAD_INPUT if --ec differs from the code that the store was
- * created with. */
+/* Returns ERR_BAD_INPUT if --ec differs from @made, the erasure code that the
+ * store was created with. */
 int layout_check_policy(const struct store *store, struct ec_policy made,
                         struct err *err);
 

@@ -1,11 +1,14 @@
-/* layout_move.h: moves slots between the drives of a single server.
+/* layout_move.h: moves slots between the drives of a single server. A *slot* is
+ * one of the k+m positions of a placement group, and its shards are on one
+ * drive.
  *
  * A single server has a fixed set of drives, so slots move only when a storage
- * class reserves drives or releases them (erasure/map_label.h). The steps are
- * those of object/object_move.h. In a cluster, cluster/mover.c does this.
+ * class reserves drives or releases them (erasure/map_label.h).
+ * object/object_move.h describes the steps of a move. In a cluster,
+ * cluster/mover.c moves the slots instead.
  *
- * Threads: the one that calls object_settle, which would otherwise take the
- * copies for strays.
+ * Threads: only the thread that calls object_settle. If object_settle ran
+ * during a move, it would mistake the new copies for misplaced shards.
  */
 #ifndef GODWIT_STORE_LAYOUT_MOVE_H
 #define GODWIT_STORE_LAYOUT_MOVE_H
@@ -17,16 +20,20 @@
 struct map_list;
 struct store;
 
-/* Returns how many slots of @maps, a single server's layout, must move. */
+/* Returns how many placement group slots still have to move to another drive.
+ * @maps is the layout of a single server. */
 size_t layout_moves_left(const struct store *store,
                          const struct map_list *maps);
 
-/* Makes the moves of the first map that needs any, and returns true if a slot
- * has moved. Then settle the strays, and call it again. It stops when
- * @go_on(arg, bytes copied) returns false.
+/* Moves placement group slots to their new drives. One call handles only the
+ * first placement map in the layout that needs moves. Returns true if any slot
+ * was moved. The caller should then call object_settle to clean up the old
+ * drives, and call this function again. The work stops early if @go_on, which
+ * receives @arg and the number of bytes copied, returns false.
  *
- * When no move can be made, *@done_epoch becomes the layout's epoch, and later
- * calls do nothing until that changes. Set it to 0 to retry failed moves. */
+ * When no move can be made, *@done_epoch is set to the layout's epoch, and
+ * later calls do nothing until the layout changes. Set *@done_epoch to 0 to
+ * retry failed moves. */
 bool layout_move(struct store *store, uint32_t *done_epoch,
                  bool (*go_on)(void *arg, uint64_t bytes), void *arg);
 

@@ -1,12 +1,13 @@
-/* mounts.h: drives whose disk must be mounted.
+/* mounts.h: detects drives whose disk is not mounted.
  *
- * DATA/mounts names, one a line, the mount points on which drives of the store
- * stand, but that of DATA itself. Where nothing is mounted any more, an empty
- * folder is not a new drive: its disk is away, and what would be rebuilt there
- * would fill another one. Who does mean the folder removes the line, also while
- * the server runs.
+ * DATA/mounts lists the mount points of the store's drives, one per line,
+ * except the mount point of DATA itself. If nothing is mounted at a listed
+ * point, an empty folder below it is not initialised as a new drive, because
+ * the shards rebuilt there would fill the wrong disk. An operator who does want
+ * a drive in that folder removes the line. That also works while the server
+ * runs.
  *
- * Threads: mounts_judge any; mounts_note one.
+ * Threads: any for mounts_judge; one at a time for mounts_note.
  */
 #ifndef GODWIT_STORE_MOUNTS_H
 #define GODWIT_STORE_MOUNTS_H
@@ -16,11 +17,12 @@
 
 struct err;
 
-/* Add what the folders @drives stand on now. */
+/* Adds the current mount points of the folders @drives to DATA/mounts. */
 int mounts_note(const char *data, const char *const *drives, size_t count,
                 struct err *err);
-/* May the empty folder @path be made a drive? ERR_IO: its disk is away. As
- * may_make of node/shard_store.h wants it: @data is the store's folder. */
+/* Checks whether the empty folder @path may be initialised as a drive. Returns
+ * ERR_IO if its disk is not mounted. This is the callback may_make of
+ * node/shard_store.h, and @data is the path of the store's data folder. */
 int mounts_judge(void *data, const char *path, uint16_t *drive,
                  struct err *err);
 

@@ -26,17 +26,18 @@ int store_verify(const struct server_options *options, bool repair,
  * They return ERR_LOCKED if the server is running; meta/meta_rebuild.h
  * describes the other errors. */
 
-/* Writes a backup, encrypted with the root key unless that is "none". Returns
+/* Writes a backup of the catalogue to the file @output. The backup is encrypted
+ * with the root key, unless the option --master-key is "none". Returns
  * ERR_PRECONDITION if it is unclear which root key is current. */
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
-/* Rebuilds the catalogue from the backup in @r or, if there is none, from this
- * server's copy. The caller sets @r->from and @r->replace; this function fills
- * in the output fields of @r. */
+/* Rebuilds the catalogue from the backup @r->from. If no backup is given, it
+ * uses this server's copy of the catalogue. The caller sets @r->from and
+ * @r->replace, and this function fills in the output fields of @r. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
-/* Moves the catalogue aside, so that the server fetches a copy from the others.
- */
+/* Renames the catalogue's folder, so that the server fetches a new copy from
+ * the other servers at its next start. *@aside receives the new path. */
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err);
 
 #endif
