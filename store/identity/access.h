@@ -1,9 +1,9 @@
 /* access.h: cached users and buckets, for authorizing requests.
  *
- * They are read from the local copy of the catalogue, without waiting for other
- * servers, and cached until a user, key or bucket changes there
- * (meta_access_revision). Results are reference-counted; the caller must
- * release them.
+ * Users and buckets are read from the local copy of the catalogue, without
+ * waiting for other servers. They stay cached until any user, key or bucket
+ * changes in that copy (meta_access_revision). Results are reference-counted;
+ * the caller must release them.
  *
  * Threads: any.
  */
@@ -32,7 +32,8 @@ struct store_policy;
 
 #define ACCESS_NAME_MAX 64   /* IAM's limit for a user's name */
 #define ACCESS_GROUP_MAX 128 /* IAM's limit for a group's name */
-#define ACCESS_ARN_MAX 832   /* fits a 512-byte path and a 255-byte name */
+/* Enough bytes for an ARN with a 512-byte path and a 255-byte name. */
+#define ACCESS_ARN_MAX 832
 #define ACCESS_DEVICE_PREFIX "device/" /* starts a device's user name */
 
 /* A reference count. The object is freed when the last holder releases it. */
@@ -40,13 +41,14 @@ struct counted {
     atomic_uint refs;
 };
 
-/* The caller of a request: root, a user that is its own account, or a user
- * within an account (iam_record.h), who may do only what its policies allow. */
+/* The user who made a request. It is root, a user that is an account by itself,
+ * or an IAM user within an account (iam_record.h). An IAM user may do only what
+ * its policies allow. */
 struct access_user {
     struct counted counted;
     bool root;
-    /* The user belongs to an account other than root's. Its own policies can
-     * grant access only within that account. */
+    /* True for an IAM user in an account other than root's. The policies of
+     * such a user can grant access only within that account. */
     bool confined;
     char name[META_ACCESS_KEY_MAX + 1];
     /* The owner of what this user creates: the user itself or its account. */
@@ -57,15 +59,18 @@ struct access_user {
     char account[13];         /* 12 digits */
     char id[65];              /* user id; for root, the account id */
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
-    /* The ARN without the account; "" for users within an account. */
+    /* The user's ARN with an empty account field. It is "" for an IAM user
+     * within an account. */
     char short_arn[128];
     struct iam_policy *policy; /* NULL if the user has no policy of its own */
     struct iam_list tags;      /* aws:principaltag/KEY */
     uint64_t device;           /* device number; 0 if not a device */
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
-    /* These describe the access key by which the user was looked up. */
+    /* The fields below describe the access key that was used to look up the
+     * user. */
     bool key_is_stored; /* the key is stored in the catalogue */
-    /* The key's own policy, which must also allow each request; or NULL. */
+    /* The access key's own policy, or NULL if it has none. A request must be
+     * allowed by this policy as well as by the user's permissions. */
     struct iam_policy *key_policy;
     uint64_t key_expires_ms;   /* 0: never */
     atomic_ullong key_used_ms; /* key_use.h */
@@ -81,29 +86,34 @@ enum access_block {
 
 /* Who owns the objects of a bucket, and whether ACLs apply in it. */
 enum access_ownership {
-    ACCESS_OBJECT_WRITER, /* the uploader; this is the default */
-    /* The bucket's owner, if the upload has the canned ACL
+    /* The uploader owns the object. This is the default. */
+    ACCESS_OBJECT_WRITER,
+    /* The bucket's owner owns an object if it was uploaded with the canned ACL
      * bucket-owner-full-control. */
     ACCESS_OWNER_PREFERRED,
-    ACCESS_OWNER_ENFORCED, /* the bucket's owner; ACLs do not count */
+    /* The bucket's owner owns every object, and ACLs are ignored. */
+    ACCESS_OWNER_ENFORCED,
 };
 
 struct access_bucket {
     struct counted counted;
     char *owner;
     struct iam_policy *policy;
-    bool unreadable; /* its policy cannot be parsed, so all access is denied */
+    /* True if the bucket policy cannot be parsed. All access is then denied. */
+    bool unreadable;
     bool policy_public;
     bool requester_pays;
     unsigned block; /* of enum access_block */
     enum access_ownership ownership;
-    struct acl acl; /* if it has no grants, the bucket is private */
+    struct acl acl; /* an ACL without grants means a private bucket */
     struct s3_encryption encryption; /* the default for uploads */
     struct s3_logging *logging;      /* access logging; NULL: off */
     struct s3_website *website;      /* NULL: not a website */
     bool tells;                      /* has event notifications */
     struct s3_replication *links;    /* replication rules; NULL: none */
-    struct store_policy *demands;    /* its Godwit policy; NULL: none */
+    /* The bucket's rules for retention, privacy and residency
+     * (policy/store_policy.h), or NULL if it has none. */
+    struct store_policy *demands;
 };
 
 struct access *access_new(void);
@@ -116,8 +126,8 @@ void access_free(struct access *a); /* accepts NULL */
 
 #define ACCESS_ROOT_KEYS 2
 
-/* Replaces root's keys; the newest comes first. It must be called before the
- * first request. */
+/* Replaces root's access keys with @keys, which lists the newest key first. It
+ * must be called before the first request is served. */
 void access_set_root(struct access *a, const struct credentials *keys,
                      size_t count);
 /* Copies root's keys to @out, which has room for ACCESS_ROOT_KEYS, and returns
@@ -129,8 +139,8 @@ struct access_user *access_root(const struct store *store);
 const char *access_root_name(const struct store *store);
 /* Returns true if @text is root's name or one of its access keys. */
 bool access_is_root(const struct store *store, const char *text);
-/* Ensures that root's name is stored in the catalogue. May wait for other
- * servers. */
+/* Stores the name of root's account in the catalogue, unless it is already
+ * there. May wait for other servers. */
 void access_keep_root(const struct store *store);
 
 /* Looks up the user of an access key. Returns ERR_NOT_FOUND if the key is

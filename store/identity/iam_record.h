@@ -1,11 +1,13 @@
 /* iam_record.h: the stored record of an IAM user, role, group or policy.
  *
- * An account is root, or a user created by `godwit user add`. Entities created
- * through the IAM API are rows of the same table. Users are called ACCOUNT/NAME
- * (/NAME in root's account), roles ACCOUNT/role:NAME, managed policies
- * ACCOUNT/policy:NAME, and identity providers /provider:HASH (web_token.h).
- * Groups are ordinary groups called ACCOUNT/NAME. In place of a policy, these
- * rows hold a JSON record:
+ * An account is either root or a user created by `godwit user add`. Each
+ * account is a row of the catalogue's user table, and so is each entity created
+ * through the IAM API. The row of a user is called ACCOUNT/NAME (/NAME in
+ * root's account), that of a role ACCOUNT/role:NAME, that of a managed policy
+ * ACCOUNT/policy:NAME, and that of an identity provider /provider:HASH
+ * (web_token.h). An IAM group is stored as an ordinary group called
+ * ACCOUNT/NAME. The policy column of an IAM entity holds a JSON record with
+ * these members:
  *
  *     path, id     the entity's IAM path and unique id
  *     policies     its inline policies by name, exactly as they were sent; for
@@ -45,7 +47,7 @@ struct iam_text;
 
 /* Length of an id: "AIDA" and 17 digits or letters. */
 #define IAM_ID 21
-#define IAM_ID_MAX 64    /* fits an account's canonical id */
+#define IAM_ID_MAX 64    /* long enough for an account's canonical id */
 #define IAM_ROLE "role:" /* prefix in a role's row name */
 #define IAM_POLICY "policy:"
 #define IAM_PROVIDER "provider:" /* web_token.h */
@@ -80,9 +82,12 @@ int iam_record_read(const void *p, size_t len, struct iam_record *out,
                     struct err *err);
 void iam_record_write(const struct iam_record *u, struct buf *out);
 void iam_record_free(struct iam_record *u);
-/* Appends the record's policy documents to the *@count already in @out, up to
- * IAM_TEXTS_MAX in all. The account's own managed policies are left out (see
- * user_policy.h). The texts belong to @u. Can return ERR_BAD_INPUT. */
+/* Appends the record's policy documents to the array @out, which has *@count
+ * entries, and raises *@count. It appends at most IAM_TEXTS_MAX documents: the
+ * inline policies, and the attached policies that AWS manages. Attached
+ * policies that the account manages are left to user_policy.h. The texts belong
+ * to @u. Returns ERR_BAD_INPUT if Godwit does not have an attached AWS
+ * policy. */
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
 /* Compiles the record's own policies into one; free it with iam_free. Can
@@ -92,10 +97,11 @@ int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
 
 bool iam_record_is_disabled(const struct iam_record *u);
 
-/* Returns the default version's document of a managed policy, or NULL. */
+/* Returns the document of the default version of the managed @policy, or NULL
+ * if there is none. */
 const char *iam_record_document(const struct iam_record *policy);
 
-/* Returns the text called @name, or NULL. */
+/* Returns the text of the entry @name, or NULL if there is no such entry. */
 const char *iam_list_find(const struct iam_list *l, const char *name);
 /* Adds or replaces the entry @name. Returns false if the list is full. */
 bool iam_list_put(struct iam_list *l, const char *name, const char *text);
@@ -106,7 +112,8 @@ void iam_list_free(struct iam_list *l);
 /* Returns the document of one of AWS's managed policies, or NULL if Godwit does
  * not have it. */
 const char *iam_managed_policy(const char *arn);
-/* Returns the ARN of the @i-th of these policies, or NULL past the last. */
+/* Returns the ARN of the @i-th AWS managed policy that Godwit has, or NULL if
+ * @i is past the last one. */
 const char *iam_managed_arn(size_t i);
 /* Returns true if @arn names a policy managed by AWS, even one that Godwit does
  * not have. */

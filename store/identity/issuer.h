@@ -1,15 +1,15 @@
 /* issuer.h: fetches and caches the signing keys of OpenID Connect providers.
  *
- * The provider's discovery document names its key set. Both are fetched only
- * from the issuer's own host, without redirects. A request may take 4 s by
- * default, and a document may have 256 KiB. The provider's settings
- * (provider.h) can name the key set's URL on any host instead, or hold the key
- * set itself.
+ * The provider's discovery document gives the URL of its key set. Both
+ * documents are fetched only from the issuer's own host, and redirects are not
+ * followed. A request times out after 4 s by default, and a document is limited
+ * to 256 KiB. Alternatively, the provider's settings (provider.h) can give the
+ * URL of the key set, on any host, or contain the key set itself.
  *
- * The set is fetched again after an hour, and when a token uses an unknown key,
- * but at most once in ISSUER_PAUSE_MS. While the provider is unreachable,
- * cached keys stay valid for a day. One thread fetches; at most
- * ISSUER_WAITING_MAX others wait for it.
+ * The key set is fetched again after an hour, and whenever a token uses an
+ * unknown key, but at most once every ISSUER_PAUSE_MS. While the provider is
+ * unreachable, cached keys stay valid for a day. One thread fetches the keys,
+ * and at most ISSUER_WAITING_MAX other threads wait for it.
  *
  * Source: OpenID Connect Discovery 1.0; RFC 7517 (key sets). Threads: any.
  */
@@ -32,8 +32,9 @@ struct record_row;
 struct issuers *issuers_new(void);
 void issuers_free(struct issuers *s); /* accepts NULL */
 
-/* Returns ERR_BAD_INPUT unless @url is HTTPS, or HTTP on this machine, and has
- * no query or fragment. */
+/* Checks an issuer's URL, or returns ERR_BAD_INPUT. The URL must use HTTPS,
+ * except that a loopback address may use HTTP. It must have no query or
+ * fragment. */
 int issuer_check_url(const char *url, struct err *err);
 
 /* Returns ERR_BAD_INPUT unless @text is a key set with a usable key. */
@@ -48,7 +49,7 @@ int issuer_verify(struct issuers *s, const struct record_row *p,
 
 /* ---- the authorization code flow; errors are as above ---- */
 
-/* Gives the URL of the provider's sign-in page; the caller frees it. */
+/* Sets *@out to the URL of the provider's sign-in page. The caller frees it. */
 int issuer_sign_in_page(struct issuers *s, const struct record_row *p,
                         char **out, struct err *err);
 
@@ -56,8 +57,9 @@ struct issuer_code {
     const char *client_id, *secret; /* "" for a public client */
     const char *code, *verifier, *redirect_uri;
 };
-/* Exchanges a code for an identity token, which it appends to @out without
- * verifying it. Returns ERR_MISMATCH if the provider refuses the code. */
+/* Exchanges an authorization code for an ID token, and appends the token to
+ * @out without verifying it. Returns ERR_MISMATCH if the provider refuses the
+ * code. */
 int issuer_redeem(struct issuers *s, const struct record_row *p,
                   const struct issuer_code *c, struct buf *out,
                   struct err *err);

@@ -1,4 +1,5 @@
-/* key_terms.h: the restrictions and labels of an access key.
+/* key_terms.h: the "terms" of an access key, that is, its restrictions and
+ * labels.
  *
  * The catalogue stores the terms as a JSON object, or as no bytes if the key
  * has none. All members are optional:
@@ -6,17 +7,19 @@
  *     policy        an IAM policy, as text. The key may do only what both this
  *                   policy and the key's user allow.
  *     expires_ms    the time from which the key is no longer valid
- *     lifetime_ms   how long a rotated key was meant to last, or 2^53 for no
- *                   end. A second rotation needs that.
- *     disabled      true while the key is not valid
- *     configured    true for root's key from the servers' configuration. The
- *                   row only sets its expiry; the row's secret is unused.
+ *     lifetime_ms   the key's original lifetime, or 2^53 if it was unlimited.
+ *                   It is saved when a rotation shortens expires_ms, because a
+ *                   second rotation of the same key needs it.
+ *     disabled      true while the key is disabled
+ *     configured    true if this is root's key from the servers' configuration.
+ *                   The catalogue's row then only gives the key an expiry time,
+ *                   and the secret in that row is not used.
  *     name          a label, which has no effect
  *     description   another label
  *     original      the policy as a client of MinIO's admin API wrote it
  *
- * An unknown member makes the terms unreadable and the key invalid, because it
- * might restrict the key.
+ * If the object has an unknown member, parsing fails and the key is invalid,
+ * because that member might be a restriction.
  *
  * Pure functions. Threads: any.
  */
@@ -30,8 +33,9 @@ struct buf;
 struct err;
 
 #define KEY_ENDLESS_MS ((uint64_t)1 << 53)
-/* The cluster format that "configured" needs, because an older server would
- * accept the key after its end. */
+/* The lowest cluster format version in which a key's terms may have the member
+ * "configured". An older server would keep accepting such a key after it has
+ * expired. */
 #define KEY_CONFIGURED_FORMAT 8
 
 struct key_terms {
@@ -47,10 +51,12 @@ int key_terms_read(const char *text, struct key_terms *out, struct err *err);
 void key_terms_write(const struct key_terms *t, struct buf *out);
 void key_terms_free(struct key_terms *t);
 
-/* Replaces the text *@member with a copy of @text; NULL and "" remove it. */
+/* Replaces the string *@member with a copy of @text. If @text is NULL or "", it
+ * sets *@member to NULL. */
 void key_terms_set(char **member, const char *text);
 
-/* Returns true if a key that expires at @expires_ms has done so by @now_ms. */
+/* Returns true if a key with the expiry time @expires_ms has expired at
+ * @now_ms. An expiry time of 0 means never. */
 static inline bool key_has_expired(uint64_t expires_ms, uint64_t now_ms)
 {
     return expires_ms != 0 && expires_ms <= now_ms;

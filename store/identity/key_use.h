@@ -10,12 +10,14 @@
 struct access_user;
 struct store;
 
-/* A key's use is recorded at most this often, so that reads seldom write. */
+/* The use of a key is recorded at most this often, so that read requests seldom
+ * cause a write to the catalogue. */
 #define KEY_USE_EVERY_MS (10 * 60 * 1000)
 
-/* Notes that @access_key, by which @u was looked up, has signed a request to
- * @service. It does nothing for root's configured keys, which have no row. A
- * record that the catalogue refuses is dropped. */
+/* Records that @access_key has signed a request to @service. @u is the user
+ * that was looked up by that key. Nothing is recorded for root's keys from the
+ * server's configuration, because the catalogue does not store them. If the
+ * write to the catalogue fails, it is not retried. */
 void key_use_note(const struct store *store, struct access_user *u,
                   const char *access_key, const char *service, uint64_t now_ms);
 

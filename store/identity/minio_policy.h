@@ -1,13 +1,17 @@
-/* minio_policy.h: MinIO's policies, rewritten so that they mean the same here.
+/* minio_policy.h: rewrites MinIO's policies so that they have the same meaning
+ * in Godwit.
  *
- * The language is that of AWS IAM, but MinIO reads some of it differently:
+ * MinIO uses the policy language of AWS IAM, but interprets some of it
+ * differently:
  *
- *   - s3:GetObject, s3:DeleteObject and s3:ListBucket cover versions, too;
- *   - "*" means all actions of S3, and none of administration;
- *   - admin:, kms: and sts: name actions of its own, which are left out;
- *   - aws:groups and aws:userid have other values. A policy that depends on
- *     them, or that has NotAction, is refused, because it might allow more
- * here.
+ *   - s3:GetObject, s3:DeleteObject and s3:ListBucket also cover versions.
+ *   - "*" means all S3 actions, but no administrative actions.
+ *   - Actions that begin with admin:, kms: or sts: are MinIO's own. They are
+ *     left out, except as minio_policy_rewrite says.
+ *   - The condition keys aws:groups and aws:userid have different values.
+ *
+ * A policy that uses those two keys or NotAction is refused, because it might
+ * allow more in Godwit than in MinIO.
  *
  * Pure functions. Threads: any.
  */
@@ -20,15 +24,17 @@ struct buf;
 struct err;
 struct json_node;
 
-/* Merges the policies in the comma-separated list @names into one document, and
- * appends it. @policies maps names to policies. An empty list gives a document
- * that allows nothing. Equal policies give equal text, whatever the order of
- * their lists. Sets *@dropped if an allowed action was left out. ERR_BAD_INPUT
- * names the policy and the reason. */
+/* Rewrites the policies named in the comma-separated list @names, merges them
+ * into one document, and appends it to @out. @policies maps names to policies.
+ * An empty list gives a document that allows nothing. Lists within a policy are
+ * sorted, so their original order does not affect the result. Sets *@dropped if
+ * an allowed action was left out. Returns ERR_BAD_INPUT, with the policy's name
+ * and the reason, if a policy cannot be rewritten. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
-/* Rewrites one @policy and appends it, with the same errors. It keeps admin:
- * actions, because they apply to MinIO's admin API. */
+/* Rewrites one MinIO @policy and appends it to @out. It fails like
+ * minio_policy_join. Unlike that function, it keeps "admin:" actions, because
+ * they control access to Godwit's implementation of MinIO's admin API. */
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
                          struct err *err);
 

@@ -1,13 +1,15 @@
 /* person.h: people who sign in through an identity provider.
  *
- * A person is not a user: the session's token says who it is and which of the
- * provider's rules matched (struct session_grant), and the rules and their
- * policies are looked up for each request. A person acts in root's account
- * under the name /person:PROVIDER:LOGIN. person_keys.h describes access keys.
+ * Such a "person" has no user in the catalogue. Instead, the session token says
+ * who the person is and which of the provider's rules matched at sign-in
+ * (struct session_grant). Those rules and their policies are looked up for each
+ * request. A person acts in root's account under the name
+ * /person:PROVIDER:LOGIN. person_keys.h describes a person's access keys.
  *
- * While a person from an LDAP directory has sessions, the row
- * /provider:person:ID lets the leader check that person in the directory again.
- * Raising the row's generation ends all earlier sessions of that person.
+ * While a person from an LDAP directory has sessions, the catalogue has a row
+ * /provider:person:ID, which the leader uses to check that person in the
+ * directory again. The row has a generation number. Raising that number ends
+ * all earlier sessions of the person.
  *
  * Threads: any.
  */
@@ -25,16 +27,17 @@ struct err;
 struct store;
 
 #define PERSON_ROWS PROVIDER_ROWS "person:"
-/* How long a server accepts a new session before the person's row reaches
- * it. */
+/* A server's copy of the catalogue may not yet have the update of the person's
+ * row that a sign-in made. The server still accepts the new session for this
+ * long after the sign-in. */
 #define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
 
 /* The entries of a person's row. */
 #define PERSON_DIRECTORY "directory" /* the id of the provider's record */
 #define PERSON_DN "dn"               /* in canonical form */
 #define PERSON_LOGIN "login"         /* as typed at the last sign-in */
-/* The combined grant of all the person's sessions; absent once they are
- * ended. */
+/* The sign-in rules that any of the person's sessions rely on, as a grant
+ * (provider.h). The entry is removed when the sessions are ended. */
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
 #define PERSON_UNTIL "until_ms" /* no session expires after this time */
@@ -43,15 +46,17 @@ struct store;
  * or with an access key. */
 bool person_is(const struct access_user *u);
 
-/* Returns the document of a policy, which the caller frees. @name is that of a
- * managed policy of root's account or of AWS, or of a ready-made policy. Can
- * return ERR_NOT_FOUND. */
+/* Sets *@out to the document of the policy @name; the caller frees it. It looks
+ * among the managed policies of root's account, then those of AWS, then the
+ * built-in policies (ready_policies.h). Returns ERR_NOT_FOUND if there is no
+ * such policy. */
 int person_policy(const struct store *store, const char *name, char **out,
                   struct err *err);
 
-/* Fills in the user and the grant of a new session. @subject identifies the
- * person at the provider @p, and @login is shown in logs. Returns ERR_DENIED if
- * @grant is empty or too long. */
+/* Fills in the fields @user and @grant of @out, the claims of a person's new
+ * session. @subject identifies the person at the provider @p, and @login is the
+ * name shown in logs. @grant lists the person's rules and policies
+ * (provider.h). Returns ERR_DENIED if @grant is empty or too long. */
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err);
@@ -61,10 +66,10 @@ int person_claims(const struct record_row *p, const char *subject,
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
-/* Like person_user, with the provider from the local copy of the catalogue.
- * It also returns ERR_NOT_FOUND if the provider was removed or the directory
- * has dropped the person. *@lasting tells whether the result holds until the
- * catalogue changes. */
+/* Like person_user, but reads the provider from the local copy of the
+ * catalogue. It also returns ERR_NOT_FOUND if the provider was removed, or if
+ * the LDAP directory no longer confirms the person's access. Sets *@lasting to
+ * true if the caller may cache the result until the catalogue changes. */
 int person_of_session(const struct store *store, const struct session_claims *c,
                       uint64_t now_ms, struct access_user **out, bool *lasting,
                       struct err *err);
@@ -76,9 +81,10 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* @grant lists the rules of @p that the person matches now. Ends the person's
- * sessions if they rely on any other rule. Returns true if it did; the caller
- * must then store the row @person. */
+/* Ends a person's sessions if they rely on a rule of the provider @p that no
+ * longer matches the person. @grant lists the rules that match now. Returns
+ * true if it ended the sessions; the caller must then store the changed row
+ * @person. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

@@ -1,18 +1,20 @@
 /* provider.h: the settings of an identity provider, and the rules that assign
  * policies to the people who sign in through it.
  *
- * An OpenID Connect provider is the row /provider:HASH (web_token.h), and an
- * LDAP directory is /provider:directory:NAME. The record's id is random, so a
- * provider that is removed and added again has none of the old sessions.
+ * An OpenID Connect provider is stored in the row /provider:HASH (web_token.h),
+ * and an LDAP directory in /provider:directory:NAME. The record's id is random,
+ * so old sessions stay invalid if a provider is removed and added again.
  *
- * A rule is stored under the name "rule:CLAIM=VALUE", as it was typed. Its
- * value lists the rule's id and its policy names. The id is random, so a rule
- * that is removed and added again has none of the old sessions. A directory's
- * claims are "group" and "user", with a DN.
+ * A rule is an entry of the record with the name "rule:CLAIM=VALUE", spelled as
+ * the operator typed it. The entry's value lists the rule's id and the names of
+ * its policies. This id is random too, so old sessions do not benefit from a
+ * rule that is removed and added again. For a directory, CLAIM is "group" or
+ * "user", and VALUE is a DN.
  *
- * The secret is base64 of: u32 version of the master key "s3", 12 bytes nonce,
- * then AES-256-GCM under the key derived for "godwit provider secret 1", with
- * the provider's URL as associated data.
+ * The provider's secret is stored as the base64 of three fields: the u32
+ * version of the master key "s3", a 12-byte nonce, and the secret encrypted
+ * with AES-256-GCM. The encryption key is derived from the master key with the
+ * label "godwit provider secret 1". The associated data is the provider's URL.
  *
  * A grant lists what a person received at sign-in: "#ID" for each rule that
  * matched, and the policies that the token's policy claim named. In rules and
@@ -37,13 +39,13 @@ struct web_token;
 #define PROVIDER_ROWS "/" IAM_PROVIDER
 #define PROVIDER_DIRECTORY_ROWS PROVIDER_ROWS "directory:"
 
-/* The cluster format that providers need, because older servers would ignore
- * rules and sign-outs. */
+/* The lowest cluster format version in which identity providers may be
+ * configured. Older servers would ignore sign-in rules and sign-outs. */
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
 #define PROVIDER_SECRET_MAX 1024 /* bytes of a client secret or password */
-/* The most rules of a provider. They share a record's 100 entries with its
- * settings. */
+/* The maximum number of rules of a provider. Its record has room for 100
+ * entries, and the provider's settings need some of them. */
 #define PROVIDER_RULES_MAX 80
 /* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
 #define PROVIDER_RULE_MAX 1024
@@ -52,9 +54,12 @@ struct web_token;
 /* Settings of both OpenID Connect providers and LDAP directories. */
 #define PROVIDER_NAME "name"
 #define PROVIDER_SECRET "secret" /* client secret or bind password, sealed */
-#define PROVIDER_CA "ca"         /* PEM; trusted instead of the system's */
+/* CA certificates in PEM form, which are trusted instead of the system's. */
+#define PROVIDER_CA "ca"
 #define PROVIDER_TIMEOUT "timeout_ms"
-#define PROVIDER_KEYS "keys" /* its people may have access keys */
+/* If this is set, people who sign in through the provider may have access
+ * keys. */
+#define PROVIDER_KEYS "keys"
 #define PROVIDER_RULE "rule:"
 /* Settings of OpenID Connect providers; web_token.h has more. */
 #define PROVIDER_JWKS "jwks"       /* the key set, or its URL */
@@ -73,13 +78,15 @@ struct web_token;
 
 /* ---- settings ---- */
 
-/* Returns ERR_UNAVAILABLE until all servers have PROVIDER_FORMAT. */
+/* Returns ERR_UNAVAILABLE until all servers support the cluster format version
+ * PROVIDER_FORMAT. */
 int provider_check_format(const struct store *store, struct err *err);
-/* Returns true for 1 to PROVIDER_NAME_MAX lower-case letters, digits and
- * dashes. */
+/* Returns true if @name is a valid provider name: 1 to PROVIDER_NAME_MAX
+ * lower-case letters, digits and dashes. */
 bool provider_is_name(const char *name);
-/* Returns true for the rows of directories, people and sign-outs, which lists
- * of users and of IAM's providers must leave out. */
+/* Returns true if the row @row_name stores an LDAP directory, a person or ended
+ * sessions. Listings of users and of IAM's identity providers must leave these
+ * rows out. */
 bool provider_is_internal(const char *row_name);
 bool provider_is_directory(const struct record_row *p);
 /* Returns the provider's URL, or "" if the row is not a provider. */
@@ -93,8 +100,9 @@ bool provider_is_public(const struct record_row *p);
 int provider_find(const struct store *store, const char *which,
                   struct record_row *out, struct err *err);
 
-/* Encrypts @secret under the master key "s3" and sets it in @p. It is bound to
- * the provider's URL, so it cannot be sent elsewhere by changing that. */
+/* Encrypts @secret under the master key "s3" and sets it in @p. The ciphertext
+ * is bound to the provider's URL, so nobody can have the secret sent to another
+ * host by changing the URL. */
 int provider_seal_secret(struct store *store, struct record_row *p,
                          const char *secret, struct err *err);
 /* Decrypts the secret, which is "" if there is none. The caller wipes it. */
@@ -104,22 +112,25 @@ int provider_open_secret(struct store *store, const struct record_row *p,
 /* A provider's trusted certificates as a file, because the TLS libraries read
  * them only from files. */
 struct provider_ca {
-    int fd;           /* an in-memory file; -1 if there is none */
-    char name[32];    /* its path */
-    const char *path; /* @name, or NULL if the provider has no "ca" */
+    int fd;        /* an in-memory file; -1 if there is none */
+    char name[32]; /* its path */
+    /* Points to @name, or is NULL if the provider has no setting "ca". */
+    const char *path;
 };
-/* Call provider_ca_close even after a failure. */
+/* Writes the CA certificates of the provider @p, if it has any, to an in-memory
+ * file. Call provider_ca_close even after a failure. */
 int provider_ca_open(const struct record_row *p, struct provider_ca *out,
                      struct err *err);
 void provider_ca_close(struct provider_ca *ca);
 
 /* ---- lists with commas ---- */
 
-/* Returns a copy of the next item without blanks around it, and advances
- * *@list. Returns NULL at the end. The caller frees the item. */
+/* Returns a copy of the next item of the comma-separated *@list, without the
+ * blanks around it, and advances *@list. Returns NULL at the end of the list.
+ * The caller frees the item. */
 char *provider_list_next(const char **list);
 bool provider_list_has(const char *list, const char *item);
-/* Appends @item unless @list has it. */
+/* Appends @item to the comma-separated @list, unless it is already there. */
 void provider_list_add(struct buf *list, const char *item);
 
 /* ---- rules ---- */
@@ -134,22 +145,27 @@ struct provider_rule {
     const char *policies;
 };
 
-/* Gets the next rule; start with *@at 0. Returns false after the last. */
+/* Gets the provider's next rule. Set *@at to 0 before the first call. Returns
+ * false if there are no more rules. */
 bool provider_next_rule(const struct record_row *p, size_t *at,
                         struct provider_rule *out);
 size_t provider_rule_count(const struct record_row *p);
-/* Checks CLAIM=VALUE for an OpenID Connect provider, or returns ERR_BAD_INPUT.
- * A rule for a public issuer must name its subjects. */
+/* Checks that @match is a valid CLAIM=VALUE for a rule of the OpenID Connect
+ * provider @p, or returns ERR_BAD_INPUT. If anybody can get a token from the
+ * provider (provider_is_public), CLAIM must be "sub". */
 int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err);
 
-/* Appends the rules that match a verified token to @grant, and the names in its
- * policy claim to @named. A value that ends in '*' is a prefix. Returns
- * ERR_DENIED if the token says that it omits a claim that is needed. */
+/* Matches the verified token @t against the rules of the provider @p, and
+ * appends the ids of the matching rules to @grant. A rule's VALUE that ends in
+ * '*' matches by prefix. If @p has the setting "policy_claim", the policy names
+ * in that claim of the token are appended to @named. Returns ERR_DENIED if the
+ * token says that the provider left out a needed claim because it was too
+ * long. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err);
-/* Appends the names of the policies that @grant gives under the provider's
- * present rules to the list @out. */
+/* Appends to the list @out the names of the policies that a person with @grant
+ * has, according to the provider's current rules. */
 void provider_policies(const struct record_row *p, const char *grant,
                        struct buf *out);
 

@@ -1,7 +1,9 @@
-/* record_row.h: reads and writes a row of the user table that holds settings.
+/* record_row.h: reads and writes those rows of the catalogue's user table that
+ * hold settings instead of a user.
  *
- * Identity providers, the people of a directory and ended sessions are stored
- * as named strings in the @about list of an IAM record (iam_record.h).
+ * Such rows store identity providers, people from an LDAP directory, and ended
+ * sessions. Their data is kept as named strings in the @about list of an IAM
+ * record (iam_record.h).
  *
  * Threads: any; a row belongs to its caller.
  */
@@ -21,16 +23,17 @@ struct store;
 #define RECORD_ROW_HASH 32 /* hex digits */
 
 struct record_row {
-    /* The row as it was read; its policy is NULL if it is new. */
+    /* The row as it was read from the catalogue. Its field @policy is NULL if
+     * the row has not been stored yet. */
     struct meta_user stored;
     struct iam_record record;
 };
 
 /* Makes @out a new, empty row. */
 void record_row_init(struct record_row *out, const char *name);
-/* Reads a row; with @local from this server's copy of the catalogue, without
- * waiting. After ERR_NOT_FOUND, @out is a new row of that name. Call
- * record_row_free even after a failure. */
+/* Reads the row @name. If @local is set, it reads this server's copy of the
+ * catalogue, without waiting for other servers. After ERR_NOT_FOUND, @out is a
+ * new, empty row of that name. Call record_row_free even after a failure. */
 int record_row_read(const struct store *store, const char *name, bool local,
                     struct record_row *out, struct err *err);
 void record_row_free(struct record_row *row);
@@ -40,11 +43,13 @@ int record_rows_read(const struct store *store, const char *prefix,
                      struct record_row **out, size_t *count, struct err *err);
 void record_rows_free(struct record_row *rows, size_t count);
 
-/* Return the value of @key, or "", 0 or false if there is none. */
+/* These three functions look up the entry @key. If the row has no such entry,
+ * they return "", 0 and false respectively. */
 const char *record_row_text(const struct record_row *row, const char *key);
 uint64_t record_row_u64(const struct record_row *row, const char *key);
 bool record_row_has(const struct record_row *row, const char *key);
-/* Set @key; an empty @text removes it. They return false if the row is full. */
+/* These two functions set the entry @key, and return false if the row is full.
+ * An empty @text removes the entry. */
 bool record_row_set(struct record_row *row, const char *key, const char *text);
 bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
 
@@ -61,7 +66,8 @@ void record_row_removal(const struct record_row *row, struct buf *out);
  * should then read it again and retry. */
 bool record_row_is_conflict(int rc);
 
-/* Hashes two strings into RECORD_ROW_HASH hex digits, for names of rows. */
+/* Hashes two strings into RECORD_ROW_HASH hex digits, for use in a row's
+ * name. */
 void record_row_hash(const char *a, const char *b,
                      char out[RECORD_ROW_HASH + 1]);
 

@@ -1,9 +1,11 @@
-/* session.h: the temporary credentials that a request comes with.
+/* session.h: sessions, that is, the temporary credentials that a request can be
+ * signed with.
  *
- * A session may do only what both its user and its own policy, if it has one,
- * allow. It ends when it expires, or as soon as its user or the access key that
- * requested it is removed. A web identity's session acts as its role, and ends
- * when that is removed. person.h says when a person's session is valid. Any
+ * A session may do only what its user may do. If the session has a policy of
+ * its own, that policy must allow the request too. A session ends when it
+ * expires, or as soon as its user or the access key that requested it is
+ * removed. A session from AssumeRoleWithWebIdentity acts as its role, and ends
+ * when the role is removed. person.h says when a person's session is valid. Any
  * session can be ended early (sign_out.h).
  *
  * Decrypted tokens are cached with their compiled policies, because every
@@ -20,9 +22,9 @@
 
 struct sessions;
 
-/* The names of a session: the ARN
- * "arn:aws:sts::ACCOUNT:assumed-role/ROLE/NAME", and "ID:NAME" with the role's
- * id. */
+/* The two identifiers of a session. @arn is
+ * "arn:aws:sts::ACCOUNT:assumed-role/ROLE/NAME". @id is "ID:NAME", where ID is
+ * the role's id. */
 struct session_names {
     char arn[192];
     char id[sizeof((struct access_user *)0)->id + 1 + SESSION_NAME_MAX];
@@ -35,10 +37,12 @@ struct session {
     struct iam_policy *policy; /* NULL: no session policy */
     struct iam_list context;   /* condition keys and their values */
     uint8_t id[SESSION_ID];
-    /* The cached result of the last validity check. The cache's mutex guards
-     * it. */
-    uint64_t valid_at;          /* meta_access_revision + 1 at that check */
-    struct access_user *person; /* the person found by that check, or NULL */
+    /* The two fields below cache the result of the last check that the session
+     * is still valid. The mutex of the session cache guards them. */
+    /* meta_access_revision + 1 at the time of the last validity check. */
+    uint64_t valid_at;
+    /* The person (person.h) that the last validity check found, or NULL. */
+    struct access_user *person;
 };
 
 struct sessions *sessions_new(void);
@@ -50,7 +54,8 @@ void sessions_free(struct sessions *s); /* wipes; accepts NULL */
 int session_find(struct store *store, const char *token, struct session **out,
                  struct err *err);
 void session_free(struct session *s); /* accepts NULL */
-/* Returns true if the session was requested by @u with its current secret. */
+/* Returns true if the session was requested by @u, and was requested with the
+ * secret key that @u still has. */
 bool session_is_of(const struct store *store, const struct session *s,
                    const struct access_user *u);
 
@@ -62,15 +67,17 @@ int session_read_context(const struct session_claims *c, struct iam_list *out,
 void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);
 
-/* Looks up who requested the session: its user, its person or, for a web
- * identity, its role. Returns ERR_NOT_FOUND if that is gone or the session was
- * ended. */
+/* Sets *@out to the user or person who requested the session. For a session
+ * from a web identity token, it sets *@out to the assumed role. Returns
+ * ERR_NOT_FOUND if that user, person or role no longer exists, or if the
+ * session was ended. */
 int session_asker(struct store *store, struct session *s,
                   struct access_user **out, struct err *err);
 
-/* Creates a session for @u, requested with @access_key, and appends its token.
- * @claims has the requested settings; this function fills in its fields user,
- * mark and access_key. Can return ERR_UNAVAILABLE. */
+/* Creates a session for @u, who requested it with @access_key, and appends its
+ * token to @token. The caller puts the requested settings in @claims, and this
+ * function fills in the fields user, mark and access_key. Returns
+ * ERR_UNAVAILABLE if this server has no root key. */
 int session_make(const struct store *store, const struct access_user *u,
                  const char *access_key, struct session_claims *claims,
                  struct session_keys *keys, struct buf *token, struct err *err);

@@ -1,9 +1,10 @@
 /* session_token.h: temporary credentials that no server has to store.
  *
- * A session's claims say whose it is, when it expires and which policy limits
- * it. The token, which the client sends with each request, is the encrypted
- * claims. All keys are derived from the root key (crypto/root_key.h) and a
- * random id, so every server can check a token:
+ * A session's claims say who owns the session, when it expires and which policy
+ * limits it. The token, which the client sends with each request, consists of
+ * the encrypted claims. All keys are derived from the root key
+ * (crypto/root_key.h) and the session's random id, so every server can check a
+ * token. The values are built as follows:
  *
  *     prk         HKDF-Extract(salt: 16 bytes id, root key)
  *     token       base64 of u8 1 (the format), the id and the encrypted claims
@@ -18,12 +19,14 @@
  *                 and the policy. Each text is a u32 length and its bytes
  *                 (base/wire.h). The role and the context follow, if present.
  *                 The context is a u32 length, then alternating names and
- *                 values of condition keys. A person has a grant in place of
- *                 the role: provider, person, u64 generation, items.
+ *                 values of condition keys. For a person, the role is replaced
+ *                 by the fields of struct session_grant: provider, person, u64
+ *                 generation and items.
  *     mark        first 16 bytes of HMAC-SHA256(HKDF-Expand(prk, "godwit
- *                 session parent 1"), the requester's secret key). So a key
- *                 that is recreated with another secret loses its sessions.
- *                 For a web identity, the role's id replaces the secret key.
+ *                 session parent 1"), the requester's secret key). It makes
+ *                 the session invalid if the requester's access key is created
+ *                 again with another secret. For a web identity, the role's id
+ *                 replaces the secret key.
  *
  * Source: RFC 5869; NIST SP 800-38D. Threads: any; no state.
  */
@@ -48,8 +51,10 @@ struct err;
 #define SESSION_NAME_MAX 64
 #define SESSION_POLICY_MAX 2048 /* AWS: AssumeRole, Policy */
 #define SESSION_CONTEXT_MAX 1024
-#define SESSION_PERSON_ID 32   /* hex digits */
-#define SESSION_GRANT_MAX 1024 /* bytes; fits all rules of a provider */
+#define SESSION_PERSON_ID 32 /* hex digits */
+/* The size limit of a grant in bytes. The ids of all rules of a provider fit in
+ * it. */
+#define SESSION_GRANT_MAX 1024
 #define SESSION_TOKEN_MAX 6656 /* characters */
 
 enum session_kind {
@@ -64,7 +69,9 @@ enum session_kind {
 struct session_grant {
     char provider[META_USER_MAX + 1];   /* name of the provider's row */
     char person[SESSION_PERSON_ID + 1]; /* hash of provider and subject */
-    uint64_t generation; /* the generation of the person's row, or 0 */
+    /* The generation number that the person's row had at sign-in (person.h), or
+     * 0 if the person has no row. */
+    uint64_t generation;
     char items[SESSION_GRANT_MAX + 1]; /* rules and policies: provider.h */
 };
 
@@ -73,7 +80,7 @@ struct session_claims {
     enum session_kind kind;
     /* The key that requested the session. */
     char access_key[META_ACCESS_KEY_MAX + 1];
-    char user[META_ACCESS_KEY_MAX + 1]; /* the owner of that key */
+    char user[META_ACCESS_KEY_MAX + 1]; /* the owner of @access_key */
     uint8_t mark[SESSION_MARK];
     char name[SESSION_NAME_MAX + 1]; /* RoleSessionName; "" for none */
     char policy[SESSION_POLICY_MAX + 1];
@@ -95,11 +102,13 @@ bool session_key_is(const char *access_key);
 
 void session_keys(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   struct session_keys *out);
-/* Computes the mark that ties the session @id to @secret_key. */
+/* Computes the session's "mark": an HMAC that ties the session @id to
+ * @secret_key, the secret key of the user who requested it. */
 void session_mark(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   const char *secret_key, uint8_t out[SESSION_MARK]);
 
-/* Appends the token, followed by a NUL that is not counted in the length. */
+/* Encrypts @claims into a session token and appends it to @out, followed by a
+ * NUL that is not counted in the length. */
 void session_token_seal(const uint8_t root[ROOT_KEY],
                         const uint8_t id[SESSION_ID],
                         const struct session_claims *claims, struct buf *out);

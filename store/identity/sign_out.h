@@ -1,9 +1,9 @@
 /* sign_out.h: the sessions that were ended before they expired.
  *
  * The row /provider:ended:HOUR:HASH lists one user's ended sessions that would
- * have expired during HOUR, which counts hours since 1970. So a user can fill
- * only a bounded number of rows, and nobody adds to a row once its hour has
- * passed.
+ * have expired during HOUR. HOUR is the number of hours since 1970. Grouping by
+ * hour limits the number of rows that one user can fill, and ensures that
+ * nothing is added to a row once its hour has passed.
  *
  * Threads: any.
  */
@@ -22,16 +22,18 @@ struct store;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
 
-/* Appends the command that ends @s; see record_row_command for its conflicts.
- * Returns ERR_BUSY if the row is full. It waits for the catalogue. */
+/* Appends to @out the catalogue command that ends the session @s. The command
+ * fails if the row of ended sessions changes first (record_row_command).
+ * Returns ERR_BUSY if that row is full. It waits for the catalogue to read the
+ * row. */
 int sign_out_command(const struct store *store, const struct session *s,
                      uint64_t now_ms, struct buf *out, struct err *err);
 /* Returns ERR_NOT_FOUND if the local copy of the catalogue says that @s was
  * ended. Any other error means that the lookup failed. */
 int sign_out_check(const struct store *store, const struct session *s,
                    struct err *err);
-/* Returns true if @row_name names such a row, and all sessions in it have
- * expired. */
+/* Returns true if @row_name is the name of a row of ended sessions, and all
+ * those sessions would have expired by @now_ms. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
 
 #endif

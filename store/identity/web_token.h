@@ -1,13 +1,14 @@
 /* web_token.h: reads the claims in a token of an OpenID Connect provider.
  *
- * A provider is the row /provider:HASH of root's account (iam_record.h). HASH
- * is 40 hex digits of the SHA-256 of the issuer's address without its scheme.
- * The record's @about list has url, client:ID for each accepted audience, and
- * thumbprint:HEX, which is stored but ignored.
+ * A provider is stored in the row /provider:HASH of root's account
+ * (iam_record.h). HASH is 40 hex digits of the SHA-256 of the issuer's address,
+ * which is its URL without the scheme. The record's @about list has the entry
+ * "url", an entry "client:ID" for each accepted audience, and entries
+ * "thumbprint:HEX", which are stored but ignored.
  *
- * Policies can test each claim that is a string, number, boolean or list of
- * these as ADDRESS:CLAIM. Tags in the claim https://aws.amazon.com/tags appear
- * as aws:RequestTag/KEY and aws:TagKeys.
+ * Policies can test a claim with the condition key ADDRESS:CLAIM, if the claim
+ * is a string, a number, a boolean or a list of these. Tags in the claim
+ * https://aws.amazon.com/tags appear as aws:RequestTag/KEY and aws:TagKeys.
  *
  * Source: OpenID Connect Core 1.0, section 2; AWS IAM User Guide, "Pass session
  * tags in AWS STS". Threads: a token belongs to its caller.
@@ -76,15 +77,17 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
 
 /* Returns a string, number or boolean as text, and NULL for anything else. */
 const char *web_scalar(const struct json_node *n);
-/* Returns a claim that is a string, or "". */
+/* Returns the value of @claim, or "" if it is missing or is not a string. */
 const char *web_token_text(const struct web_token *t, const char *claim);
 /* Returns whether a claim can be trusted. That is false only for an "email"
  * that the token marks as unverified. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
-/* Appends the claims that the session of a role keeps (session_token.h). */
+/* Appends to @out the condition keys that a role's session keeps from the token
+ * (session_token.h): the subject, audience, provider and session tags. */
 void web_token_context(const struct web_token *t, struct buf *out);
-/* The same for the session of a person, whose policies see jwt:CLAIM. */
+/* Like web_token_context, but for the session of a person (person.h). The
+ * claims that identify the person become the condition keys jwt:CLAIM. */
 void web_token_person_context(const struct web_token *t, struct buf *out);
 
 #endif
