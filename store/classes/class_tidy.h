@@ -1,5 +1,6 @@
-/* class_tidy.h: housekeeping for storage classes, which the job "transition"
- * does between its passes over the buckets.
+/* class_tidy.h: housekeeping for storage classes. The job "transition", which
+ * moves objects between classes, calls these functions between its passes over
+ * the buckets.
  *
  * Threads: any that may block on the catalogue.
  */
@@ -18,13 +19,16 @@ int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);
 
-/* Marks failed or interrupted uploads to remotes for deletion, if they began
- * more than --orphan-age ago. It also records which classes have become empty.
- * No upload to a remote may be running on this server. */
+/* Cleans up after failed or interrupted uploads to remote storage classes:
+ * their data is marked for deletion once the upload began more than
+ * --orphan-age ago. It also records which of the classes that are being emptied
+ * now hold no data. Call it only while this server is not uploading to a remote
+ * class. */
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 
-/* Records @trouble as the reason why moves of the class @c fail. An empty
+/* Records @trouble as the reason why objects cannot be moved to or from the
+ * storage class @c. A reason that is already recorded is not replaced. An empty
  * string clears the reason. */
 void class_note_trouble(struct store *store, const struct storage_class *c,
                         const char *trouble);

@@ -1,10 +1,14 @@
-/* event_password.h: encrypts a broker's password for the catalogue.
+/* event_password.h: encrypts the password of a message broker, so that it can
+ * be stored in the catalogue.
  *
- * The secret of a broker target is EVENT_PASSWORD_NONE, or the base64 of: the
- * u32 version of the master key "s3", a 12-byte nonce, and the password
- * encrypted by AES-256-GCM. The key is derived from the master key for the
- * purpose "godwit event password 1". The associated data is the URL before its
- * path, so a stored password is never sent to another host or as another user.
+ * An event target that is a broker stores its password in the target's secret.
+ * The secret is EVENT_PASSWORD_NONE if there is no password. Otherwise it is
+ * the base64 of three fields: the u32 version of the master key "s3", a 12-byte
+ * nonce, and the password encrypted with AES-256-GCM.
+ *
+ * The encryption key is derived from the master key with the label "godwit
+ * event password 1". The associated data is the broker's URL without its path,
+ * so a stored password can never be used with another host or user name.
  *
  * Threads: any that may block.
  */

@@ -1,9 +1,11 @@
-/* event_process.h: runs a sender program, and hands it batches of events.
+/* event_process.h: runs a sender, a separate program that delivers events to a
+ * message broker, and passes batches of events to it.
  *
- * events/protocol.h describes the exchange. The program is godwit-send-SCHEME,
- * in the folder of the server's own program, in ../lib/godwit from there, or in
- * /usr/lib/godwit. Of the server's environment it gets only SSL_CERT_FILE, and
- * of its open files only standard error.
+ * events/protocol.h describes how the server and the sender communicate. The
+ * program is called godwit-send-SCHEME, after the scheme of the broker's URL.
+ * The server looks for it in the folder of its own executable, in ../lib/godwit
+ * relative to that folder, and in /usr/lib/godwit. The sender inherits only the
+ * environment variable SSL_CERT_FILE and the server's standard error.
  *
  * Threads: a process belongs to one thread at a time. The kernel kills it when
  * the thread that started it ends.
@@ -21,18 +23,21 @@ struct event_process;
 struct protocol_batch;
 struct store;
 
-/* Returns ERR_NOT_FOUND, with advice, if this server lacks the program. */
+/* Checks that the sender program for brokers of this @kind is installed.
+ * Returns ERR_NOT_FOUND, with advice for the operator, if it is not. */
 int event_process_check(enum broker_kind kind, struct err *err);
 
-/* Starts the sender for a target's @url and @secret (event_password.h). Every
- * wait for it ends early when @stops(@arg) returns true. */
+/* Starts the sender program for a target's @url and @secret (event_password.h).
+ * Whenever a function here waits for the program, it gives up as soon as
+ * @stops(@arg) returns true. */
 int event_process_start(struct store *store, const char *url,
                         const char *secret, bool (*stops)(void *arg), void *arg,
                         struct event_process **out, struct err *err);
 
-/* Sends @batch, and sets *@confirmed to how many messages, from the start of
- * the batch, the broker has confirmed, even on failure. After a failure, such
- * as a crash or a hang, the process can only be ended. */
+/* Sends @batch to the broker. Sets *@confirmed to the number of messages at the
+ * start of the batch that the broker has confirmed, even if the call fails.
+ * After a failure, such as a crash or a hang of the process, the only valid
+ * call is event_process_end. */
 int event_process_send(struct event_process *p,
                        const struct protocol_batch *batch, size_t *confirmed,
                        struct err *err);

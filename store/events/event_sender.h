@@ -1,20 +1,22 @@
 /* event_sender.h: delivers events to their targets.
  *
- * An event stays in the catalogue from its change until the target answers 2xx,
- * so a crash loses none but may repeat one. The leader sends each target one
+ * An event is stored in the catalogue together with the change that caused it,
+ * and stays there until the target answers with a 2xx status. A crash therefore
+ * loses no event, but may deliver one twice. The leader sends each target one
  * message at a time, in order, with up to 100 events. It retries after a delay
  * of between 250 ms and a minute. A target that hangs does not delay the
  * others.
  *
- * A message is signed: x-godwit-signature: t=SECONDS,v1=HEX, the HMAC-SHA256 by
- * the target's secret of "SECONDS.BODY".
+ * Each message is signed with the header x-godwit-signature: t=SECONDS,v1=HEX.
+ * HEX is the HMAC-SHA256 of "SECONDS.BODY", keyed with the target's secret.
  *
- * A target may also be a message broker. Its events go to a sender program
- * (event_process.h), and stay until the broker has confirmed them. There is one
- * process for each target and partition, while it has work.
+ * A target may also be a message broker. Its events are passed to a sender
+ * program (event_process.h), and stay in the catalogue until the broker has
+ * confirmed them. One such process runs for each target and catalogue partition
+ * that has events to send.
  *
- * Threads: the job's thread looks for queued events. A target has threads of
- * its own that send them, while it has work.
+ * Threads: the job's thread looks for queued events. Each target has its own
+ * sending threads for as long as it has events to send.
  */
 #ifndef GODWIT_STORE_EVENT_SENDER_H
 #define GODWIT_STORE_EVENT_SENDER_H
@@ -25,7 +27,8 @@ struct err;
 struct event_sender;
 struct store;
 
-/* Counts the failing targets and the dropped events. Both are 0 except on the
+/* Gets the number of targets to which delivery is failing, and the number of
+ * events that were dropped because a queue was full. Both are 0 except on the
  * leader. */
 void event_sender_look(struct event_sender *s, uint64_t *failing,
                        uint64_t *lost);

@@ -1,6 +1,7 @@
-/* cleanness.h: tells which servers have removed all traces of destroyed keys,
- * that is, keys that were erased or were wrapped by an older root key
- * (meta/meta_wipe.c).
+/* cleanness.h: reports which servers are "clean", that is, have wiped all
+ * traces of destroyed encryption keys from their copy of the catalogue
+ * (meta/meta_wipe.c). These traces are the keys of erased objects, and the
+ * copies of keys that were wrapped by an older root key.
  *
  * Threads: any that may block on the catalogue.
  */
@@ -22,10 +23,12 @@ struct cleanness {
     uint32_t *servers; /* the servers that store the catalogue */
     size_t server_count;
     uint32_t own; /* this server */
-    /* An old catalogue folder here that still has traces, or NULL. */
+    /* The path of an old catalogue folder that was set aside on this server and
+     * still contains erased data, or NULL if there is none. */
     char *aside;
     unsigned partitions;
-    /* Log index of the last root key change. Earlier backups are unreadable. */
+    /* The Raft log index at which the root key was last changed. Backups from
+     * before that index are unreadable. */
     uint64_t root_entry;
 };
 
@@ -33,14 +36,15 @@ struct cleanness {
 int cleanness_read(struct store *store, struct cleanness *c, struct err *err);
 void cleanness_free(struct cleanness *c);
 
-/* Returns true if all servers have wiped everything destroyed up to the log
- * index @entry. @shares, unless NULL, has the indexes for the other partitions.
- */
+/* Returns true if all servers have wiped every key that was destroyed up to the
+ * Raft log index @entry of the first partition. @shares is NULL, or has the
+ * corresponding index for each further partition. */
 bool cleanness_all(const struct cleanness *c, uint64_t entry,
                    const uint64_t *shares);
-/* Appends JSON members, without a final comma: "clean", which is true only if
- * @done too; "unclean", the servers that still have traces; and "aside", an old
- * catalogue that must first be removed here, or "". */
+/* Appends three JSON members, without a final comma. "clean" is true if @done
+ * is set and cleanness_all returns true. "unclean" lists the servers that still
+ * have traces of destroyed keys. "aside" is the old catalogue folder that must
+ * be removed before this server can become clean, or "". */
 void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
                     const uint64_t *shares, bool done);
 

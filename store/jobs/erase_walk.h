@@ -1,14 +1,18 @@
-/* erase_walk.h: finds the versions that an erasure covers.
+/* erase_walk.h: finds the object versions that an erasure request covers.
  *
- * An erasure selects by key, prefix, metadata field or delivering device. It
- * covers the versions that existed when it was requested, as decided by the
- * order of each partition's log. Deciding by time would let an object escape
- * that was dated by a fast clock. Only requests made by older releases, which
- * have no log position, go by the time. A version from an old store is covered
- * if it is older by either measure (store/moves/move_erased.h).
+ * A request selects versions by key, by prefix, by a metadata field, or by the
+ * device that delivered them. It covers only the versions that existed when it
+ * was made. The request's position in each partition's log decides this,
+ * because a comparison of timestamps would miss an object that was dated by a
+ * fast clock.
  *
- * Unfinished uploads are aborted before that position is taken, because they
- * would count as new objects if completed later.
+ * There are two exceptions. Requests made by older releases have no log
+ * position, so they use timestamps. A version that was migrated from another
+ * store is covered if either its timestamp or its log position is before the
+ * request (store/moves/move_erased.h).
+ *
+ * Unfinished uploads are aborted before the request's log position is recorded,
+ * because they would count as new objects if they were completed later.
  *
  * Threads: any that may block on the catalogue.
  */
@@ -28,8 +32,9 @@ struct erase_walk {
     struct store *store;
     const struct meta_erase *erase;
     bool (*stopping)(void *arg);
-    /* Called for each version; @how says how its bytes would become unreadable.
-     * A non-zero result ends the walk. This and @upload may be NULL. */
+    /* Called for each covered version. @how says how erasing the version would
+     * make its bytes unreadable. A non-zero result ends the walk. Both this
+     * callback and @upload may be NULL. */
     int (*version)(void *arg, const struct meta_list_entry *e,
                    enum meta_erased_how how, struct err *err);
     /* Called for each unfinished upload. */
@@ -38,10 +43,11 @@ struct erase_walk {
     void *arg;
 };
 
-/* Walks the covered versions. Returns ERR_BUSY if it was told to stop. */
+/* Calls the callbacks of @w for everything that the erasure request covers.
+ * Returns ERR_BUSY if @w->stopping ended the walk early. */
 int erase_walk(const struct erase_walk *w, struct err *err);
-/* Returns true if @entry has the key, id or metadata that @e asks for, whenever
- * it was written. */
+/* Returns true if @entry has the key, version id or metadata that the erasure
+ * request @e selects. It does not check when @entry was written. */
 bool erase_selects(const struct meta_erase *e,
                    const struct meta_list_entry *entry);
 /* Aborts an unfinished upload that the walk found. */

@@ -1,8 +1,10 @@
 /* eraser.h: the job that carries out erasure requests.
  *
- * On the leader, it walks the versions of each open request and proposes to
- * erase them. A request that a hold or retention blocks is retried when that
- * may have ended. meta/apply/apply_erase.c decides what may be erased.
+ * The job runs on the leader. It finds the versions that each unfinished
+ * request covers, and proposes commands that erase them. If a legal hold or a
+ * retention period blocks a request, the job tries again when the hold or
+ * retention may have ended. meta/apply/apply_erase.c decides what may be
+ * erased.
  *
  * Threads: any.
  */
@@ -15,8 +17,9 @@ struct store;
 
 /* Wakes the job for a new request. @e may be NULL. */
 void eraser_wake(struct eraser *e);
-/* Requests the erasure of the versions that have expired under a policy rule
- * with "at_end": "erase". Does nothing if such a request already exists. */
+/* Creates an erasure request for the versions in @bucket that have expired
+ * under a policy rule with "at_end": "erase". Does nothing if such a request
+ * already exists. */
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err);
 
 #endif

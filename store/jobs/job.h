@@ -1,16 +1,17 @@
 /* job.h: one thread that does a background job in rounds.
  *
- * A job is a struct job_kind in its own file, with a line in jobs.h. Its thread
- * runs a round, sleeps as long as the round asks, and repeats. A round must
- * call job_goes_on between steps of less than a second, and wait only with
- * job_rest, so that it can be stopped quickly.
+ * Each job is defined by a struct job_kind in its own file, and is listed in
+ * jobs.h. The job's thread calls the function @round, sleeps for the time that
+ * it returns, and repeats. So that the job can be stopped quickly, a round must
+ * call job_goes_on at least once a second, and must wait only with job_rest. A
+ * job has these states:
  *
  *     stopped <- idle <-> running
  *                 |-> paused, by an operator
  *                 \-> elsewhere: another server leads
  *
- * Threads: open, round and close run on one thread at a time; any thread may
- * call the rest.
+ * Threads: the callbacks @open, @round and @close never run at the same time.
+ * Any thread may call the functions below.
  */
 #ifndef GODWIT_STORE_JOB_H
 #define GODWIT_STORE_JOB_H
@@ -25,8 +26,9 @@
 /* Which servers run a job. */
 enum job_place {
     JOB_EVERY_SERVER,
-    JOB_LEADER,         /* only on the catalogue's leader */
-    JOB_EACH_PARTITION, /* each round handles the partitions led here */
+    JOB_LEADER, /* only on the catalogue's leader */
+    /* Every server runs the job for the catalogue partitions that it leads. */
+    JOB_EACH_PARTITION,
 };
 
 struct job;
@@ -38,18 +40,19 @@ struct job_kind {
     const char *name, *labels; /* JOB_NAME */
     const char *purpose;       /* a sentence for operators */
     enum job_place place;
-    bool always; /* it cannot be paused: requests rely on it */
+    /* True if the job cannot be paused, because requests rely on it. */
+    bool always;
     /* Creates the job's state, before its thread starts. @store is the owning
      * store. */
     void *(*open)(void *store, struct job *job);
     /* One round. Returns the milliseconds until the next one. */
     uint64_t (*round)(void *state);
-    /* Called when the job must stop. It interrupts any wait other than
-     * job_rest. May be NULL. */
+    /* Called when the job must stop. It must interrupt any wait of the round
+     * other than job_rest. May be NULL. */
     void (*leave)(void *state);
     void (*close)(void *state); /* after the thread has ended */
-    /* The job flushes buffered entries, so it is stopped first, while the
-     * catalogue still accepts them. */
+    /* True if the job flushes buffered entries. Such a job is stopped before
+     * the others, while the catalogue still accepts its writes. */
     bool delivers;
 };
 
@@ -63,18 +66,20 @@ void job_leave(struct job *job);
 void job_stop(struct job *job);
 /* Starts the next round at once. @job may be NULL. */
 void job_wake(struct job *job);
-/* A paused job starts no new round, and a running round waits in job_goes_on.
- */
+/* Pauses or resumes the job. A paused job starts no new round, and a running
+ * round waits in job_goes_on. */
 void job_pause(struct job *job, bool paused);
 
 /* ---- called by the round, and by threads that work for it ---- */
 
 /* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
-/* Sleeps for @ms or until the job is stopped. Returns like job_goes_on. */
+/* Sleeps for @ms or until the job is stopped. Returns false if the job is being
+ * stopped. */
 bool job_rest(struct job *job, uint64_t ms);
-/* Reports the start of a task, such as "recoding photos", of @total steps or
- * bytes; 0 means unknown. The task ends with the round. */
+/* Reports the start of a task, such as "recoding photos". @total is its size in
+ * steps or bytes, or 0 if that is unknown. The task ends when the round
+ * ends. */
 void job_begin(struct job *job, const char *task, uint64_t total);
 /* Reports that @amount more steps or bytes are done. */
 void job_did(struct job *job, uint64_t amount);

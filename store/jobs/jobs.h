@@ -45,10 +45,11 @@ JOBS(X)
 
 /* Starts all jobs. Call it once the catalogue is readable. */
 struct jobs *jobs_start(struct store *store);
-/* Stops the jobs that flush what requests have buffered, such as logs. @jobs
- * may be NULL. */
+/* Stops the jobs that write out buffered data, such as the log entries of
+ * requests. @jobs may be NULL. */
 void jobs_deliver(struct jobs *jobs);
-/* Stops all other jobs in parallel, and frees @jobs, which may be NULL. */
+/* Stops, in parallel, all jobs that jobs_deliver has not stopped. Then frees
+ * @jobs, which may be NULL. */
 void jobs_stop(struct jobs *jobs);
 
 /* Returns job number @i, counted from 0, or NULL past the last. */

@@ -1,9 +1,9 @@
 /* lifecycle.h: the job that applies the lifecycle rules of buckets.
  *
- * Every lifecycle_interval_ms it reloads the rules, so that responses can say
- * when an object expires. On the leader it also proposes, in batches, to remove
- * what is due. meta/apply/apply_expire.c checks each proposal again, against
- * the cluster's time and the current state.
+ * Every lifecycle_interval_ms the job reloads the rules, so that responses can
+ * say when an object expires. On the leader it also proposes commands, in
+ * batches, that remove whatever has expired. meta/apply/apply_expire.c checks
+ * each command again, against the cluster's time and the current state.
  *
  * Threads: any; it has its own lock.
  */
@@ -27,14 +27,15 @@ void lifecycle_wake(struct lifecycle *l);
  * to move to another storage class. */
 bool lifecycle_take_moves(struct lifecycle *l);
 
-/* Updates the cached rules after a change through this server. A @len of 0
- * removes them. */
+/* Updates the cached lifecycle rules of @bucket after they were changed through
+ * this server. If @len is 0, the bucket's rules are removed from the cache. */
 void lifecycle_learn(struct lifecycle *l, const char *bucket, const void *value,
                      size_t len);
 
-/* Returns the id of the rule that expires the object, or NULL, and sets
- * *@due_ms. The caller frees the id. It reads @tags, in their stored form,
- * instead of those in @object. */
+/* Finds the lifecycle rule that will expire @object. Returns the rule's id,
+ * which the caller frees, and sets *@due_ms to the time of expiry. Returns NULL
+ * if there is no such rule. Pass the object's tags in @tags, in their stored
+ * form; the tags in @object are ignored. */
 char *lifecycle_object_end(struct lifecycle *l, const char *bucket,
                            const struct s3_lifecycle_object *object,
                            const void *tags, size_t tags_len, uint64_t *due_ms);

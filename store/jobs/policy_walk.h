@@ -1,4 +1,5 @@
-/* policy_walk.h: evaluates a policy for every version in a bucket.
+/* policy_walk.h: evaluates a policy of retention, privacy and residency rules
+ * (policy/store_policy.h) for every object version in a bucket.
  *
  * The policy is the bucket's own or, for a dry run, a proposed one.
  *
@@ -21,20 +22,24 @@ struct policy_seen {
     const struct meta_list_entry *entry;
     /* The version that the policy was evaluated for. */
     const struct store_version *version;
-    bool alone; /* a delete marker with no older version */
+    /* True for a delete marker whose key has no older version. */
+    bool alone;
     struct store_verdict verdict;
-    /* The rule that the version violates by how it or its name is encrypted
-     * ("sealed"), or NULL. */
+    /* The rule whose encryption ("sealing") requirement the version or its name
+     * does not meet, or NULL if there is no such rule. */
     const struct store_rule *unsealed_by;
-    bool elsewhere; /* some of its bytes are outside the policy's zones */
+    /* True if some of the version's data is stored outside the zones that the
+     * policy allows. */
+    bool elsewhere;
 };
 
-/* The position at which a walk resumes, with what it must remember of the key's
- * newer versions. */
+/* The position at which a walk resumes. A walk can stop between two versions of
+ * a key, so this also holds what it has learned from that key's newer
+ * versions. */
 struct policy_place {
-    char *key; /* the last key seen, or NULL; free() it */
+    char *key; /* the last key seen, or NULL; the caller frees it */
     uint64_t version;
-    size_t newer;      /* how many noncurrent versions of that key were seen */
+    size_t newer;      /* noncurrent versions of @key seen so far */
     uint64_t since_ms; /* creation time of the last version seen */
 };
 
@@ -43,43 +48,53 @@ struct policy_walk {
     const char *bucket, *prefix;
     const struct store_policy *policy; /* NULL: none */
     uint64_t now_ms;                   /* the cluster's time */
-    /* If set, walk only this partition, and read only listings, for speed. The
-     * versions' own locks (policy_see_lock), sealing and zones are then
-     * ignored. */
+    /* If this is set, the walk covers only this catalogue partition. For speed
+     * it then reads only listings, so it does not check encryption, zones, or a
+     * version's own legal hold and retention (policy_see_lock). */
     struct meta *part;
-    bool due; /* walk only the keys from meta_due_list */
+    /* If true, the walk visits only the keys that meta_due_list returns for @by
+     * and @until. */
+    bool due;
     enum meta_due_by by;
     uint64_t until;
-    /* Where to resume, updated on return; NULL: from the start. */
+    /* The position to resume from, which the walk updates when it returns. If
+     * it is NULL, the walk starts at the first key. */
     struct policy_place *place;
-    bool (*stopping)(void *arg); /* asked before each page; may be NULL */
+    /* Called before each page of the listing; true ends the walk. May be
+     * NULL. */
+    bool (*stopping)(void *arg);
     /* Called for each version. A non-zero result ends the walk. */
     int (*see)(void *arg, const struct policy_seen *seen, struct err *err);
     void *arg;
 };
 
-/* Walks the keys in order, the newest version of each first. Returns ERR_BUSY
- * if it was told to stop. */
+/* Calls @w->see for each version, in key order, and for each key from the
+ * newest version to the oldest. Returns ERR_BUSY if @w->stopping ended the walk
+ * early. */
 int policy_walk(const struct policy_walk *w, struct err *err);
 
-/* Returns true if a rule has expired the version and nothing retains it. A
- * delete marker is due as soon as it hides nothing. */
+/* Returns true if the version should be deleted now, because it has expired
+ * under a rule and no hold or retention protects it. A current delete marker
+ * that a rule would expire is due as soon as its key has no other version. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
 /* Reads a version's own hold and retention, which listings do not include. */
 int policy_read_lock(struct store *store, const char *bucket,
                      const struct meta_list_entry *e, struct store_version *v,
                      struct err *err);
-/* Computes the verdict including the version's own hold and retention. */
+/* Evaluates the policy for the version @seen again, this time taking the
+ * version's own legal hold and retention into account. */
 int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
                     struct store_verdict *out, struct err *err);
 
-/* Returns true if the bucket is restricted to some zones. Such a bucket shares
- * no data with others. */
+/* Returns true if the bucket's policy restricts its data to certain zones. A
+ * copy to or from such a bucket never shares stored data with another
+ * bucket. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
-/* Returns a sentence that says how the bucket's policy requires @key to be
- * sealed; the caller frees it. @key is NULL if unknown. */
+/* Returns a sentence for an error message, which says how the bucket's policy
+ * requires the object @key to be encrypted ("sealed"). The caller frees it.
+ * Pass NULL if the object's key is unknown. */
 char *policy_wants_sealing(struct store *store, const char *bucket,
                            const char *key);
 

@@ -1,17 +1,21 @@
 /* recode.h: the job that rewrites objects after a bucket's storage settings
  * change.
  *
- * It runs on the leader. When a bucket gets another erasure code or
- * compression, the job walks its objects in key order. Each run that differs is
- * read, written with the new settings, and verified on every drive. Only then
- * does it replace the old run, unless the object has changed meanwhile; the
- * unused run becomes garbage. Completion is recorded in the bucket's
- * configuration (RECODED). Until then, a restart or a new leader starts over
- * and quickly skips finished runs.
+ * The job runs on the leader. When a bucket's erasure code or compression
+ * changes, the job walks the bucket's objects in key order. It looks at each
+ * run, which is the data that one upload wrote. A run with other settings is
+ * read, written again with the new settings, and verified on every drive. Only
+ * then does the new run replace the old one, and only if the object has not
+ * changed meanwhile. Whichever run is left unused is garbage-collected.
  *
- * Every walk also applies the policy's rules for recoding by age. Each
- * lifecycle-interval, a further walk looks for objects that have reached that
- * age since the last one; a new leader checks all.
+ * When the walk is complete, the job records that in the bucket's configuration
+ * (RECODED). Until then, a restart or a change of leader makes the walk start
+ * over, but it quickly skips the runs that are already recoded.
+ *
+ * A bucket's policy can also ask for objects to be recoded at a certain age,
+ * and every walk applies those rules too. Once per --lifecycle-interval, an
+ * extra walk looks for the objects that have reached that age since the
+ * previous walk. A new leader checks all objects.
  *
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object, whose shards were all verified before it was committed.
@@ -34,7 +38,8 @@ struct store;
 struct meta_bucket;
 struct recode;
 
-/* Returns true if the bucket needs a recoding walk. */
+/* Returns true if the job still has to walk the bucket to recode its
+ * objects. */
 bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
                    const struct bucket_rule *rule);
 

@@ -26,7 +26,7 @@ struct server_logs;
 
 /* Approximate size of a log object. */
 #define SERVER_LOG_BYTES ((size_t)1 << 20)
-/* Buffer for undelivered lines. */
+/* The size of the buffer for undelivered lines. */
 #define SERVER_LOG_ROOM_BYTES ((size_t)8 << 20)
 #define SERVER_LOGS_MAX 256 /* buckets with undelivered lines */
 

@@ -1,8 +1,9 @@
 /* timekeeper.h: reports the time to the catalogue, and detects wrong clocks.
  *
- * Everything that expires follows the cluster's time
- * (meta/apply/apply_clock.c). On a single server a job reports it; in a cluster
- * the leader does (cluster/keeper.c). Disagreeing clocks are logged.
+ * All expiry is decided by the cluster's time, which the catalogue keeps
+ * (meta/apply/apply_clock.c), and not by a server's own clock. On a single
+ * server, a job reports the current time to the catalogue. In a cluster, the
+ * leader does that (cluster/keeper.c). A warning is logged if clocks disagree.
  *
  * Threads: any.
  */
@@ -15,13 +16,13 @@
 struct buf;
 struct store;
 
-/* Clocks may differ by this much without a warning. It is also S3's limit for
- * signatures. */
+/* Clocks may differ by this much without a warning. S3 allows the same clock
+ * skew for signed requests. */
 #define TIMEKEEPER_APART_MS ((uint64_t)900000)
 
 enum time_trouble {
     TIME_GOOD,
-    TIME_WAS_AHEAD,  /* the cluster's time was once later than now */
+    TIME_WAS_AHEAD,  /* the cluster's time has moved backwards */
     TIME_OWN_AHEAD,  /* this clock is ahead of the cluster's time */
     TIME_OWN_BEHIND, /* this clock is behind the cluster's time */
 };
@@ -43,19 +44,22 @@ void timekeeper_facts(struct store *store, struct time_facts *out);
 /* Appends the facts, description and advice as one JSON object. */
 void timekeeper_json(struct store *store, struct buf *out);
 
-/* Ensures that nothing expires by an outdated time if the clocks were set back
- * while the server was down. Call it before serving requests or applying rules.
- * In a cluster it waits some seconds for the leader, unless the server is
- * stopping. */
+/* Lets the cluster's time follow clocks that were set back while the server was
+ * down. Otherwise the stored time would be too late, and things would expire
+ * early. Call it before serving requests or applying rules. In a cluster it
+ * waits up to a few seconds for the leader to correct the time, unless the
+ * server is stopping. */
 void timekeeper_begin(struct store *store);
 
-/* Returns the local time, limited so that it is never far ahead of the
- * cluster's. Use it where overestimating an age would do harm. */
+/* Returns the time of this machine's clock, capped so that it is never far
+ * ahead of the cluster's time. Use it where overestimating an age would do
+ * harm. */
 uint64_t timekeeper_now_ms(struct store *store);
 
-/* On a single server, makes sure that the catalogue's time is at most a second
- * old when the next command is applied. It does not wait. In a cluster it does
- * nothing, so a retention may end some seconds late. */
+/* On a single server, reports the current time to the catalogue without
+ * waiting, so that the catalogue's time is at most a second old when the next
+ * command is applied. In a cluster it does nothing, so a retention period may
+ * end a few seconds late there. */
 void timekeeper_tell_soon(struct store *store);
 
 #endif

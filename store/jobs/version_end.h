@@ -1,8 +1,10 @@
-/* version_end.h: computes when a version expires, and its storage class.
+/* version_end.h: computes when an object version expires, and which storage
+ * class it should be in.
  *
- * A lifecycle rule or the bucket's policy can expire it, but never during a
- * hold or retention. In a versioned bucket, a lifecycle rule only adds a delete
- * marker over the current version, which is always allowed.
+ * A version can expire by a lifecycle rule or by the bucket's policy, but never
+ * during a legal hold or retention period. The exception is the current version
+ * in a versioned bucket: a lifecycle rule only adds a delete marker on top of
+ * it, which is always allowed.
  *
  * Threads: any that may block on the catalogue.
  */
