@@ -14,7 +14,8 @@ struct meta_remote;
 struct s3_client;
 struct store;
 
-/* Godwit and MinIO keep the ids, times and ETags of replicas. */
+/* The kind of store that a remote is. Unlike a plain S3 store, Godwit and MinIO
+ * give a replica the version id, time and ETag of the original. */
 enum remote_kind { REMOTE_PLAIN, REMOTE_GODWIT, REMOTE_MINIO };
 /* Returns "S3", "Godwit" or "MinIO". */
 const char *remote_kind_name(enum remote_kind kind);
@@ -27,12 +28,13 @@ int remote_try(struct store *store, const struct meta_remote *r,
 
 struct remote_bucket {
     enum remote_kind kind;
-    /* The bucket's site id (store/documents/replica_name.h), if the remote is a
-     * Godwit. */
+    /* If the remote is a Godwit, the number that identifies its bucket in
+     * replication requests (store/documents/replica_name.h). */
     uint64_t site;
     bool versioned;
 };
-/* Asks the store that @client connects to about the bucket @bucket. */
+/* Finds out what kind of store @client connects to, and whether @bucket is
+ * versioned there. */
 int remote_ask_bucket(struct s3_client *client, const char *bucket,
                       struct remote_bucket *out, struct err *err);
 /* Like remote_ask_bucket, but returns ERR_BUCKET_STATE if the remote @bucket is

@@ -1,11 +1,12 @@
-/* link_transfer.h: sends one change of a linked bucket to its remote.
+/* link_transfer.h: sends one change of a replicated ("linked") bucket to the
+ * remote store.
  *
- * It sends the present state of the version, so ten changes of its tags are one
- * request. A multipart object is sent with its original parts, so that it gets
- * the same ETag. The remote is another Godwit (link_site.c), a MinIO
- * (link_minio.c) or any other S3 store (link_plain.c).
+ * A transfer sends the current state of the version, so ten changes to its tags
+ * need only one request. A multipart object is sent with its original parts, so
+ * that it gets the same ETag. The remote is another Godwit (link_site.c), a
+ * MinIO (link_minio.c) or any other S3 store (link_plain.c).
  *
- * Threads: a worker's; it waits for the remote.
+ * Threads: a worker thread, which blocks while it waits for the remote.
  */
 #ifndef GODWIT_STORE_LINK_TRANSFER_H
 #define GODWIT_STORE_LINK_TRANSFER_H
@@ -29,14 +30,19 @@ struct store;
 #define LINK_SITE_UNKNOWN 0 /* the remote has not been asked yet */
 #define LINK_SITE_PLAIN 1   /* the remote supports only plain S3 */
 #define LINK_SITE_MINIO UINT64_MAX
-#define LINK_UPLOADS 16 /* one for each concurrent transfer of a link */
+/* The number of resumable multipart uploads that a link remembers: one for each
+ * transfer that it can run at a time. */
+#define LINK_UPLOADS 16
 
-/* What the transfers of a link share. */
+/* The state that all transfers of one replication link share. */
 struct link_shared {
-    /* The remote bucket's site (replica_name.h), or LINK_SITE_*. */
+    /* The site id that identifies the remote bucket (replica_name.h), or one of
+     * the LINK_SITE_* values. */
     atomic_ullong site;
-    atomic_bool ended;              /* tells waiting transfers to give up */
-    atomic_ullong silent_until_ms;  /* skip the next site until then */
+    atomic_bool ended; /* tells waiting transfers to give up */
+    /* Until this time, transfers do not ask the next site in the ring whether
+     * it has a version, because it recently failed to answer (link_ring.h). */
+    atomic_ullong silent_until_ms;
     uint64_t own_site;              /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
     uint64_t rate;                  /* bytes a second; 0: no limit */
@@ -69,20 +75,26 @@ struct link_transfer {
     const struct meta_owed *owed;
     bool tried; /* the change may have been sent before */
 
-    /* In a group of three sites (link_ring.h); otherwise NULL. */
+    /* The versions that this server is sending right now. It is NULL unless the
+     * bucket is replicated in a group of three sites (link_ring.h). */
     struct link_claims *claims;
-    /* If @client leads to the previous site, this leads to the next one. It is
-     * NULL if the change has waited too long for that site to pass it on. */
+    /* A client for the next site in the ring (link_ring.h), to ask whether that
+     * site has the version and will forward it. It is set only if @client
+     * connects to the previous site. It is NULL once the change has waited too
+     * long to be forwarded. */
     struct s3_client *next_site;
 };
 
-/* Not an error: another transfer is expected first, so try again shortly. */
+/* A result of link_transfer that is not an error. It means that another
+ * transfer of the same version should finish first, so the caller should try
+ * again shortly. */
 #define LINK_LATER (-1)
 
-/* Returns 0 if the remote has the change, or the rules exclude it. The errors
- * ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED and ERR_FULL mean that the remote
- * accepts nothing now; other errors concern only this change. It can also
- * return LINK_LATER. */
+/* Sends one change to the remote. Returns 0 if the remote now has the change,
+ * or if the replication rules exclude it. ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED
+ * and ERR_FULL mean that the remote accepts no changes at present. Other errors
+ * concern only this change. LINK_LATER means that the caller should try again
+ * shortly. */
 int link_transfer(const struct link_transfer *t, struct err *err);
 
 #endif

@@ -1,14 +1,17 @@
-/* site_group.h: joins, leaves and inspects a site group (site_state.h).
+/* site_group.h: joins, leaves and inspects a site group, which is a set of
+ * clusters ("sites") that replicate to each other (site_state.h).
  *
- * A cluster joins in three steps, so that it joins wholly or not at all:
+ * A cluster joins in three steps, so that it joins completely or not at all:
  *
- * 1. It fetches a site's items, and checks them for conflicts with its own.
- * 2. That site checks that it can reach the cluster, and accepts its key.
- * 3. The cluster stores the list of sites, in one command.
+ * 1. The joining cluster fetches the users, buckets and other items of an
+ *    existing site, and checks them for conflicts with its own.
+ * 2. The existing site checks that it can reach the joining cluster, and
+ *    creates an access key for it.
+ * 3. The joining cluster stores the list of sites, in one catalogue command.
  *
- * Up to step 3 no user, bucket or object has changed anywhere. From then on the
- * job "sites" does the rest, even if servers crash. docs/WIRE.md describes the
- * requests.
+ * Before step 3, no user, bucket or object has changed at any site. After step
+ * 3, the job "sites" completes the join, even if servers crash. docs/WIRE.md
+ * describes the requests.
  *
  * Functions return ERR_PRECONDITION or ERR_BAD_INPUT with a message for the
  * operator, or an error of the catalogue.
@@ -40,10 +43,13 @@ struct site_join {
 /* Joins the group of another cluster, or forms a new group with that
  * cluster. */
 int site_join(struct store *store, const struct site_join *j, struct err *err);
-/* Appends this cluster's encoded items, for step 1 of another cluster's join.
- * Fails if no cluster can join this one, as when the group is full. */
+/* Appends this cluster's items (site_state.h) in encoded form, so that a
+ * cluster that wants to join can check them for conflicts. Fails if no cluster
+ * can join this one, for example because the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
-/* Performs step 2. @p is the encoded item that describes the new site. */
+/* Handles step 2 of another cluster's join: checks that the joining cluster is
+ * reachable, and creates its access key here. @p is the encoded item that
+ * describes the joining cluster. */
 int site_invite(struct store *store, const void *p, size_t len,
                 struct err *err);
 /* Stores the encoded items that another site has sent. */
@@ -54,12 +60,13 @@ int site_take(struct store *store, const void *p, size_t len, struct err *err);
 int site_leave(struct store *store, const char *id, bool force,
                struct err *err);
 
-/* Appends the JSON of GET /-/site. With @alone it asks no other site. */
+/* Appends the JSON response to GET /-/site. If @alone is set, it does not
+ * contact the other sites. */
 int site_status(struct store *store, bool alone, struct buf *out,
                 struct err *err);
 
-/* Creates a client for another site of the group. Fails with ERR_NOT_FOUND if
- * this cluster has no remote for it. */
+/* Creates an S3 client for another site of the group. Returns ERR_NOT_FOUND if
+ * this cluster has no remote configured for that site. */
 int site_client(struct store *store, const struct site *site,
                 struct s3_client **out, struct err *err);
 

@@ -1,20 +1,23 @@
 /* site_state.h: what a cluster knows of its site group.
  *
  * A *site group* is up to three clusters, its *sites*, that keep their buckets,
- * bucket settings, users, groups, policies and keys in sync. Each such thing is
- * an *item* (meta/command/command_site.h), named as in meta/read/meta_site.h.
- * Each site is an item too, with this name and value:
+ * bucket settings, users, groups, policies and keys in sync. Each of these is
+ * represented by an *item*, which has a name and a value
+ * (meta/command/command_site.h; meta/read/meta_site.h lists the names). Each
+ * site is represented by an item too, with this name and value:
  *
  *     site ID  + CLUSTER URL REGION SECRET
  *
  * The *stored* items describe the desired state, and the sites send them to
  * each other. The job "sites" compares them with the *present* items, which
- * describe this cluster's actual state. A change made here since the last
- * comparison becomes the stored item's new value. For any other difference, the
- * job applies the stored value with the catalogue's ordinary commands
- * (site_apply.c). Objects are replicated by bucket links, which form a ring in
- * the order of the sites' ids. store/links/link_ring.h says how changes get
- * past a site that is down.
+ * describe this cluster's actual state. If something was changed in this
+ * cluster since the last comparison, the job updates the stored item. For any
+ * other difference, it changes the cluster to match the stored item, using the
+ * catalogue's ordinary commands (site_apply.c).
+ *
+ * Objects are not items. They are copied by bucket replication ("links"), in a
+ * ring that is ordered by the sites' ids. store/links/link_ring.h says how
+ * changes bypass a site that is down.
  *
  * Each cluster has its own root account. In items, that account is called
  * META_ROOT_USER, and its ids are replaced by placeholders.
@@ -35,12 +38,16 @@ struct meta_bucket;
 struct s3_client;
 struct store;
 
-#define SITES_MAX 3 /* a bucket has two queues, one for each other site */
+/* The maximum number of sites in a group. A bucket needs a replication queue
+ * for each other site, and has only two queues. */
+#define SITES_MAX 3
 #define SITE_ID_TEXT 17
 #define SITE_CLUSTER_TEXT 33
-/* This prefix and a site's id form its access key at the other sites. */
+/* A site signs its requests to the other sites with an access key that consists
+ * of this prefix and the site's id. */
 #define SITE_KEY_PREFIX "GODWITSITE"
-/* This prefix and a site's id form the name of the remote that leads to it. */
+/* The remote that connects to a site is named with this prefix, followed by the
+ * site's id. */
 #define SITE_REMOTE_PREFIX "site-"
 #define SITE_FIELDS_MAX 4
 
@@ -53,15 +60,16 @@ enum site_kind {
     SITE_BUCKET,
     SITE_SETTING,
     SITE_SITE,
-    /* A kind that only a later release knows. Such an item is passed on to
-     * other sites, but has no effect here. */
+    /* Also stands for any kind that this release does not know. An item of such
+     * a kind is passed on to other sites, but has no effect here. */
     SITE_KINDS
 };
 enum site_kind site_kind_of(const char *name);
 
-/* An item's name or value, split into fields. The kind that begins a name, and
- * the '+' that begins a value, are left out. Missing fields are "". If a value
- * has more than @count fields, the last field holds the whole remainder. */
+/* An item's name or value, split into fields. A name begins with the item's
+ * kind, and a value begins with '+'; neither is included in the fields. Missing
+ * fields are "". If a value has more than @count fields, the last field holds
+ * the whole remainder. */
 struct site_fields {
     char *copy;
     size_t len;
@@ -80,8 +88,8 @@ struct site {
     struct site_fields fields;
     const char *cluster, *url, *region, *secret;
 };
-/* Returns false, with nothing to free, if @item does not describe a valid
- * site. */
+/* Parses an item that describes a site. Returns false if it is not valid; @out
+ * then needs no freeing. */
 bool site_read(const struct site_item *item, struct site *out);
 /* Appends the item of a new site with a random id and secret. */
 void site_make(const char *cluster, const char *url, const char *region,
@@ -90,13 +98,15 @@ void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
     struct site_items stored;
-    struct site_items present; /* the actual state, without site items */
-    struct site *sites;        /* ordered by id; includes former sites */
+    /* This cluster's actual state. It has no items of the kind SITE_SITE. */
+    struct site_items present;
+    struct site *sites; /* ordered by id; includes former sites */
     size_t site_count, members;
     const struct site *own; /* NULL: this cluster is in no group */
     /* The next site in the ring, or NULL if there is no other site. */
     const struct site *next;
-    /* The previous site in the ring, or NULL if that is @next. */
+    /* The previous site in the ring. It is NULL unless the group has three
+     * sites. */
     const struct site *previous;
 };
 /* Reads the state into the zeroed @out, which must be freed even after a
@@ -113,18 +123,20 @@ struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
 /* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes the field @seen of an item. It combines half of the present value's
- * digest with half of the digest of the value about to be applied. After a
- * crash either value may be present, and neither counts as a change made here.
- */
+/* Computes an item's field @seen, by which the next comparison detects local
+ * changes. The field holds 32 bits from each of two digests: that of the
+ * @present value, and that of the value about to be applied (@applying). After
+ * a crash the cluster may have either value, and neither must be mistaken for a
+ * local change. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a copy of the name, stamp and value of @item. */
 struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out);
 
-/* Compares the stored items with what is present. @record gets the items to be
- * stored: the changes made here, stamped @now_ms or later, and those whose
- * field @seen changes. @wanted gets the items that must be applied. */
+/* Compares the stored items with this cluster's actual state. It appends to
+ * @wanted the stored items that must be applied to this cluster. It appends to
+ * @record the items that must be stored: each local change, with a stamp of
+ * @now_ms or later, and each item whose field @seen has changed. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
@@ -152,8 +164,8 @@ int site_apply(struct store *store, const struct site_state *s,
  * is false. */
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
-/* Creates the remote that leads from @own to @site; removes it if @own is NULL.
- */
+/* Creates the remote through which this cluster, @own, connects to @site. If
+ * @own is NULL, it removes that remote instead. */
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);
 
@@ -162,16 +174,17 @@ int site_set_remote(struct store *store, const struct site *own,
 /* Enables the versioning of @bucket, if it is not enabled yet. */
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);
-/* Links @bucket to the other sites of @group. If @group is NULL, it removes the
- * link that the group made. */
+/* Sets up the replication of @bucket to the other sites of @group. If @group is
+ * NULL, it removes the replication that was set up for the site group. */
 int site_link(struct store *store, const char *bucket,
               const struct site_state *group, struct err *err);
-/* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be linked. */
+/* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be replicated in
+ * a site group. */
 int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
 
 struct site_backlog {
-    /* Counts unsent changes, unfinished scans, and buckets that are not linked
-     * yet. */
+    /* The total number of unsent changes, unfinished bucket scans, and buckets
+     * whose replication is not set up yet. */
     uint64_t owed;
     char trouble[320];
 };
