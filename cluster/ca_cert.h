@@ -1,10 +1,11 @@
-/* ca_cert.h: the CA's certificate, replaceable while other threads read it.
+/* ca_cert.h: holds the CA's certificate, so that one thread can replace it
+ * while others read it.
  *
  * Replaced certificates are kept until shutdown, because a thread may still be
  * using one. They are few and small.
  *
- * Threads: any thread may call ca_certs_newest. Only one may add at a time.
- * Free the list only when nobody reads it.
+ * Threads: any thread may call ca_certs_newest. Only one thread at a time may
+ * call ca_certs_add. Call ca_certs_free only when no thread uses a certificate.
  */
 #ifndef GODWIT_CLUSTER_CA_CERT_H
 #define GODWIT_CLUSTER_CA_CERT_H
@@ -24,7 +25,8 @@ struct ca_certs {
     _Atomic(struct ca_cert *) newest; /* NULL: none yet */
 };
 
-/* Makes @pem the newest certificate. It must be valid for pki_cert_read. */
+/* Adds @pem as the newest certificate. pki_cert_read must be able to parse
+ * it. */
 void ca_certs_add(struct ca_certs *all, const struct buf *pem);
 const struct ca_cert *ca_certs_newest(const struct ca_certs *all);
 void ca_certs_free(struct ca_certs *all);

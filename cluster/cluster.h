@@ -1,21 +1,22 @@
 /* cluster.h: this server's membership in a cluster.
  *
- * It loads the server's identity, founding or joining a cluster if needed,
- * opens the cluster port, and keeps peer addresses in step with the catalogue.
- * On the leader it also chooses the voters: up to CLUSTER_VOTERS servers with
- * the role meta (cluster/members.h). Call it in this order:
+ * This module loads the server's keys and certificates, and founds or joins a
+ * cluster if needed. It opens the cluster port, and updates the peers'
+ * addresses from the catalogue. On the leader it also chooses the Raft voters:
+ * up to CLUSTER_VOTERS servers with the role meta (cluster/members.h). Start
+ * and stop it in this order:
  *
- *     cluster_open      loads the identity and opens the net
- *     meta_open         with cluster_net, cluster_server
- *     cluster_start     starts the net and the keeper thread
+ *     cluster_open      loads the keys and opens the cluster port
+ *     meta_open         takes the results of cluster_net and cluster_server
+ *     cluster_start     starts the network and the background thread
  *     ...
  *     cluster_stop      stops all traffic
- *     (the workers)     are ended; one may still be handling a join
+ *     (stop workers)    waits for any worker that is still handling a join
  *     meta_close
  *     cluster_close
  *
- * Threads: call these from one thread, at startup and shutdown. The cluster
- * runs a thread of its own, the keeper.
+ * Threads: call these functions from one thread, at startup and shutdown. The
+ * cluster runs one background thread of its own, called the keeper.
  */
 #ifndef GODWIT_CLUSTER_CLUSTER_H
 #define GODWIT_CLUSTER_CLUSTER_H
@@ -41,7 +42,8 @@ struct workers;
 
 #define CLUSTER_VOTERS 5
 #define CLUSTER_DRIVES_MAX 64
-#define CLUSTER_VERSION_MAX 31 /* bytes of a program's version */
+/* The maximum length of a Godwit version string, in bytes. */
+#define CLUSTER_VERSION_MAX 31
 
 enum cluster_role {
     CLUSTER_ROLE_GATEWAY = 1,
@@ -50,56 +52,62 @@ enum cluster_role {
 };
 #define CLUSTER_ROLES_ALL 7u
 
-/* An access key and secret of the root user. While they are being replaced
- * there are two pairs, the new one first. A missing pair has NULL strings. */
+/* An access key and secret key of the root user. A server has two such pairs
+ * while the root credentials are being rotated, and the new pair comes first.
+ * Both strings of an unused pair are NULL. */
 struct cluster_keys {
     char *access_key, *secret_key;
 };
 #define CLUSTER_KEYS 2
 
-/* Parses a list such as "gateway,node". Returns ERR_BAD_INPUT, with the name in
- * the message, for an unknown role. */
+/* Parses a list of roles such as "gateway,node". If a role is unknown, it
+ * returns ERR_BAD_INPUT with a message that names the role. */
 int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
 struct cluster_options {
     const char *data;
     const char *listen;    /* address of the cluster port */
     const char *advertise; /* address for other servers; NULL: same as listen */
-    const char *join;      /* a member's address, or NULL to not join */
-    const char *token;     /* for the first join */
-    const char *name;      /* server name; NULL: the host name */
+    /* The address of a cluster member through which to join, or NULL. */
+    const char *join;
+    const char *token; /* for the first join */
+    const char *name;  /* server name; NULL: the host name */
     const char *zone;
     uint32_t roles;
     size_t drive_count;
     uint32_t weights[CLUSTER_DRIVES_MAX]; /* MiB */
-    uint8_t cluster_id[16];               /* used when founding a cluster */
-    /* The number of catalogue partitions; 0 means as many as the cluster
-     * has. */
+    /* The id that the cluster gets if this server founds it. */
+    uint8_t cluster_id[16];
+    /* The number of catalogue partitions. If it is 0, the server uses the
+     * number that the cluster already has. */
     unsigned partitions;
-    struct ec_policy policy; /* used when founding a cluster */
-    /* Where to store a root key received at the join, or NULL. */
+    /* The erasure code that the cluster gets if this server founds it. */
+    struct ec_policy policy;
+    /* The file in which to store the root key that this server receives when it
+     * joins, or NULL. */
     const char *master_key_path;
     uint64_t repair_after_ms; /* a drive absent for this long counts as lost */
-    /* Stores the root credentials received at a join. It is called before the
-     * join is recorded as complete, because a completed join is never repeated.
-     * May be NULL. */
+    /* This callback stores the root credentials that the server receives when
+     * it joins. It runs before the join is recorded as complete, because a
+     * completed join is never repeated. It may be NULL. */
     int (*keep_credentials)(void *arg,
                             const struct cluster_keys keys[CLUSTER_KEYS],
                             struct err *err);
-    /* Returns this server's root credentials for a joining server. The caller
-     * frees them. */
+    /* This callback copies this server's root credentials to @out, so that they
+     * can be sent to a joining server. The caller frees them. */
     void (*give_credentials)(void *arg, struct cluster_keys out[CLUSTER_KEYS]);
     void *arg;
 };
 
-/* Opens the identity, and founds or joins a cluster at the first start. Errors:
- * ERR_DENIED: the token is invalid, or this server was removed.
- * ERR_EXISTS: another server has the same name, address or drive.
- * ERR_UNAVAILABLE: the server at @join cannot be reached.
- * ERR_TIMEOUT, ERR_UNKNOWN: the join may have succeeded; the next start repeats
- * it.
- * ERR_IO, ERR_BAD_INPUT: the port cannot be opened.
- * ERR_LIMIT and ERR_CORRUPT are possible too. */
+/* Loads this server's keys and certificates, and opens the cluster port. At the
+ * first start, it founds or joins a cluster. It can return:
+ * - ERR_DENIED if the token is invalid, or this server was removed;
+ * - ERR_EXISTS if another server has the same name, address or drive;
+ * - ERR_UNAVAILABLE if the server at @join cannot be reached;
+ * - ERR_TIMEOUT or ERR_UNKNOWN if it is unknown whether the join succeeded, in
+ *   which case the next start repeats the join;
+ * - ERR_IO or ERR_BAD_INPUT if the port cannot be opened;
+ * - ERR_LIMIT or ERR_CORRUPT. */
 int cluster_open(const struct cluster_options *options, struct cluster **out,
                  struct err *err);
 
@@ -109,50 +117,55 @@ const uint8_t *cluster_id(const struct cluster *c); /* 16 bytes */
 unsigned cluster_partitions(const struct cluster *c);
 const char *cluster_address(const struct cluster *c);
 /* Returns true if this server must create the catalogue, and false if it must
- * fetch it (meta_options.join). A founder that has peers and lost its catalogue
- * must not create a second one. Call it before cluster_start. */
+ * fetch the catalogue from its peers (meta_options.join). The server that
+ * founded the cluster also gets false once it has peers, so that it does not
+ * create a second catalogue after losing its own copy. Call this before
+ * cluster_start. */
 bool cluster_founds(const struct cluster *c);
 
-/* Registers the locations of the drives in @r, so that objects can be opened
- * with its layout. Any thread may call it, after cluster_use_drives. */
+/* Records which server has each drive of the registry @r, so that the object
+ * store can be opened with the layout in @r. Any thread may call this after
+ * cluster_use_drives. */
 void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
-/* Hands over the table of local and remote drives, which the cluster then keeps
- * in step with the registry. Call it before cluster_start; @d must stay valid.
- */
+/* Gives the cluster the table of local and remote drives. The cluster then
+ * updates the table whenever the registry changes. Call this before
+ * cluster_start; @d must stay valid. */
 void cluster_use_drives(struct cluster *c, struct drives *d);
-/* Hands over the open object store. The cluster keeps its placement groups in
- * step with the layout, and on the leader moves shards between drives. Call it
- * with NULL before closing the store; that waits until the store is no longer
- * in use. */
+/* Gives the cluster the open object store. The cluster then updates the store's
+ * placement groups whenever the layout changes. On the leader, it also moves
+ * shards between drives. Before closing the store, call this with NULL, which
+ * waits until the cluster has stopped using the store. */
 void cluster_use_objects(struct cluster *c, struct object_store *s);
 
-/* Callbacks that read and store the root keys (crypto/root_key.h), which are
- * ROOT_KEY bytes each, newest first. Servers with the role gateway or meta have
- * them. */
+/* Callbacks that read and store this server's root keys (crypto/root_key.h).
+ * Each key has ROOT_KEY bytes, and the newest comes first. Only servers with
+ * the role gateway or meta have root keys. */
 struct cluster_root_keys {
     void *arg;
-    /* Appends all root keys of this server, for a joining server. */
+    /* Appends all root keys of this server to @out, so that they can be sent to
+     * a joining server. */
     void (*give)(void *arg, struct buf *out);
-    /* Makes sure that this server has both @keys, the new one and the current
-     * one, even after a restart. */
+    /* Durably stores the two root keys in @keys, unless this server has them
+     * already. The new key comes first, then the current one. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
 /* Installs the callbacks. Call it before cluster_start. */
 void cluster_use_root_keys(struct cluster *c,
                            const struct cluster_root_keys *keys);
-/* Sends a new root key and the current one to all other servers, and waits for
- * them. *@revision is the revision of the server list that was used. The error
- * names a server that did not accept the keys. */
+/* Sends a new root key and the current one to every other server with the role
+ * gateway or meta, and waits for the answers. Sets *@revision to the revision
+ * of the registry that listed these servers. If a server does not accept the
+ * keys, the error message names it. */
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
                             uint64_t *revision, struct err *err);
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint);
-/* Returns the ids of this server's drives, in the order of its options. Returns
- * ERR_NOT_FOUND if a drive was added after the join and has no id yet
- * (JOIN_NO_DRIVE). */
+/* Gets the ids of this server's drives, in the order in which they are
+ * configured. Returns ERR_NOT_FOUND if a drive was added after the server
+ * joined and has no id yet (JOIN_NO_DRIVE). */
 int cluster_drive_ids(struct cluster *c, uint16_t *ids, struct err *err);
-/* Reads the drive ids of a stopped server; there are at most
- * CLUSTER_DRIVES_MAX. */
+/* Reads the drive ids from the data folder of a server that is not running.
+ * There are at most CLUSTER_DRIVES_MAX ids. */
 int cluster_stopped_drives(const char *data, uint16_t *ids, size_t *count,
                            struct err *err);
 /* If this server is the leader, transfers leadership to a reachable voter. Call
@@ -163,9 +176,10 @@ void cluster_close(struct cluster *c);
 
 /* Returns the epoch of the layout in use, or 0 if there is none yet. */
 uint32_t cluster_epoch(struct cluster *c);
-/* Waits for the leader and switches to the newest layout. That also happens
- * automatically, but a report on shard locations must not use a layout older
- * than the request. Can return ERR_UNAVAILABLE. */
+/* Waits for the leader, and switches this server to the newest layout at once.
+ * Servers also switch in the background, but a report on shard locations needs
+ * a layout that is at least as new as the request for the report. Can return
+ * ERR_UNAVAILABLE. */
 int cluster_follow_now(struct cluster *c, struct err *err);
 
 /* Returns true if @server has answered within the last few seconds. */
@@ -175,8 +189,8 @@ bool cluster_hears(struct cluster *c, uint32_t server);
  * from the others yet. */
 bool cluster_is_starting(const struct cluster *c);
 
-/* Returns true if @server has not answered yet, but only because it or this
- * server has just started. */
+/* Returns true if @server has not answered yet and a recent start explains
+ * this: either @server or this server has only just started. */
 bool cluster_awaits(struct cluster *c, uint32_t server);
 
 /* Gets the Godwit version that @server runs, or "" if it has not answered yet.
@@ -184,19 +198,22 @@ bool cluster_awaits(struct cluster *c, uint32_t server);
 void cluster_version(struct cluster *c, uint32_t server,
                      char out[CLUSTER_VERSION_MAX + 1]);
 
-/* Counts the other servers. @silent counts those that do not answer, except if
- * that is only because of a recent start (cluster_awaits). */
+/* Sets *@servers to the number of other servers, and *@silent to the number of
+ * those that do not answer. A server does not count as silent if a recent start
+ * explains the missing answer (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 
-/* Returns true if another server is still writing this run. It also returns
- * true if a server does not answer, because that one might be. The run's id is
- * a chunk id with the low 24 bits of @lo clear. Blocks. */
+/* Returns true if another server is still writing the run (the chunks of one
+ * upload) with the id @hi, @lo. It also returns true if any server does not
+ * answer, because that server might be the writer. A run's id is the id of one
+ * of its chunks, with the low 24 bits of @lo cleared. The call blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
-/* Lists the placement group slots whose shards are being copied to drives that
- * the layout does not name yet. @out needs room for OBJECT_ARRIVALS_MAX. A move
- * that is not listed was either committed or abandoned. After an error the list
- * is unknown. Blocks. */
+/* Lists the shard moves in progress: the placement group slots whose shards are
+ * being copied to a new drive that the layout does not show yet. @out needs
+ * room for OBJECT_ARRIVALS_MAX entries. An earlier move that is no longer
+ * listed was either committed or abandoned. After an error, the caller must not
+ * assume that no moves are in progress. The call blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
@@ -204,11 +221,14 @@ int cluster_arrivals(struct cluster *c, struct object_arrival *out,
  * serve requests. */
 bool cluster_removed(const struct cluster *c);
 
-/* Progress of the current shard moves. Only the leader has it. */
+/* The progress of the current shard moves. Only the leader tracks it. */
 struct cluster_progress {
-    uint64_t since_ms; /* clock_mono_ms at the plan's start */
+    /* The value of clock_mono_ms when the current plan of moves started. */
+    uint64_t since_ms;
     uint64_t moves_made, moves_left, bytes;
-    uint64_t homeless; /* slots that must move but have no drive to go to */
+    /* The number of placement group slots that must move, but for which there
+     * is no destination drive. */
+    uint64_t homeless;
 };
 void cluster_progress(struct cluster *c, struct cluster_progress *out);
 
@@ -233,11 +253,12 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 
 /* ---- tokens, for the command line and the admin API ---- */
 
-/* Creates a token for @uses joins until @expires_ms. The caller wipes and frees
- * *@out. @by is the requester for the audit log, or NULL. Returns ERR_BAD_INPUT
- * if a value exceeds its limit (meta/command/command.h), ERR_PRECONDITION while
- * the cluster is being founded, ERR_LIMIT if there are too many tokens, and
- * ERR_UNAVAILABLE if the catalogue is unavailable. */
+/* Creates a join token that can be used @uses times before @expires_ms. The
+ * caller wipes and frees *@out. @by is the requester for the audit log, or
+ * NULL. Returns ERR_BAD_INPUT if a value exceeds its limit
+ * (meta/command/command.h), ERR_PRECONDITION while the cluster is being
+ * founded, ERR_LIMIT if there are too many tokens, and ERR_UNAVAILABLE if the
+ * catalogue is unavailable. */
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);

@@ -1,10 +1,11 @@
-/* forecast.h: what the stored data would survive without a server or a drive.
+/* forecast.h: predicts how many further failures the stored data would survive
+ * if a given server or drive were gone.
  *
- * A forecast changes nothing. It uses only the layout, so it does not see
- * shards that are still being rebuilt; cluster_remove_server checks those
- * itself.
+ * A forecast changes nothing. It is computed from the layout alone, so it does
+ * not know which shards are still being rebuilt. cluster_remove_server checks
+ * for such shards separately.
  *
- * Threads: any except the cluster's own; calls block.
+ * Threads: any thread except the cluster's own may call this. The call blocks.
  */
 #ifndef GODWIT_CLUSTER_FORECAST_H
 #define GODWIT_CLUSTER_FORECAST_H
@@ -18,18 +19,24 @@ struct cluster;
 struct err;
 
 struct cluster_forecast {
-    struct map_survival now; /* with the drives that are reachable now */
-    /* What the data would survive if the server or drive failed now, before any
-     * repair. */
+    /* The failures that the data survives with the drives that are reachable
+     * now. */
+    struct map_survival now;
+    /* The further failures that the data would survive if the server or drive
+     * failed now, before any repair. */
     struct map_survival stopped;
-    struct map_survival moved; /* after its shards have moved to other drives */
-    /* Placement group slots for which no other drive is left. */
+    /* The failures that the data would survive after the shards of the server
+     * or drive had moved to other drives. */
+    struct map_survival moved;
+    /* The number of placement group slots that could not move, because no other
+     * drive could take them. */
     size_t homeless;
 };
 
-/* Fills @out for @server with all its drives, or, if @server is 0, for @drive.
- * Returns ERR_NOT_FOUND if there is no such drive, and ERR_UNAVAILABLE if the
- * catalogue has no majority or no layout yet. */
+/* Computes the forecast for losing @server with all its drives. If @server is
+ * 0, it computes the forecast for losing only @drive. Returns ERR_NOT_FOUND if
+ * there is no such drive, and ERR_UNAVAILABLE if the catalogue has no majority
+ * or no layout yet. */
 int cluster_forecast(struct cluster *c, uint32_t server, uint16_t drive,
                      struct cluster_forecast *out, struct err *err);
 

@@ -1,30 +1,32 @@
 /* identity.h: this server's keys and certificates, on disk.
  *
  *     DATA/identity/ca.crt       the cluster's certificate authority
- *     DATA/identity/ca.key       its key; servers that keep the catalogue only
+ *     DATA/identity/ca.key       the CA's key, only on catalogue servers
  *     DATA/identity/ca-first.crt the CA certificate that the join token pins,
  *                                if ca.crt has since been replaced
- *     DATA/identity/server.key   this server's key; never leaves it
- *     DATA/identity/server.csr   the request made with it, to join
- *     DATA/identity/server.crt   its certificate, which names cluster and id
- *     DATA/identity/https.key    key of the S3 port, with --tls auto
- *     DATA/identity/https.crt    its certificate
+ *     DATA/identity/server.key   this server's key, which is never sent out
+ *     DATA/identity/server.csr   the certificate request for joining
+ *     DATA/identity/server.crt   this server's certificate, which holds the ids
+ *                                of the cluster and of the server
+ *     DATA/identity/https.key    the S3 port's key, if --tls auto is used
+ *     DATA/identity/https.crt    the S3 port's certificate
  *
  * A standalone server also creates a CA when it needs one. If it later founds a
  * cluster, that CA becomes the cluster's.
  *
- * The folder also has the files "drives" (own_drives.c) and "servers", whose
- * "<id> <address>" lines name the peers to call before the catalogue is
- * readable.
+ * The folder also holds the files "drives" (see own_drives.c) and "servers".
+ * Each line of "servers" has the form "<id> <address>", and names a peer to
+ * contact while the catalogue is not readable yet.
  *
  * Keys and certificates are PEM files with mode 0600. server.crt is written
- * last and completes the identity. An interrupted join is repeated with the
- * same key and request, and so yields the same server.
+ * last, so the identity is complete once that file exists. An interrupted join
+ * is repeated with the same key and request, and so gets the same server id.
  *
- * Renewal keeps the key, so only one file is replaced and a crash always leaves
- * a matching pair. A server that lost its certificate can repeat its join.
+ * Renewing a certificate keeps the key. Only one file is replaced, so key and
+ * certificate still match after a crash. A server that has lost its certificate
+ * can repeat its join.
  *
- * Threads: one at a time.
+ * Threads: only one thread at a time may use an identity.
  */
 #ifndef GODWIT_CLUSTER_IDENTITY_H
 #define GODWIT_CLUSTER_IDENTITY_H
@@ -54,8 +56,8 @@ struct identity {
 int identity_load(const char *data, struct identity *out, struct err *err);
 void identity_free(struct identity *id); /* wipes */
 
-/* Creates the identity of server 1 of the new cluster @cluster. Returns the
- * errors of identity_ca. */
+/* Creates the keys and certificates for the first server (id 1) of the new
+ * cluster @cluster. Returns the same errors as identity_ca. */
 int identity_found(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                    uint64_t now_s, struct err *err);
 /* Creates the CA of @cluster if it is missing, and renews its certificate if
@@ -63,9 +65,10 @@ int identity_found(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
  * cluster or lacks its key or certificate. */
 int identity_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                 uint64_t now_s, struct err *err);
-/* Issues a new CA certificate for the same key if the current one is invalid at
- * @now_s or expires within a year, and this server has the key. In a cluster
- * one server does this and sends the result to the others. */
+/* Renews the CA's certificate, keeping its key, if the certificate is invalid
+ * at @now_s or expires within a year. Does nothing if this server lacks the
+ * CA's key. In a cluster, one server renews the certificate and sends it to the
+ * others. */
 int identity_ca_renew(struct identity *id, uint64_t now_s, bool *renewed,
                       struct err *err);
 /* Replaces the CA's certificate. Returns ERR_BAD_INPUT, and writes nothing, if
@@ -83,8 +86,9 @@ int identity_https_accept(struct identity *id, const struct buf *cert,
 /* Creates the key and certificate request for a join, and stores them durably.
  */
 int identity_request(struct identity *id, struct err *err);
-/* Stores the answer to a join. @ca_key may be empty. Returns ERR_BAD_INPUT, and
- * writes nothing, if the parts do not match. */
+/* Stores the certificates and the CA key that this server received when it
+ * joined. @ca_key may be empty. Returns ERR_BAD_INPUT, and writes nothing, if
+ * @cert does not match @ca_cert and this server's key. */
 int identity_accept(struct identity *id, const struct buf *ca_cert,
                     const struct buf *ca_key, const struct buf *cert,
                     struct err *err);

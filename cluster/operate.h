@@ -1,13 +1,14 @@
 /* operate.h: operators' actions on servers, drives and tokens.
  *
- * Each action commits one or a few catalogue commands; background threads on
- * all servers then carry it out. Errors are ERR_NOT_FOUND (no such server or
- * drive), ERR_PRECONDITION and ERR_UNAVAILABLE, with a message that gives the
- * reason.
+ * Each action commits one or a few catalogue commands. Background threads on
+ * all servers then do the work. The functions return ERR_NOT_FOUND if there is
+ * no such server or drive, and can also return ERR_PRECONDITION or
+ * ERR_UNAVAILABLE. The error message gives the reason.
  *
- * @by is the requester for the audit log; NULL means the store itself.
+ * @by is the requester for the audit log. It is NULL if the store acts by
+ * itself.
  *
- * Threads: any except the cluster's own; calls block.
+ * Threads: any thread except the cluster's own may call these. The calls block.
  */
 #ifndef GODWIT_CLUSTER_OPERATE_H
 #define GODWIT_CLUSTER_OPERATE_H
@@ -22,12 +23,13 @@ struct cluster;
 struct command_actor;
 struct err;
 
-/* Find a server by its id or name. */
+/* Finds a server by its id or name. */
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
                         struct err *err);
 
-/* Start draining a server or drive or, if @on is false, cancel that. @warning
- * says which failures the cluster will no longer survive afterwards, or is
+/* The next two functions start draining a server or drive, or cancel the
+ * draining if @on is false. If the cluster will survive fewer failures once the
+ * draining is done, they explain that in @warning. Otherwise @warning is
  * empty. */
 #define CLUSTER_WARNING_MAX 512
 int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
@@ -38,16 +40,20 @@ int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
                         char warning[CLUSTER_WARNING_MAX], struct err *err);
 
 enum cluster_remove {
-    CLUSTER_REMOVE_EMPTY, /* only if it is drained and empty */
-    /* Rebuild its shards from those on other drives. This is refused if too few
-     * shards are left, or if the server or drive is healthy and not being
-     * drained. */
+    /* Remove the server or drive only if it has been drained and is empty. */
+    CLUSTER_REMOVE_EMPTY,
+    /* Remove the server or drive although it still has shards, and rebuild them
+     * from the shards on other drives. The removal is refused if too few shards
+     * are left for that. It is also refused if the server or drive is healthy
+     * and is not being drained. */
     CLUSTER_REMOVE_GONE,
-    CLUSTER_REMOVE_LOSING, /* even if too few shards are left */
+    /* Remove the server or drive even if too few shards are left to rebuild its
+     * data. */
+    CLUSTER_REMOVE_LOSING,
 };
 
-/* Remove a server or drive permanently. After ERR_PRECONDITION nothing has
- * changed. */
+/* These remove a server or a drive permanently. If they return
+ * ERR_PRECONDITION, nothing has changed. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
                           enum cluster_remove how,
                           const struct command_actor *by, struct err *err);
@@ -59,13 +65,13 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
  * ERR_UNAVAILABLE if there is no leader. */
 int cluster_rebalance(struct cluster *c, struct err *err);
 
-/* Revokes the token whose hash begins with @id, 8 to 32 bytes in hex. Returns
- * ERR_NOT_FOUND if there is none. */
+/* Revokes the join token whose hash begins with @id, which is 8 to 32 bytes
+ * written in hex. Returns ERR_NOT_FOUND if there is no such token. */
 int cluster_token_revoke(struct cluster *c, const char *id,
                          const struct command_actor *by, struct err *err);
 
-/* A set of zone names, and the number that identifies the set (erasure/map.h).
- */
+/* A set of zone names. @realm is a hash of the names, which identifies the set
+ * (erasure/map.h). */
 struct cluster_zones {
     uint32_t realm; /* 0: any zone */
     const char *const *names;
@@ -76,45 +82,55 @@ struct cluster_zones {
 int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
                        struct map_zones *out, struct err *err);
 
-/* Lets @edit change the layout, and commits the result unless it is unchanged
- * or @look_only is set. If the layout or the drives change meanwhile, @edit is
- * called again. Returns an error of @edit or of the catalogue. */
+/* Calls @edit to change the layout, and commits the result. Nothing is
+ * committed if @edit changed nothing or if @look_only is set. If somebody else
+ * changes the layout or the drives meanwhile, @edit is called again. Errors
+ * come from @edit or from the catalogue. */
 int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
                         bool look_only, struct err *err);
 
-/* The current state of a drive, for display. @maps is the layout of @r, or
- * empty if there is none yet. */
+/* The current state of a drive, for display. cluster_drive_look fills it in for
+ * drive @i of the registry @r. Its argument @maps is the layout decoded from
+ * @r, or is empty if there is no layout yet. */
 struct cluster_drive {
     const struct meta_drive *row;
-    uint32_t slots; /* number of placement group slots assigned to it */
+    /* The number of placement group slots that are assigned to the drive. */
+    uint32_t slots;
     bool reached;
-    bool awaited; /* no answer yet, because a server has just started */
+    /* True if the drive has not answered yet because a server has just
+     * started. */
+    bool awaited;
     bool up, failed;
-    char reason[160]; /* why it is not up */
-    char holds[96];   /* why removal needs --force, or "" */
+    char reason[160]; /* why the drive is not up */
+    /* The reason why the drive can be removed only with --force, or "". */
+    char holds[96];
     uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
 };
 void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);
 
-/* The state of the layout, and which failures it survives with the current
- * drives. */
+/* A summary of the layout, including the failures that the data would survive
+ * with the drives in their current state. */
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
-    uint64_t moves_left; /* slot moves that are still needed */
+    /* The number of placement group slots that must still move to another
+     * drive. */
+    uint64_t moves_left;
     char survives[160];
 };
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
                          const struct map_list *maps,
                          struct cluster_layout *out);
-/* Decodes the layout of @r; it is empty if there is none. Free it with
- * map_list_free. Can return ERR_CORRUPT or ERR_VERSION. */
+/* Decodes the layout in the registry @r into @maps, which is empty if there is
+ * no layout yet. Free @maps with map_list_free. Can return ERR_CORRUPT or
+ * ERR_VERSION. */
 int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
                         struct err *err);
-/* Reads the registry and its layout into zeroed structs, which the caller frees
- * also after an error. Returns ERR_UNAVAILABLE if there is no layout yet. */
+/* Reads the registry into @r and its layout into @maps. The caller must zero
+ * both beforehand, and must free both even after an error. Returns
+ * ERR_UNAVAILABLE if there is no layout yet. */
 int cluster_layout_get(struct cluster *c, struct meta_registry *r,
                        struct map_list *maps, struct err *err);
 
