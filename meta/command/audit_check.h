@@ -1,17 +1,19 @@
 /* audit_check.h: checks that an exported audit log is complete and unaltered.
  *
  * A log passes if:
- *   1. every line has a form that audit_entry.h writes, and the first is the
- *      head;
- *   2. the entry numbers are consecutive, and start at 1 or after a checkpoint
- *      that directly follows the head;
- *   3. such a checkpoint has the number that the last CUT entry names;
+ *   1. the first line is the header, and every line is in a form that
+ *      audit_entry.h writes;
+ *   2. the entry numbers are consecutive;
+ *   3. the entries start at 1 or, if older entries have expired, a checkpoint
+ *      directly follows the header and the entries continue from it. The last
+ *      CUT entry, which records the expiry, must name that checkpoint's number;
  *   4. each entry's hash continues the chain, and cluster time never decreases;
- *   5. every checkpoint has the number and hash of the preceding entry, and is
- *      signed by a trusted key; if no key is given, one key must sign them all;
- *   6. the last line is a checkpoint, so that nothing is missing at the end.
+ *   5. every checkpoint has the number and hash of the preceding entry;
+ *   6. every checkpoint is signed by a trusted key or, if the caller gives no
+ *      keys, all checkpoints are signed by the same key;
+ *   7. the last line is a checkpoint, so that nothing is missing at the end.
  *
- * Threads: a check belongs to its caller.
+ * Threads: only one thread at a time may use a struct audit_check.
  */
 #ifndef GODWIT_META_AUDIT_CHECK_H
 #define GODWIT_META_AUDIT_CHECK_H
@@ -28,12 +30,14 @@ struct err;
 
 struct audit_check {
     uint8_t keys[AUDIT_CHECK_KEYS_MAX][AUDIT_KEY]; /* the trusted keys */
-    size_t key_count; /* if 0, the first signer's key is added and trusted */
-    /* Results: */
+    /* The number of trusted keys. If it is 0, the check trusts the key that
+     * signed the first checkpoint, and adds it to @keys. */
+    size_t key_count;
+    /* The next fields are the results of the check. */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* the numbers of the first and the last entry */
     uint64_t lost; /* access decisions that servers counted but could not log */
-    /* Private state: */
+    /* The remaining fields are private to the check. */
     bool named; /* the caller supplied the keys */
     uint8_t cluster[16];
     uint8_t hash[AUDIT_HASH];
@@ -43,9 +47,9 @@ struct audit_check {
 
 /* Starts a check. @c must be zeroed, except for the keys. */
 void audit_check_begin(struct audit_check *c);
-/* Checks the next line, without its newline. Returns ERR_CORRUPT, naming the
- * line and the problem, if the line is wrong; the check cannot continue after
- * that. */
+/* Checks the next line of the log, which is passed without its newline. If the
+ * line is wrong, it returns ERR_CORRUPT with a message that names the line and
+ * the problem. The check cannot continue after such an error. */
 int audit_check_line(struct audit_check *c, const char *line, size_t len,
                      struct err *err);
 int audit_check_end(struct audit_check *c, struct err *err);

@@ -1,28 +1,29 @@
 /* audit_entry.h: the encoding, hash and JSON form of an audit log entry.
  *
  * An entry records one access decision, or one change to the data on which such
- * decisions are based. These bytes are hashed, in little-endian order:
+ * decisions are based. It is encoded as follows, with little-endian integers:
  *
- *     0   u64   number, from 1 without a gap
+ *     0   u64   entry number, counting from 1 without gaps
  *     8   u64   cluster time in ms; 0: not yet set
- *     16  u8    1, the format of what follows
- *     17  u8    kind, of enum audit_kind
- *     18  u8    1: it was denied
- *     19  u8    rule, of enum audit_rule
+ *     16  u8    format of the remaining bytes, always 1
+ *     17  u8    kind (enum audit_kind)
+ *     18  u8    1 if the request was denied
+ *     19  u8    deciding rule (enum audit_rule)
  *     20  u16   HTTP status; 0: none
- *     22  u32   server; 0: a single server
- *     26  u64   time in ms by the clock of the proposer
+ *     22  u32   server id; 0: a standalone server
+ *     26  u64   time in ms on the server that proposed the entry
  *     34  u64   version of the object; 0: none was named
  *     42  u64   device; 0: none
- *     50  u64   count, of LOST and CUT
+ *     50  u64   count, for entries of the kinds LOST and CUT
  *     58        for each of AUDIT_TEXTS in order: u16 length, UTF-8
  *
  *     hash = SHA-256(hash of the previous entry || these bytes); the first
  *            entry uses 32 zero bytes as the previous hash
  *
- * A gateway proposes the bytes from offset 16 on (a "draft"), and apply
- * prepends the number and the time. An exported entry is one line of JSON with
- * all these fields, in a canonical form; audit_line_read refuses any other.
+ * A gateway proposes the bytes from offset 16 on, which are called a "draft".
+ * The catalogue prepends the number and the time when it applies the command.
+ * An exported entry is one line of JSON with all these fields, in a canonical
+ * form. audit_line_read refuses JSON in any other form.
  *
  * Threads: any; no state.
  */
@@ -41,14 +42,15 @@ struct err;
 #define AUDIT_SIGNATURE 64 /* Ed25519 */
 #define AUDIT_HEAD 16      /* number and cluster time */
 
-/* The kinds of entry. Each row has a name, a wire value and a name in JSON. */
+/* The kinds of audit entry. Each row has the kind's name in C, its encoded
+ * value and its name in JSON. */
 #define AUDIT_KIND_TABLE(X)                                             \
     X(DECISION, 1, "decision") /* on a request */                       \
     X(CHANGE, 2, "change")     /* a setting was changed */              \
     X(LOST, 3, "lost")         /* a gateway dropped @count decisions */ \
     X(CUT, 4, "cut")           /* entries up to @count were removed */
 
-/* The kinds of rule that can decide a request. */
+/* The kinds of rule that can allow or deny a request. */
 #define AUDIT_RULE_TABLE(X)                                          \
     X(NONE, 0, "")                                                   \
     X(ROOT, 1, "root")                                               \
@@ -98,7 +100,8 @@ enum audit_text {
 
 #define AUDIT_DRAFT_MAX (42 + 16 + 32 + 64 + 192 + 128 + 64 + 63 + 1024 + 512)
 
-/* Which decisions are logged. Changes are always logged. */
+/* Selects which access decisions are logged. Changes to settings are logged at
+ * every level. */
 enum audit_level {
     AUDIT_LEVEL_NONE,
     AUDIT_LEVEL_DENIED,
@@ -109,10 +112,12 @@ enum audit_level {
 const char *audit_level_name(enum audit_level l);
 bool audit_level_parse(const char *name, enum audit_level *out);
 
-/* These settings apply to the whole store. */
+/* The settings of the audit log. They apply to the whole store. */
 struct audit_settings {
-    uint8_t level;    /* of enum audit_level */
-    bool hash_keys;   /* log "sha256:" and the hex hash of "bucket/key" */
+    uint8_t level; /* of enum audit_level */
+    /* If true, the log does not show object keys. It shows "sha256:" and the
+     * hash of "bucket/key" in hex instead. */
+    bool hash_keys;
     uint64_t keep_ms; /* 0: for ever */
 };
 
@@ -140,16 +145,20 @@ void audit_set_text(struct audit_entry *e, enum audit_text which,
 void audit_set_bytes(struct audit_entry *e, enum audit_text which,
                      const void *p, size_t len);
 
-/* Appends a draft: the entry's bytes from offset 16 on. */
+/* Appends the draft of an entry, which is its encoding without the first 16
+ * bytes (the number and the cluster time). */
 void audit_draft_put(struct buf *out, const struct audit_entry *e);
-/* Decodes a draft; @out points into @p. Returns ERR_CORRUPT, and says where, if
- * the draft is malformed. */
+/* Decodes a draft (see audit_draft_put); the texts in @out point into @p. If
+ * the draft is malformed, it returns ERR_CORRUPT with a message that says
+ * where. */
 int audit_draft_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
-/* The same for a whole entry, in the form that is hashed. */
+/* Like audit_draft_read, but decodes a whole entry, including its number and
+ * cluster time. */
 int audit_entry_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
-/* Advances @hash from the previous entry's hash to that of the entry at @p. */
+/* Computes the next hash of the chain. On entry, @hash is the hash of the
+ * previous log entry; on return, it is the hash of the log entry at @p. */
 void audit_chain(uint8_t hash[AUDIT_HASH], const void *p, size_t len);
 /* Writes the text that is logged instead of a key when hash_keys is set. */
 void audit_hash_key(const char *bucket, size_t bucket_len, const char *key,
@@ -158,7 +167,9 @@ void audit_hash_key(const char *bucket, size_t bucket_len, const char *key,
 /* ---- lines ---- */
 
 struct audit_checkpoint {
-    uint64_t number; /* the last entry covered; 0 if there is none yet */
+    /* The number of the last entry that the checkpoint covers, or 0 if the log
+     * has no entries yet. */
+    uint64_t number;
     uint64_t clock_ms;
     uint32_t server; /* the signer */
     uint8_t hash[AUDIT_HASH];
@@ -167,8 +178,9 @@ struct audit_checkpoint {
 };
 
 #define AUDIT_SIGNED (26 + 16 + 8 + 8 + 4 + AUDIT_HASH)
-/* Writes the bytes to sign: "godwit audit checkpoint 1\0", cluster, number,
- * time, server and hash. */
+/* Writes the bytes that a checkpoint's signature covers: the text "godwit audit
+ * checkpoint 1\0", the cluster id, and the checkpoint's number, time, server
+ * and hash. */
 void audit_checkpoint_text(const struct audit_checkpoint *c,
                            const uint8_t cluster[16],
                            uint8_t out[AUDIT_SIGNED]);
@@ -187,9 +199,10 @@ struct audit_line {
     struct audit_entry entry; /* borrows from bytes */
     struct audit_checkpoint checkpoint;
 };
-/* Parses a line of @len bytes, without its newline. The caller must first point
- * @out->bytes to a buf. Returns ERR_CORRUPT unless the line is exactly as the
- * functions above would write it. */
+/* Parses one line of an exported log. The line has @len bytes and no newline.
+ * The caller must first set @out->bytes to a buf. Returns ERR_CORRUPT unless
+ * the line is exactly what audit_line_head, audit_line_entry or
+ * audit_line_checkpoint would write. */
 int audit_line_read(const char *line, size_t len, struct audit_line *out,
                     struct err *err);
 

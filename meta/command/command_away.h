@@ -1,16 +1,17 @@
 /* command_away.h: bytes that are stored in a remote store, and storage classes.
  *
- * A body or part is *away* if its manifest has version 4, which names an object
- * in a remote's bucket instead of chunks on the drives (docs/DISK.md gives the
- * encoding). Every command that takes a manifest accepts this version, once the
- * cluster's format is META_FORMAT_AWAY. There are two forms:
+ * The data of an object or part is *away* if it is in a remote store. Its
+ * manifest then has version 4, which names an object in the remote's bucket
+ * instead of chunks on the drives (docs/DISK.md gives the encoding). Once the
+ * cluster has reached the data format META_FORMAT_AWAY, every command that
+ * takes a manifest accepts this version. Such data has one of two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
- *            They are never deleted from the remote.
- *   sealed   This store uploaded the bytes for a storage class, encrypted and
- *            under a random name. The manifest holds the only data key. A row
- *            of the table "away" tracks them from before the upload until after
- *            their deletion:
+ *            This store never deletes them from the remote.
+ *   sealed   This store encrypted the bytes and uploaded them under a random
+ *            name, to move them to a storage class. The manifest holds the only
+ *            copy of their key. A row of the table "away" tracks them from
+ *            before the upload until after their deletion, in these states:
  *
  *                BEGUN -> USED -> RELEASED -> DOOMED -> (no row)
  *                  \-------\--------------------^  (abandoned, or erased)
@@ -36,7 +37,8 @@
 #define META_AWAY_ETAG_MAX 127
 #define META_AWAY_WRAPPED_MAX 128
 #define META_AWAY_SHIFT_MIN 20
-#define META_AWAY_SHIFT_MAX 32   /* 2^32 bytes fit into one PUT */
+/* The largest @piece_shift. A piece of 2^32 bytes still fits into one PUT. */
+#define META_AWAY_SHIFT_MAX 32
 #define META_AWAY_BATCH_MAX 1000 /* ids in one command */
 
 #define META_CLASS_NAME_MAX 63
@@ -44,68 +46,82 @@
 #define META_CLASSES_MAX 64 /* storage classes in a cluster */
 
 struct meta_away {
-    /* This id is random, except that bytes 8 to 10 are zero. It takes the place
-     * of a run's id. */
+    /* Identifies the remote bytes, as a run's id identifies chunks on the
+     * drives. It is random, except that bytes 8 to 10 are zero. */
     uint8_t id[META_AWAY_ID];
     uint64_t bytes; /* size of this body or part, at least 1 */
-    /* Usage is counted under this name (meta_away.h). Sealed bytes use their
-     * storage class. Plain bytes may use any name that contains a '/'. */
+    /* The name under which the usage of these bytes is counted (meta_away.h).
+     * If @sealed is set, it is the name of their storage class. Otherwise it
+     * may be any name that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
-    /* The remote object's key or, for sealed bytes, the prefix of the keys of
-     * their pieces. */
+    /* The key of the remote object. Sealed bytes are split into several remote
+     * objects, and this is the common prefix of their keys. */
     char key[META_KEY_MAX + 1];
     bool sealed;
 
-    /* Plain bytes only: */
+    /* The next fields are used only if @sealed is false. */
     char version[META_AWAY_VERSION_MAX + 1]; /* "": the current version */
-    char etag[META_AWAY_ETAG_MAX + 1]; /* without quotes; "": not checked */
+    /* The ETag that the remote object must have, without quotes. If it is "",
+     * the ETag is not checked. */
+    char etag[META_AWAY_ETAG_MAX + 1];
     uint64_t offset;       /* where the bytes begin in the remote object */
     uint64_t object_bytes; /* the size of the whole remote object */
-    bool has_md5;          /* @md5 is the MD5 of exactly these @bytes */
+    bool has_md5;          /* true if @md5 is the MD5 of just this range */
     uint8_t md5[16];
 
-    /* These fields are for sealed bytes only. @wrapped and @copy point into the
-     * manifest that was decoded. */
+    /* The next fields are used only if @sealed is true. @wrapped and @copy
+     * point into the manifest that was decoded. */
     uint8_t piece_shift; /* each remote object holds 2^piece_shift bytes */
-    /* The data key. It is empty in a row of the table "away". */
+    /* The wrapped key that encrypts the bytes. Only the manifest holds it; in a
+     * row of the table "away" it is empty. */
     struct command_bytes wrapped;
-    struct command_bytes copy; /* manifest of a restored copy on the drives */
+    /* If the bytes were restored to the local drives, this is the manifest of
+     * that copy. */
+    struct command_bytes copy;
 };
 
-/* Returns true if @manifest, which may be NULL, has version 4. */
+/* Returns true if @manifest describes bytes in a remote store, which means that
+ * it has version 4. @manifest may be NULL. */
 bool command_is_away(const void *manifest, size_t len);
-/* Appends the manifest to @out. */
+/* Encodes @a as a manifest, and appends it to @out. */
 void command_away_encode(const struct meta_away *a, struct buf *out);
-/* Returns false if @manifest is not a valid manifest of version 4. */
+/* Decodes a manifest of bytes in a remote store. Returns false if @manifest is
+ * invalid or does not have version 4. */
 bool command_away_decode(const void *manifest, size_t len,
                          struct meta_away *out);
 
-/* The states of a row of the table "away", with their stored values. */
+/* The states of bytes that this store uploads to a remote store. The table
+ * "away" stores these values. */
 enum meta_away_state {
-    META_AWAY_BEGUN = 1, /* being uploaded; a body may come to refer to it */
+    /* The bytes are being uploaded, and no object refers to them yet. */
+    META_AWAY_BEGUN = 1,
     META_AWAY_USED,
-    META_AWAY_RELEASED, /* unused, but kept for backups of the catalogue */
-    META_AWAY_DOOMED,   /* to be deleted now */
+    /* No object refers to the bytes any more, but they are kept because a
+     * backup of the catalogue may. */
+    META_AWAY_RELEASED,
+    META_AWAY_DOOMED, /* to be deleted now */
 };
 
-/* Records sealed bytes before their upload begins; @a has no data key. Propose
- * the command to the partition of the body. Fails with ERR_EXISTS if these
- * bytes already have a row. */
+/* Adds a row to the table "away" before encrypted bytes are uploaded to a
+ * remote store. @a must not contain the data key. Propose the command to the
+ * partition that holds the object. Fails with ERR_EXISTS if these bytes already
+ * have a row. */
 void command_away_begin(struct buf *out, const struct meta_away *a,
                         uint64_t time_ms);
 
-/* The state changes that AWAY_CHANGE can make. Rows that are not in the
- * expected state are skipped. */
+/* The changes that command_away_change can make to rows of the table "away". It
+ * skips rows that are not in the state that the change expects. */
 enum meta_away_change {
     META_AWAY_DOOM = 1, /* BEGUN or RELEASED becomes DOOMED */
     META_AWAY_FORGET,   /* a DOOMED row is removed */
-    META_AWAY_MISS,     /* the remote has lost USED bytes */
-    META_AWAY_FIND,     /* the remote has those bytes again */
+    META_AWAY_MISS,     /* marks a USED row as missing from the remote */
+    META_AWAY_FIND,     /* clears that mark, because the bytes are back */
 };
-/* Applies @change to @count rows, whose @ids have META_AWAY_ID bytes each.
- * Propose the command to the partition that holds these rows. */
+/* Applies @change to @count rows of the table "away". @ids holds their ids, of
+ * META_AWAY_ID bytes each. Propose the command to the partition that holds
+ * these rows. */
 void command_away_change(struct buf *out, const char *place,
                          enum meta_away_change change, const uint8_t *ids,
                          size_t count);
@@ -116,37 +132,45 @@ struct command_place_event {
     uint64_t expires_ms; /* when the restored copy expires, or 0 */
 };
 
-/* A change of where one version is stored. The read_* fields hold the values
- * that the proposer read. */
+/* Describes a change of where one version's bytes are stored, such as a
+ * transition or a restore. The read_* fields hold the values that the proposer
+ * read, which must still be current. */
 struct command_place {
     const char *bucket, *key;
     uint64_t version; /* META_VERSION_NULL or a number */
     uint64_t body;
     /* The version's attributes before and after the change. */
     struct command_bytes read_attrs, attrs;
-    /* If @manifest is not empty, it replaces @read_manifest in the body or, if
-     * @part is not 0, in that part. */
+    /* The part whose manifest changes, or 0 for the body's own manifest.
+     * @manifest replaces @read_manifest there. If @manifest is empty, no
+     * manifest changes. */
     uint32_t part;
     struct command_bytes read_manifest, manifest;
-    /* The event to record with the change, or NULL. Apply cannot derive it,
-     * because it does not parse attributes. */
+    /* The event notification to record with the change, or NULL. The proposer
+     * must supply it, because apply does not parse the attributes. */
     const struct command_place_event *event;
 };
-/* Makes the change @p. A version that shares its body with a copy first gets a
- * body of its own; the answer's body is the version's body afterwards. Fails
- * with ERR_NO_BUCKET; with ERR_PRECONDITION if the version has changed; with
- * ERR_BUSY if the new bytes may have been deleted; with ERR_RETAINED if a
- * retained or held version would leave the drives; with ERR_POLICY if it would
- * leave its bucket's zones. */
+/* Changes where a version's bytes are stored, as @p describes. If the version
+ * shares its body (the record of its data) with a copy, it first gets a body of
+ * its own. The answer's @body is the version's body id afterwards.
+ *
+ * Fails with ERR_NO_BUCKET; with ERR_PRECONDITION if the version has changed;
+ * with ERR_BUSY if the bytes at the new location may already have been deleted;
+ * with ERR_RETAINED if a version under retention or legal hold would leave the
+ * local drives; with ERR_POLICY if the bytes would leave the zones that the
+ * bucket's policy allows. */
 void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms);
 
-/* Replaces the document of the storage class @name, which apply does not parse.
- * @read is the current document, or "" to create the class. An empty @document
- * removes the class. The @remote, unless it is "", cannot be removed while the
- * class exists. Fails with ERR_PRECONDITION if the document has changed; with
- * ERR_NOT_FOUND for an unknown remote; with ERR_LIMIT if there are too many
- * classes. */
+/* Creates, changes or removes the storage class @name. @document is its new
+ * definition, which apply does not parse; an empty one removes the class. @read
+ * is the current document, or "" to create the class. @remote is the remote
+ * store that the class uses, or "". That remote cannot be removed while the
+ * class exists.
+ *
+ * Fails with ERR_PRECONDITION if the stored document no longer equals @read;
+ * with ERR_NOT_FOUND if the remote is unknown; with ERR_LIMIT if there are too
+ * many classes. */
 void command_class_put(struct buf *out, const char *name, const char *remote,
                        const char *read, const char *document,
                        uint64_t time_ms);

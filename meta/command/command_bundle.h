@@ -1,8 +1,9 @@
-/* command_bundle.h: commands for object bodies that share a chunk.
+/* command_bundle.h: commands for small objects that share one chunk.
  *
- * The row of such a body has a manifest of version 3 (object/manifest.h), which
- * names a run of one chunk and the body's slice of that chunk. The catalogue
- * reads only the fields of the manifest that this file exposes.
+ * The data of an object is called its body. A body in a shared chunk has a
+ * manifest of version 3 (object/manifest.h), which names the chunk and the byte
+ * range ("slice") that the body occupies in it. The catalogue reads only those
+ * fields of the manifest that this file exposes.
  *
  * Pure functions. Threads: any.
  */
@@ -18,16 +19,18 @@ struct command;
 struct command_bytes;
 struct meta_content;
 
-/* The most bodies that one command may move, and therefore that a chunk may
- * hold. Applying such a command takes up to 20 ms and blocks all others. */
+/* The maximum number of object bodies that one command may move to a new chunk,
+ * and therefore the maximum that one chunk may hold. Applying such a command
+ * takes up to 20 ms, during which no other command is applied. */
 #define META_BUNDLE_BODIES_MAX 1000
 
-/* Used instead of a chunk's percentage of dead space if part of the chunk was
- * erased, so that it ranks above all others. */
+/* Shared chunks are compacted in the order of their percentage of dead space. A
+ * chunk that holds erased data gets this value as its percentage, so that it is
+ * compacted first. */
 #define META_HOLLOW_ERASED 101
-/* A chunk that holds the old bytes of a recoded body counts as having at least
- * this percentage of dead space. Such chunks are rewritten hourly, not at once.
- */
+/* When an object in a shared chunk is re-encoded, its old bytes stay behind.
+ * The chunk then counts as having at least this percentage of dead space, which
+ * is enough for the hourly compaction but not for an immediate one. */
 #define META_HOLLOW_RECODED 49
 
 struct command_slice {
@@ -35,10 +38,12 @@ struct command_slice {
     uint64_t crc64;
 };
 
-/* Returns true if the manifest has a slice. */
+/* Returns true if the manifest describes a slice of a shared chunk. */
 bool command_is_slice(const struct command_bytes *manifest);
-/* These three take a manifest with a slice. The first returns the slice, the
- * second the chunk's uncompressed size, and the third replaces the slice. */
+/* These three functions need a manifest that describes a slice.
+ * command_slice_get returns the slice, command_slice_of returns the
+ * uncompressed size of the whole chunk, and command_slice_set replaces the
+ * slice. */
 struct command_slice command_slice_get(const uint8_t *manifest);
 uint32_t command_slice_of(const uint8_t *manifest);
 void command_slice_set(uint8_t *manifest, const struct command_slice *slice);
@@ -46,17 +51,19 @@ void command_slice_set(uint8_t *manifest, const struct command_slice *slice);
 struct command_bundled {
     uint64_t body;
     uint64_t run_hi, run_lo;    /* its current run */
-    struct command_slice slice; /* its slice of the new chunk */
+    struct command_slice slice; /* the body's slice of the new chunk */
 };
 
-/* Moves bodies to slices of one new chunk, skipping any whose run has changed.
- * @content is the new manifest of any one of them. All bodies must be in one
- * partition. Fails with ERR_PRECONDITION if every body was skipped. */
+/* Records that @bodies were copied into one new shared chunk. A body is skipped
+ * if it is no longer in the run that its entry names. @content holds the new
+ * manifest of any one of the bodies. All bodies must be in the same partition.
+ * Fails with ERR_PRECONDITION if every body was skipped. */
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);
-/* Records that a slice of a chunk is dead space because its put was refused.
- * @partition is the catalogue partition. */
+/* Records that a slice of a shared chunk is dead space, because the put that
+ * wrote the slice was refused. @partition is the number of the catalogue
+ * partition. */
 void command_bundle_hole(struct buf *out, unsigned partition,
                          const struct meta_content *content, uint64_t time_ms);
 

@@ -1,10 +1,10 @@
-/* command_device.h: the commands for groups of devices, and conditional
- * changes.
+/* command_device.h: commands for groups of devices, and for changing a device
+ * or a group conditionally.
  *
- * A group holds the defaults for its new devices, their policy, and at most one
- * enrolment code, which serves a limited number of devices. The catalogue does
- * not interpret the defaults or the policy. A device names its group in its
- * settings.
+ * A group holds the default settings and the policy for its new devices. It can
+ * also have one enrolment code, with which a limited number of devices can
+ * enrol. The catalogue does not interpret the defaults or the policy. A
+ * device's settings name its group.
  *
  * Threads: any.
  */
@@ -17,8 +17,9 @@
 
 struct buf;
 
-/* Computes the digest of two texts. A conditional command carries the digest of
- * the values that its sender read, and fails if they have changed. */
+/* Computes one digest over two texts. A conditional command carries this digest
+ * of the values that its sender read, and fails if the stored values have a
+ * different digest. */
 void command_device_digest(const void *first, size_t first_len,
                            const void *second, size_t second_len,
                            uint8_t out[META_FINGERPRINT]);
@@ -26,7 +27,8 @@ void command_device_digest(const void *first, size_t first_len,
 /* The arguments of command_device_put. */
 struct command_device {
     const char *name, *policy, *settings;
-    const uint8_t *code_hash; /* NULL keeps the present code */
+    /* The hash of a new enrolment code, or NULL to keep the current code. */
+    const uint8_t *code_hash;
     uint64_t expires_ms;
 };
 
@@ -37,25 +39,26 @@ void command_device_put_if(struct buf *out, const struct command_device *d,
                            const char *old_policy, const char *old_settings,
                            uint64_t time_ms);
 
-/* A NULL field keeps the group's present value. */
+/* New values for a group of devices. A NULL field keeps the current value. */
 struct command_device_group {
     const char *name;
     const char *defaults, *policy; /* at most META_DEVICE_SETTINGS_MAX bytes */
-    /* The hash of a new enrolment code (META_CODE_HASH bytes), followed by when
-     * the code expires and how many devices it may enrol. */
+    /* The hash of a new enrolment code, of META_CODE_HASH bytes. The code
+     * expires at @expires_ms, and can enrol @uses devices. */
     const uint8_t *code_hash;
     uint64_t expires_ms;
     uint32_t uses;
 };
 
-/* Creates or changes a group. Fails with ERR_NOT_FOUND if it is new and has no
- * defaults; with ERR_EXISTS if a group already has this code. */
+/* Creates or changes a group of devices. Fails with ERR_NOT_FOUND if the group
+ * does not exist and @g has no defaults to create it with. Fails with
+ * ERR_EXISTS if a group already has the same enrolment code. */
 void command_device_group_put(struct buf *out,
                               const struct command_device_group *g,
                               uint64_t time_ms);
-/* The same, but only if the group still has @old_defaults. Fails with
- * ERR_PRECONDITION if they have changed, and with ERR_NOT_FOUND if there is no
- * such group. */
+/* Like command_device_group_put, but only if the group's defaults still equal
+ * @old_defaults. Fails with ERR_PRECONDITION if they have changed, and with
+ * ERR_NOT_FOUND if there is no such group. */
 void command_device_group_if(struct buf *out,
                              const struct command_device_group *g,
                              const char *old_defaults, uint64_t time_ms);
@@ -64,11 +67,12 @@ void command_device_group_if(struct buf *out,
 void command_device_group_remove(struct buf *out, const char *name,
                                  uint64_t time_ms);
 
-/* Creates a device and enrols it, which takes one use of a group's code. The
- * answer's body is the device's number. Fails with ERR_NOT_FOUND if the code is
- * unknown; with ERR_TIMEOUT if it expired; with ERR_LIMIT if it is used up;
- * with ERR_EXISTS if another device has the key; with ERR_PRECONDITION if
- * another device has the name. */
+/* Creates a device and enrols it with a group's enrolment code, which then has
+ * one use fewer. The answer's @body is the device's number. Fails with
+ * ERR_NOT_FOUND if the code is unknown; with ERR_TIMEOUT if it has expired;
+ * with ERR_LIMIT if it is used up; with ERR_EXISTS if another device has the
+ * same public key; with ERR_PRECONDITION if another device has the same
+ * name. */
 void command_device_join(struct buf *out, const char *name, const char *policy,
                          const char *settings,
                          const uint8_t code_hash[META_CODE_HASH],

@@ -1,33 +1,36 @@
 /* command_link.h: commands for replicating buckets to other stores.
  *
  * A *remote* is another store, given by an address and an access key. A bucket
- * with META_CONFIG_REPLICATION set is *linked* to a bucket of a remote. Every
- * change of its versions is then *owed*: the change's transaction adds a row,
- * which stays until the remote has confirmed the change (docs/DISK.md). A
- * *walk* scans the bucket for versions that are older than the link.
+ * with META_CONFIG_REPLICATION set replicates to a bucket of a remote, and is
+ * called *linked*. Each change to its versions adds a row to a replication
+ * *queue*, in the same transaction. The change is *owed*, and the row stays,
+ * until the remote has confirmed it (docs/DISK.md). A *walk* scans the bucket
+ * for versions that existed before it was linked.
  *
- * In a group of three sites a bucket has a second *queue* of such rows, so that
- * each of the two other sites confirms a change by itself.
+ * When three sites replicate to each other, a bucket has two queues, so that
+ * each of the two other sites confirms a change separately.
  *
- * If the remote is a Godwit, its commands carry a struct command_replica:
+ * If the remote is also a Godwit, it applies each change with a command that
+ * carries a struct command_replica. Such commands behave as follows:
  *
- * - OBJECT_PUT and UPLOAD_COMPLETE insert the version where its time belongs
- *   among those of its key, so it need not become the current one. They get
- *   ERR_EXISTS if it is there or was removed, and ERR_BUCKET_STATE unless
- *   versioning is enabled.
+ * - OBJECT_PUT and UPLOAD_COMPLETE insert the version among the versions of its
+ *   key in order of time, so it does not always become the current one. They
+ *   fail with ERR_EXISTS if the version already exists or was removed, and with
+ *   ERR_BUCKET_STATE unless versioning is enabled.
  * - OBJECT_DELETE inserts a delete marker in the same way, or removes the
- *   version. The answer's body of a removal is 1 if the version was known.
- * - OBJECT_TAGS and OBJECT_HOLD change nothing unless their stamp is higher
- *   than that of the last change, and OBJECT_RETAIN nothing unless it is
- *   stricter. They succeed even if the version is not there.
+ *   version. After a removal, the answer's @body is 1 if the version was known.
+ * - OBJECT_TAGS and OBJECT_HOLD take effect only if their timestamp is later
+ *   than that of the last change. OBJECT_RETAIN takes effect only if it makes
+ *   the retention stricter. All three succeed even if the version is missing.
  *
- * If the struct has an id, the version gets that id, unless another version of
- * the key has it. A version from REPLICA_SITE_FOREIGN is inserted after the
- * versions with the same time, and may also go into a suspended bucket. If its
- * id is "null", it may go into any bucket, and replaces an older null version.
+ * If the struct has an S3 version id, the version gets that id, unless another
+ * version of the key has it. A version from another kind of store
+ * (REPLICA_SITE_FOREIGN) is inserted after any versions with the same time, and
+ * is accepted even if versioning is suspended. If its id is "null", any bucket
+ * accepts it, and it replaces an older null version.
  *
- * So sites that exchange the same changes, in any order and any number of
- * times, end with the same versions in the same order.
+ * As a result, sites that exchange the same changes end up with the same
+ * versions in the same order, even if the changes are reordered or repeated.
  *
  * Pure functions. Threads: any.
  */
@@ -42,7 +45,8 @@
 
 struct buf;
 
-/* The first format that accepts commands with a struct command_replica. */
+/* The first data format in which commands may carry a struct
+ * command_replica. */
 #define META_FORMAT_REPLICAS 7
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
@@ -57,69 +61,85 @@ enum meta_owed_what {
     META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
     META_OWED_TAGS = 2, /* its current tags */
     META_OWED_LOCK = 4, /* its retention and its legal hold */
-    /* The version predates the link, so the remote may already have it. */
+    /* The version was written before replication was set up, so the remote
+     * store may already have it. */
     META_OWED_WALK = 8,
-    META_OWED_ERASED = 16,  /* the version was erased, not just deleted */
+    META_OWED_ERASED = 16,  /* an erasure request removed the version */
     META_OWED_REPLICA = 32, /* the removed version came from another site */
-    /* The next two flags describe the name (version_name.h) that a removed
-     * version had. */
+    /* The next two flags are for a version that was removed. They describe its
+     * name, which is the internal form of its S3 version id
+     * (version_name.h). */
     META_OWED_SHARED = 64,   /* the name had the bit META_VERSION_SHARED */
-    META_OWED_BROUGHT = 128, /* the name was given by another site */
-    /* Used only with META_OWED_WALK. The version was a delete marker, or was
-     * not the current version. */
+    META_OWED_BROUGHT = 128, /* another site chose the version's id */
+    /* This flag is used only together with META_OWED_WALK. It says that the
+     * version was a delete marker or a noncurrent version. */
     META_OWED_OLDER = 64,
 };
-/* A removal is queued in its own row, with this bit set in the version. It thus
- * sorts after the key's versions, and delays none of them if the remote refuses
- * it. */
+/* The removal of a version gets its own row in the replication queue, with this
+ * bit set in the row's version number. The row therefore sorts after the key's
+ * other rows, and does not delay them if the remote store refuses the
+ * removal. */
 #define META_OWED_REMOVAL ((uint64_t)1 << 62)
-/* In the row of a removal, the bits above the flags hold the version's time. */
+/* When the replication queue holds the removal of a version, the version's
+ * modification time is stored above the META_OWED_* flags, shifted left by this
+ * many bits. */
 #define META_OWED_TIME_SHIFT 8
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
-/* In a group of three sites, a bucket has a queue for each of the two others.
- * This gives the id of a queue in the tables "link" and "owed". */
+/* When three sites replicate to each other, a bucket has one replication queue
+ * for each of the two other sites. This macro gives the id of such a queue in
+ * the tables "link" and "owed". */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
-/* A command selects the second queue by setting this bit in its version or its
- * walk id. That needs format 8. */
+/* A command selects a bucket's second replication queue by setting this bit in
+ * its version number or its walk id. The bit needs data format 8. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
     REPLICA_MARKER = 1, /* insert a delete marker */
     REPLICA_REMOVE,     /* remove the version */
-    REPLICA_ERASE,      /* remove the version, because it was erased */
+    REPLICA_ERASE,      /* remove the version for an erasure request */
 };
-/* A stamp has a time in its high bits. Its low bits are a hash of the value,
- * which breaks ties. */
+/* A stamp decides which of two replicated changes to tags or a legal hold wins.
+ * It holds the time of the change, shifted left by this many bits. The low bits
+ * are a hash of the new value, which breaks ties. */
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
 
-/* Returns the hash under which the table "replica" stores a key. That table
- * must not keep the names of erased objects. */
+/* Returns the hash of an object key. The table "replica" stores this hash
+ * instead of the key, because it must not keep the names of erased objects. */
 uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
     const char *name, *url, *region, *access_key;
-    const void *secret; /* already sealed; apply stores it unchanged */
+    const void *secret; /* already encrypted; apply stores it unchanged */
     size_t secret_len;
-    const char *users; /* comma-separated users whose buckets may link to it */
+    /* A comma-separated list of the users whose buckets may replicate to this
+     * remote store. */
+    const char *users;
 };
-/* Creates or changes a remote. Fails with ERR_LIMIT if there are too many. */
+/* Creates or changes a remote store. Fails with ERR_LIMIT if there are too many
+ * remote stores. */
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms);
-/* Removes a remote. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if a
- * bucket is linked to it. */
+/* Removes a remote store. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if
+ * a bucket's replication, a migration or a storage class still uses it. */
 void command_remote_remove(struct buf *out, const char *name);
 
-/* The result of trying to replicate one queued change. @number is the number
- * that its row had when it was read; a later change stays queued. @again_ms is
- * 0 if the remote confirmed the change. Otherwise it is the time of the next
- * attempt, and @trouble says why this one failed; it is "" if the change was
- * only postponed. The command can fail with ERR_NO_BUCKET. */
+/* The result of one attempt to replicate a queued change. command_owed_told
+ * records it, and can fail with ERR_NO_BUCKET.
+ *
+ * @number is the number that the queue's row had when the sender read it. If
+ * the version has changed again since then, the row stays in the queue.
+ *
+ * @again_ms is 0 if the remote store confirmed the change. Otherwise it is the
+ * time of the next attempt, and @trouble says why this attempt failed. @trouble
+ * is "" if the change was only postponed. */
 struct command_owed {
     const char *key;
-    uint64_t version; /* the row's version; may have META_OWED_SECOND */
+    /* The version number in the queue's row. META_OWED_SECOND may be set in
+     * it. */
+    uint64_t version;
     uint64_t number;
     uint64_t again_ms;
     uint32_t fails; /* consecutive failures */
@@ -128,14 +148,18 @@ struct command_owed {
 void command_owed_told(struct buf *out, const char *bucket,
                        const struct command_owed *o);
 
-/* Marks up to META_DELETE_MAX versions from before the link as owed, if they
- * are still current. It also records that walk @id has reached the key
- * @reached, or the last key if @end is set. All keys must be in one partition.
- * With @history, which needs format 8, noncurrent versions are marked too.
- * Fails with ERR_NO_BUCKET, or ERR_PRECONDITION if the bucket is not linked.
+/* command_owed_walk queues versions that existed before replication was set up.
+ * A scan of the bucket (a "walk") finds them, and this struct names one. The
+ * command takes up to META_DELETE_MAX versions, all in one partition. It skips
+ * noncurrent versions unless @history is set, which needs data format 8.
  *
- * A walk with META_OWED_SECOND opens the second queue, which gets all changes
- * from then on. If @id has no other bit, it closes that queue. */
+ * It also records that the walk @id has reached the key @reached or, if @end is
+ * set, the end of the bucket. It fails with ERR_NO_BUCKET, or with
+ * ERR_PRECONDITION if the bucket is not replicated.
+ *
+ * If @id has the bit META_OWED_SECOND, the command opens the bucket's second
+ * queue, which gets all changes from then on. If @id has only that bit, the
+ * command closes the second queue. */
 struct command_walked {
     const char *key;
     uint64_t version;
@@ -145,19 +169,22 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
 
-/* From now on, the bucket's new versions get names that are unique across sites
- * (version_name_shared). This lasts as long as the bucket exists. Each
- * partition needs the command. Fails with ERR_NO_BUCKET. */
+/* Makes the bucket give its new versions ids that are unique across sites
+ * (version_name_shared). This cannot be undone while the bucket exists. Propose
+ * the command to every partition. Fails with ERR_NO_BUCKET. */
 void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
 
-/* Begins a value of META_CONFIG_REPLICATION, which consists of the u64 time
- * when the bucket was linked, the u8 length and name of the remote, and then
- * the document. */
+/* Writes the start of a META_CONFIG_REPLICATION value; the caller then appends
+ * the configuration document. The start consists of the time when replication
+ * was set up (u64), the length of the remote's name (u8), and that name. */
 void command_link_begin(struct buf *out, const char *remote);
-/* Returns true if @value turns on ordered replication (BUCKET_ORDERED in
- * meta/db/meta_db.h). Only values written in formats 5 and 6 do not. */
+/* Returns true if the META_CONFIG_REPLICATION @value turns on ordered
+ * replication (BUCKET_ORDERED in meta/db/meta_db.h). This is true of all values
+ * except those written in data formats 5 and 6. */
 bool command_link_is_ordered(const void *value, size_t len);
-/* Returns the offset of the document in @value, or 0 if it is malformed. */
+/* Gets the remote's name from the META_CONFIG_REPLICATION @value. Returns the
+ * offset of the configuration document in @value, or 0 if @value is
+ * malformed. */
 size_t command_link_remote(const void *value, size_t len,
                            struct command_bytes *remote);
 uint64_t command_link_since(const void *value);

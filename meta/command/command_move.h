@@ -1,19 +1,21 @@
-/* command_move.h: what the catalogue remembers while a bucket is moved in.
+/* command_move.h: commands for migrating ("moving") a bucket from an old store
+ * into this one.
  *
- * A move lists the old store repeatedly, and must not bring back what clients
- * have deleted here. So each partition records these deletions in the table
- * "gone", even for versions that have not arrived yet. Moving in a version
- * (command_link.h) fails with ERR_EXISTS if that table has its id, or if it is
- * a null version that is not newer than the deletion. Removals by the move
- * itself are not recorded.
+ * A migration lists the old store repeatedly, and must not bring back objects
+ * that clients have deleted here. So each partition records these deletions in
+ * the table "gone", even for versions that have not been copied yet. Storing a
+ * migrated version (command_link.h) fails with ERR_EXISTS if that table has its
+ * id. A null version fails only if it is not newer than the deletion. The
+ * migration's own removals are not recorded.
  *
- * A version must not slip past a new erasure. So its stamp holds the lowest
- * erasure id that its proposer has not seen, and it gets ERR_PRECONDITION if
- * the bucket has an erasure with that id or a higher one. A stamp of 0 is not
- * checked.
+ * A migrated version must not escape an erasure request that was made while it
+ * was being copied. So the proposer sets the command's stamp to the lowest
+ * erasure id that it has not seen. The command fails with ERR_PRECONDITION if
+ * the bucket has an erasure with that id or a higher one. A stamp of 0 turns
+ * this check off.
  *
  * A removed version also keeps its row in the table "replica" for a week. That
- * row keeps a later move from bringing the version back.
+ * row keeps a later migration from bringing the version back.
  *
  * Pure functions. Threads: any.
  */
@@ -22,17 +24,20 @@
 
 #include "meta/command/command.h"
 
-/* Marks a version that a move removed because the old store had deleted it. A
- * move may bring such a version again. The value is stored as the stamp of the
- * version's tags in the table "replica". */
+/* Marks a version that a migration removed because it had been deleted in the
+ * old store. Unlike a version that a client deleted here, it may be migrated
+ * again. The table "replica" stores this value in place of the stamp of the
+ * version's tags. */
 #define META_MOVE_WITHDRAWN 1
 
-/* Makes one partition record the deletions of @bucket, or stop that. Stopping
- * removes a limited number of rows; the answer's body is 1 if the command must
- * be repeated. Fails with ERR_NO_BUCKET. */
+/* If @on is set, makes one partition record the deletions in @bucket, so that a
+ * migration does not undo them. Otherwise it stops the recording and removes a
+ * limited number of the records; the answer's @body is then 1 if the command
+ * must be repeated to remove the rest. Fails with ERR_NO_BUCKET. */
 void command_move_watch(struct buf *out, const char *bucket, bool on);
-/* Like command_object_attrs, for the moved version that @r names. It causes no
- * event, and does nothing if the version is no longer here. */
+/* Like command_object_attrs, but for the migrated version that @r identifies.
+ * It causes no event notification, and does nothing if the version no longer
+ * exists. */
 void command_move_attrs(struct buf *out, const char *bucket, const char *key,
                         const struct command_replica *r,
                         const struct command_bytes *read,

@@ -1,10 +1,11 @@
-/* command_site.h: the items that the clusters of a site group keep in sync.
+/* command_site.h: the items that a group of replicating clusters (sites) keep
+ * in sync.
  *
  * An item describes a user, a bucket, a setting or the like. It has a name and
- * a value, which only store/sites/site_state.h interprets. Of two values, the
- * one with the higher stamp wins, so clusters that exchange their items in any
- * order end up with the same values. The catalogue's first partition stores the
- * items.
+ * a value, which only store/sites/site_state.h interprets. If two values for a
+ * name conflict, the one with the later timestamp wins. Clusters therefore end
+ * up with the same values, in whatever order they exchange their items. The
+ * catalogue's first partition stores the items.
  *
  * Pure functions. Threads: any.
  */
@@ -18,19 +19,24 @@
 #include "base/buf.h"
 
 #define META_FORMAT_SITES 8
-#define SITE_NAME_MAX 512 /* fits a prefix, a group name and a user name */
+/* The maximum length of an item's name. It is enough for a prefix, a group name
+ * and a user name together. */
+#define SITE_NAME_MAX 512
 
 struct site_item {
     char *name;
     uint64_t stamp;   /* the time of the change, in ms */
     struct buf value; /* empty if the item was deleted */
-    /* The remaining fields concern only this cluster. A command stores @seen
-     * and @trouble only if @local is set. */
+    /* The remaining fields describe this cluster's own state. A command stores
+     * @seen and @trouble only if @local is true. */
     bool local;
-    /* A digest of what this cluster had at the last comparison (site_seen). */
+    /* A digest of the value that this cluster had when it last compared its own
+     * state with the item (site_seen). It is used to detect local changes. */
     uint64_t seen;
-    char *trouble;   /* why the value could not be applied here, or NULL */
-    uint64_t number; /* grows with each new value; it is not encoded */
+    char *trouble; /* why the value could not be applied here, or NULL */
+    /* A number that increases whenever a new value is stored. It is not part of
+     * the item's encoding. */
+    uint64_t number;
 };
 
 struct site_items {
@@ -48,8 +54,9 @@ void site_item_encode(const struct site_item *item, struct buf *out);
  * malformed. */
 bool site_items_decode(const void *p, size_t len, struct site_items *out);
 
-/* Stores each of the @encoded items, unless the item already stored under its
- * name wins (see above). With @clear, it first removes all items. */
+/* Stores the @encoded items. If an item with the same name is already stored,
+ * the value with the later timestamp wins. If @clear is set, the command first
+ * removes all stored items. */
 void command_site_items(struct buf *out, bool clear, const struct buf *encoded);
 
 #endif

@@ -1,10 +1,11 @@
-/* command_usage.h: commands that count what buckets hold, and limit it.
+/* command_usage.h: commands that count the usage of buckets, and limit it.
  *
- * A limit has a subject: the name of a bucket, or "account/" followed by a
- * bucket owner. The first partition stores the limits. Apply never reads them,
- * because no command spans partitions: it enforces the *allowance* that each
- * partition has for the subject. meta/meta_limit.h keeps the sum of the
- * allowances within the limit.
+ * A limit applies to a *subject*, which is either a bucket's name or "account/"
+ * followed by a bucket owner. The first partition stores the limits. A command
+ * sees only its own partition, so apply cannot check a limit directly. Instead
+ * each partition gets a share of the limit, called its *allowance*, and apply
+ * enforces that. meta/meta_limit.h keeps the sum of the allowances within the
+ * limit.
  *
  * Pure functions. Threads: any.
  */
@@ -24,7 +25,8 @@ struct buf;
 /* One command counts at most this many rows, because other commands must wait
  * while it runs. */
 #define META_COUNT_ROWS_MAX 10000
-/* The counting position is set to this value once all buckets are counted. */
+/* The initial count of usage records which bucket it has reached. It records
+ * this value once it has counted all buckets. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */
@@ -42,7 +44,7 @@ enum meta_count {
 enum meta_limit_kind {
     META_LIMIT_BYTES = META_COUNT_BYTES,
     META_LIMIT_OBJECTS = META_COUNT_OBJECTS,
-    META_LIMIT_WARN,     /* warning threshold, in percent of either quota */
+    META_LIMIT_WARN,     /* percentage of a quota at which to warn */
     META_LIMIT_REQUESTS, /* per second */
     META_LIMIT_UPLOAD,   /* bytes per second */
     META_LIMIT_DOWNLOAD, /* bytes per second */
@@ -50,50 +52,59 @@ enum meta_limit_kind {
 };
 /* The names of the limits in the admin API and the audit log. */
 extern const char *const meta_limit_names[META_LIMIT_KINDS];
-/* The number of limits that are quotas: bytes and objects. They come first in
- * both enums above. */
+/* The number of limits that are quotas: one on bytes and one on objects. These
+ * two come first in enum meta_count and in enum meta_limit_kind. */
 #define META_QUOTAS 2
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */
 
-/* Counts the usage of about @rows more existing rows (1..META_COUNT_ROWS_MAX)
- * in one partition. From then on, every change to a counted key updates the
- * counts. The answer's body is 1 once all rows are counted. After the first
- * such command, older releases, which do not count usage, refuse to open the
- * database. */
+/* Continues the initial count of usage in one partition, by counting about
+ * @rows more rows (1..META_COUNT_ROWS_MAX). Once a key has been counted, every
+ * change to it updates the counters. The answer's @body is 1 when all rows have
+ * been counted.
+ *
+ * Older releases do not count usage, so they refuse to open the database after
+ * the first such command. */
 void command_usage_count(struct buf *out, uint32_t rows);
 
-/* Changes the limits of @subject. Fails with ERR_NO_BUCKET, or with
- * ERR_BAD_INPUT if it sets META_LIMIT_WARN without a limit on bytes or
- * objects. */
+/* Changes the limits of @subject, which is a bucket or an account. Fails with
+ * ERR_NO_BUCKET, or with ERR_BAD_INPUT if it sets META_LIMIT_WARN although the
+ * subject has no limit on bytes or objects. */
 void command_limit_set(struct buf *out, const char *subject,
                        const uint64_t value[META_LIMIT_KINDS],
                        uint64_t time_ms);
 
-/* Begins @turn (meta/meta_limit.h) in one partition, by lowering the allowance
- * of @subject to at most @amount. It answers with the new allowance, or with
- * the usage if that is higher: the bytes are in the answer's @body, and the
- * objects in its @version. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
- * if this turn or a later one has already begun. */
+/* The first step of redistributing a quota among the partitions; @turn numbers
+ * the redistribution (meta/meta_limit.h). The command lowers one partition's
+ * allowance, its share of the quota of @subject, to at most @amount.
+ *
+ * It answers with the new allowance, or with the usage if that is higher. The
+ * answer's @body has the bytes, and its @version has the objects. Fails with
+ * ERR_NO_BUCKET, or with ERR_PRECONDITION if this turn or a later one has
+ * already begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
-/* Ends @turn by setting the allowance to @amount. Fails with ERR_NO_BUCKET, or
- * ERR_PRECONDITION if another turn has begun since. */
+/* The second step of redistributing a quota, after command_allowance_lower. It
+ * sets the partition's allowance to @amount. Fails with ERR_NO_BUCKET, or with
+ * ERR_PRECONDITION if another redistribution has begun since @turn. */
 void command_allowance_set(struct buf *out, const char *subject, uint64_t turn,
                            const uint64_t amount[META_QUOTAS]);
 
-/* Makes the OBJECT_PUT at offset @start of @out atomically replace an open
- * upload of its key; it fails with ERR_NO_UPLOAD if there is none. Call this
- * after command_add_more. */
+/* Makes the OBJECT_PUT at offset @start of @out also abort the multipart
+ * @upload of the same key, in one atomic step. The put then fails with
+ * ERR_NO_UPLOAD if there is no such upload. Call this after
+ * command_add_more. */
 void command_add_upload(struct buf *out, size_t start,
                         const uint8_t upload[META_UPLOAD_ID]);
 
-/* Returns value number @i of a decoded LIMIT_SET or ALLOWANCE_*. */
+/* Returns the @i-th amount in a decoded LIMIT_SET, ALLOWANCE_LOWER or
+ * ALLOWANCE_SET command. */
 uint64_t command_amount(const struct command *c, unsigned i);
 
-/* A command that would exceed an allowance fails with ERR_QUOTA. The answer's
- * @version then encodes how much the command needs: a number of bytes, and at
- * most one object. */
+/* A command that would exceed its partition's share of a quota fails with
+ * ERR_QUOTA, and the answer's @version says how much the command needs. These
+ * functions encode and decode that value, which holds a number of bytes and
+ * either zero objects or one. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

@@ -15,10 +15,11 @@
 
 struct buf;
 
-/* The user name under which root's access keys are stored. No row of the user
- * table has or can have this name. */
+/* The user name under which root's access keys are stored. No real user can
+ * have this name. */
 #define META_ROOT_USER "/"
-/* Enough for a policy of 20 KiB, escaped as JSON. */
+/* The maximum size of an access key's restrictions ("terms"). It is enough for
+ * a policy of 20 KiB, escaped as JSON. */
 #define META_KEY_TERMS_MAX (48 << 10)
 #define META_SERVICE_MAX 16 /* bytes of a service's name, such as "s3" */
 
@@ -26,19 +27,21 @@ struct buf;
  * no longer equals @read. */
 void command_user_remove_if(struct buf *out, const char *name, const void *read,
                             size_t read_len);
-/* Like command_key_put, but with @terms, and @user may be META_ROOT_USER. */
+/* Like command_key_put, but also stores the key's restrictions, @terms. @user
+ * may be META_ROOT_USER. */
 void command_key_create(struct buf *out, const char *user,
                         const char *access_key, const char *secret_key,
                         const struct buf *terms, uint64_t time_ms);
-/* Replaces a key's terms, and its secret unless @secret_key is NULL. Returns
- * ERR_NOT_FOUND if @user has no such key, and ERR_PRECONDITION if its terms no
+/* Replaces an access key's restrictions with @terms. It also replaces the
+ * secret key, unless @secret_key is NULL. Fails with ERR_NOT_FOUND if @user has
+ * no such access key, and with ERR_PRECONDITION if the stored restrictions no
  * longer equal @read. */
 void command_key_change(struct buf *out, const char *user,
                         const char *access_key, const char *secret_key,
                         const struct buf *terms, const char *read,
                         uint64_t time_ms);
-/* Records a use of the key, unless a later one is known. Fails with
- * ERR_NOT_FOUND. */
+/* Records that the access key was used at @time_ms, unless a later use is
+ * already recorded. Fails with ERR_NOT_FOUND. */
 void command_key_used(struct buf *out, const char *access_key,
                       const char *service, uint64_t time_ms);
 

@@ -20,15 +20,17 @@ struct buf;
 
 #define EVENT_RULES_MAX 100 /* per bucket, as in AWS */
 #define EVENT_ID_MAX 255    /* bytes of a rule's id */
-/* The maximum size of a broker target's secret, its encrypted password. */
+/* The maximum size of the encrypted password for a message broker. It is stored
+ * as the secret of the event target. */
 #define EVENT_SEALED_MAX 2048
 
 /* Returns true if the EVENT_TARGET command @c names a message broker instead of
  * an HTTP endpoint. */
 bool event_target_is_broker(const struct command *c);
 
-/* Each row has an event type and its S3 name without "s3:". The catalogue
- * stores a type by its index, so keep the order. */
+/* The event types. Each row has a type and its S3 name without the "s3:"
+ * prefix. The catalogue stores a type as its row index, so do not reorder the
+ * rows. */
 #define EVENT_TABLE(X)                                            \
     X(PUT, "ObjectCreated:Put")                                   \
     X(POST, "ObjectCreated:Post")                                 \
@@ -41,7 +43,7 @@ bool event_target_is_broker(const struct command *c);
     X(TAGGED, "ObjectTagging:Put")                                \
     X(UNTAGGED, "ObjectTagging:Delete")                           \
     X(ACL, "ObjectAcl:Put")                                       \
-    X(TEST, "TestEvent") /* sent when a bucket gets the target */ \
+    X(TEST, "TestEvent") /* sent when the rules are configured */ \
     X(RESTORE_ASKED, "ObjectRestore:Post")                        \
     X(RESTORED, "ObjectRestore:Completed")                        \
     X(RESTORE_EXPIRED, "ObjectRestore:Delete")                    \
@@ -54,11 +56,12 @@ enum event_type {
         EVENT_TYPES
 };
 const char *event_name(enum event_type type);
-/* Returns true for the events of restores and transitions. */
+/* Returns true if @type is an event about storage classes: a restore or a
+ * transition. */
 bool event_is_of_class(unsigned type);
-/* Returns the events that a name such as "s3:ObjectCreated:*" or
- * "s3:ObjectCreated:Put" matches, as bits 1 << type; 0 if it is not
- * supported. */
+/* Returns the set of event types that a name such as "s3:ObjectCreated:*" or
+ * "s3:ObjectCreated:Put" matches. Each type is the bit 1 << type. Returns 0 if
+ * the name is not supported. */
 uint32_t event_set(const char *name);
 
 /* ---- rules ---- */
@@ -67,7 +70,8 @@ struct event_rule {
     uint32_t events; /* bits 1 << type */
     struct command_bytes target, id, prefix, suffix;
 };
-/* Write the count of rules first (at most EVENT_RULES_MAX), then each rule. */
+/* To encode rules, call event_rules_begin with their number (at most
+ * EVENT_RULES_MAX), and then event_rules_add for each rule. */
 void event_rules_begin(struct buf *out, size_t count);
 void event_rules_add(struct buf *out, const struct event_rule *rule);
 
@@ -76,11 +80,13 @@ struct event_rules {
     const uint8_t *p;
     size_t left;
 };
-/* Validates all rules, and returns false if they are malformed. The gateway's
- * document follows the last rule; see event_rules_end. */
+/* Starts reading the encoded rules at @p. It validates all of them first, and
+ * returns false if any is malformed. The gateway's configuration document
+ * follows the last rule; event_rules_end gives its offset. */
 bool event_rules_open(const void *p, size_t len, struct event_rules *out);
 bool event_rules_next(struct event_rules *r, struct event_rule *out);
-/* Returns the length of the rules at the start of @p, or 0 if malformed. */
+/* Returns the length in bytes of the encoded rules at the start of @p, or 0 if
+ * they are malformed. */
 size_t event_rules_end(const void *p, size_t len);
 
 /* Returns true if @rule matches the event. EVENT_TEST matches every rule. */
@@ -93,16 +99,21 @@ struct event {
     enum event_type type;
     uint64_t time_ms;
     uint64_t size_bytes;
-    uint64_t version; /* the version's name; 0 if unversioned */
+    /* The version's name (version_name.h), or 0 if the bucket is
+     * unversioned. */
+    uint64_t version;
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
-    struct command_bytes id; /* the version's id, if its name is a hash */
-    /* These are for the events of storage classes. */
+    /* The text of the S3 version id. It is set only if @version is a hash, from
+     * which the id cannot be derived. */
+    struct command_bytes id;
+    /* The next fields are only for restore and transition events. */
     struct command_bytes class; /* the version's class afterwards */
     uint64_t expires_ms;        /* when the restored copy expires, or 0 */
 };
 void event_put(struct buf *out, const struct event *e);
-/* Decodes an event, which then points into @p. Returns false if malformed. */
+/* Decodes an event; the strings in @out point into @p. Returns false if the
+ * event is malformed. */
 bool event_read(const void *p, size_t len, struct event *out);
 
 #endif

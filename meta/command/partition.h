@@ -2,18 +2,21 @@
  *
  * A catalogue consists of one or more Raft groups, called partitions, each with
  * its own log, database and leader. Partition 0 holds everything other than
- * objects, including the authoritative bucket records. A key's versions,
- * uploads, parts, bodies and garbage are in the partition given below. That
- * never changes, because the count is fixed when the catalogue is created.
+ * objects, including the authoritative bucket records. The formula below gives
+ * the partition that holds a key's versions, uploads, parts, bodies and
+ * garbage. A key never moves, because the number of partitions is fixed when
+ * the catalogue is created.
  *
  *     partition = crc64nvme(bucket "/" key) mod partitions
  *
- * Devices are in partition 0 too; the others know only which devices are
- * revoked. They have no copies of the devices, because a late copy would make
- * them refuse a delivery, which a device never repeats.
+ * Devices are stored in partition 0 too. The other partitions know only which
+ * devices are revoked. If they kept copies of the device records, a copy that
+ * arrived late would make them refuse a valid delivery, and a device never
+ * retries a refused delivery.
  *
- * Body and garbage ids hold their partition in bits 54..61, and upload ids in
- * their first byte, so a lookup by id needs no search.
+ * The ids of bodies and of garbage hold their partition number in bits 54..61,
+ * and upload ids hold it in their first byte. A lookup by id therefore goes
+ * straight to the right partition.
  *
  * Pure functions. Threads: any.
  */
@@ -29,8 +32,9 @@
 unsigned partition_of_key(const void *bucket, size_t bucket_len,
                           const void *key, size_t key_len, unsigned count);
 
-/* These add a partition number to an @id below 2^54, extract it, and remove
- * it. */
+/* partition_mark stores a partition number in the high bits of @id, which must
+ * be below 2^54. partition_of_id returns that number, and partition_unmark
+ * returns the id without it. */
 uint64_t partition_mark(uint64_t id, unsigned partition);
 unsigned partition_of_id(uint64_t id);
 uint64_t partition_unmark(uint64_t id);

@@ -1,18 +1,19 @@
 /* version_name.h: the names of versions, and the S3 ids that they stand for.
  *
- * A version has a *number*, which orders the versions of its key in this
- * catalogue, and a *name*, by which commands and reads find it:
+ * A version has two 64-bit values. Its *number* orders it among the versions of
+ * its key in this catalogue. Its *name* is the internal form of its S3 version
+ * id, and commands and reads use the name to find it. SHARED and HASHED in this
+ * table are the bits META_VERSION_SHARED and META_VERSION_HASHED:
  *
- *     name                S3's version id
- *     META_VERSION_NULL   "null"
- *     below SHARED        16 hex digits; the name is usually the number
- *     with SHARED         a UUID that contains the name
- *     SHARED and HASHED   another store's id; the name is its hash
+ *     name                    S3 version id
+ *     META_VERSION_NULL       "null"
+ *     less than SHARED        16 hex digits; the name usually equals the number
+ *     SHARED set              a UUID that contains the name
+ *     SHARED and HASHED set   another store's id; the name is a hash of that id
  *
- * SHARED and HASHED are the bits META_VERSION_* below. A replicated ("linked")
- * bucket makes a SHARED name by adding an offset for its site to the number, so
- * no two stores give out the same id. If a name is a hash, the version's row
- * holds the text of the id.
+ * A replicated bucket makes a SHARED name by adding an offset to the number.
+ * The offset differs for each site, so no two stores give out the same id. If a
+ * name is a hash, the version's row also stores the text of the id.
  *
  * Pure functions. Threads: any.
  */
@@ -30,49 +31,66 @@
 #define META_VERSION_SHARED ((uint64_t)1 << 61)
 /* Makes meta_version_get find a version by its number instead of its name. */
 #define META_VERSION_NUMBER ((uint64_t)1 << 62)
-/* Set in an answer's version if that version is a delete marker. */
+/* This bit is set in the version that a command returns if that version is a
+ * delete marker. */
 #define META_VERSION_MARKER ((uint64_t)1 << 63)
 
-#define META_VERSION_ID_MAX 128 /* fits the long ids of Backblaze B2 */
-/* The first format in which a version's name can differ from its number. */
+/* The maximum length of an S3 version id. It is enough for the long ids of
+ * Backblaze B2. */
+#define META_VERSION_ID_MAX 128
+/* The first data format in which the name that identifies a version can differ
+ * from the number that orders it. */
 #define META_FORMAT_IDS 8
 
-/* The site id of every version that was not created by a linked Godwit. The
- * field @origin of such a version holds its name. */
+/* The site id for versions that come from any store other than a replicating
+ * Godwit. For such a version, command_replica.origin holds the version's
+ * name. */
 #define REPLICA_SITE_FOREIGN 1
 
-/* Marks a change as replicated from another bucket, called a *site*. A version
- * is identified by the site that created it, its number there and its time.
- * command_link.h describes how commands use this. */
+/* Marks a change as replicated from another bucket. Each bucket that takes part
+ * in replication is called a *site*. Three values identify a version across
+ * sites: the site that created it (@site), its number at that site (@origin),
+ * and its modification time. command_link.h describes how commands use this
+ * struct. */
 struct command_replica {
-    uint64_t site; /* the site that created the version; 0: not replicated */
+    /* The site that created the version, or 0 if the change is not
+     * replicated. */
+    uint64_t site;
     uint64_t origin;
     uint64_t modified_ms;
-    uint64_t here;  /* the site id of the receiving bucket */
-    uint64_t stamp; /* OBJECT_TAGS, OBJECT_HOLD: the higher stamp wins */
-    uint8_t how;    /* OBJECT_DELETE: enum command_replica_how */
-    /* These need META_FORMAT_IDS. */
-    /* The S3 version id that the version keeps (not NUL-terminated), or
-     * NULL. */
+    uint64_t here; /* the site id of the receiving bucket */
+    /* Orders the changes of OBJECT_TAGS and OBJECT_HOLD: the change with the
+     * higher stamp wins. */
+    uint64_t stamp;
+    uint8_t how; /* OBJECT_DELETE: enum command_replica_how */
+    /* The remaining fields need the data format META_FORMAT_IDS. */
+    /* The version's original S3 version id, which it keeps in this store, or
+     * NULL. The id is not NUL-terminated. */
     const char *id;
     size_t id_len;
-    uint64_t name; /* the name for @id, or 0; it is not encoded */
-    /* Used only with @id. The version was migrated from an old store
-     * (command_move.h), and does not count as a replica. */
+    /* The version name that corresponds to @id, or 0. It is not part of the
+     * command's encoding. */
+    uint64_t name;
+    /* True if the version was migrated from an old store (command_move.h), and
+     * so does not count as a replica. It is used only together with @id. */
     bool moved;
 };
 
-/* Returns the name of the version id @text, or 0 if that is not a valid id.
- * Other stores' ids have 20 or more characters of A-Z a-z 0-9 . _ - + / =. */
+/* Converts the S3 version id @text to a version name. Returns 0 if @text is not
+ * a valid id. An id from another store is valid if it has 20 or more characters
+ * from the set A-Z a-z 0-9 . _ - + / =. */
 uint64_t version_name_of(const char *text, size_t len);
-/* Writes an id for which version_name_of returns @name, and returns @out. */
+/* Converts the version name @name to an S3 version id, so that version_name_of
+ * gives @name again. Writes the id to @out, and returns @out. */
 const char *version_name_text(uint64_t name, char out[META_VERSION_ID_MAX + 1]);
 bool version_name_is_hashed(uint64_t name);
 
-/* Returns the name that the linked bucket @site gives to its version @number.
- * The versions of one command get consecutive names. */
+/* Returns the name that the replicated bucket with the site id @site gives to
+ * its version @number. Versions that one command creates get consecutive
+ * names. */
 uint64_t version_name_shared(uint64_t site, uint64_t number);
-/* The reverse of version_name_shared. */
+/* Returns the number of the version @name. This is the inverse of
+ * version_name_shared. */
 uint64_t version_name_number(uint64_t site, uint64_t name);
 
 #endif

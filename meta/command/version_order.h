@@ -1,9 +1,10 @@
-/* version_order.h: what the number of a version says about its arrival.
+/* version_order.h: tells from a version's number when the version was stored.
  *
- * Each command has a range of numbers, and those of a later command are higher.
- * A command makes at most META_DELETE_MAX versions. The rest of its range is
- * for replicas that arrive after a newer version of their key, at any later
- * time.
+ * Each command owns a range of version numbers, and a later command owns a
+ * higher range. The versions that the command creates use at most the first
+ * META_DELETE_MAX numbers. The rest of the range is reserved for late replicas:
+ * versions that arrive from another store after a newer version of their key,
+ * and must sort before it. Such a number can be assigned at any later time.
  *
  * Pure functions. Threads: any.
  */
@@ -15,16 +16,18 @@
 
 #define NUMBERS_PER_COMMAND 1024
 
-/* Returns true if a version is known to have been in its partition before the
- * number @place was given. @body is 0 for a delete marker, whose time of
- * arrival is not known if it came late. */
+/* Returns true if the version @number is known to have been stored in its
+ * partition before the log position @place. @body is the id of the version's
+ * data, or 0 for a delete marker. It returns false for a delete marker that was
+ * replicated late, because its time of arrival is unknown. */
 static inline bool version_came_before(uint64_t number, uint64_t body,
                                        uint64_t place)
 {
     if (number % NUMBERS_PER_COMMAND < META_DELETE_MAX) {
         return number < place;
     }
-    /* A body has the id of the command that made it. */
+    /* This is a late replica. Its body id is the id of the command that stored
+     * it, and so tells when it arrived. */
     return body != 0 && partition_unmark(body) * NUMBERS_PER_COMMAND < place;
 }
 
