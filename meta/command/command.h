@@ -1,13 +1,20 @@
 /* command.h: the commands that change the catalogue, and their encoding.
  *
- * A command carries everything that apply needs, so that the same log gives the
- * same rows everywhere: the proposer chooses ids and times, and apply evaluates
- * the conditions. Up to COMMAND_BATCH_MAX commands form one log entry.
+ * A server (the "proposer") proposes a command to the Raft log. Once it is
+ * committed, every server executes it; that step is called "apply". A command
+ * carries everything that apply needs, so that the same log gives the same rows
+ * on every server. The proposer therefore chooses ids and times, and apply
+ * evaluates the conditions. Up to COMMAND_BATCH_MAX commands form one log
+ * entry.
  *
  * Each encoder appends one command to a buf (docs/DISK.md gives the encoding).
- * Its comment describes what applying the command does, and the errors in the
- * answer. Strings are NUL-terminated; keys are 1..1024 bytes of UTF-8 without
- * NUL. "attrs" are an object's headers, in an encoding only the gateway reads.
+ * Its comment describes what applying the command does, and which errors the
+ * proposer can get. The answer (struct meta_proposal) also has two numbers,
+ * @body and @version, in which some commands return a result.
+ *
+ * Strings are NUL-terminated, and keys are 1..1024 bytes of UTF-8 without NUL.
+ * "attrs" are an object's headers, in an encoding that only the gateway reads.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_H
@@ -29,18 +36,22 @@ struct meta_master_key; /* values.h */
 #define META_KEY_MAX 1024
 #define META_BUCKET_MAX 63
 #define META_ATTRS_MAX (16 << 10)
-#define META_INLINE_MAX 4096 /* bytes of an object stored in its row */
+/* The size in bytes of the largest object that can be stored inline, in its
+ * catalogue row. */
+#define META_INLINE_MAX 4096
 #define META_ETAG_MAX 64
 #define META_CHECK_MAX 192 /* bytes of a part's checksum */
 #define META_PARTS_MAX 10000
 #define META_DELETE_MAX 1000
 #define META_COMMAND_MAX (16 << 20)
-/* Bytes per bucket and kind of configuration; 1,000 lifecycle rules fit. */
+/* The maximum size in bytes of one bucket configuration. It is enough for 1,000
+ * lifecycle rules. */
 #define META_CONFIG_MAX (1 << 20)
 #define META_UPLOAD_ID 16        /* bytes */
 #define META_TAGS_MAX (16 << 10) /* bytes of an object's encoded tags */
 
-#define META_USER_MAX 128 /* bytes of a full name: ACCOUNT/NAME */
+/* The maximum length of a user's full name, ACCOUNT/NAME, in bytes. */
+#define META_USER_MAX 128
 #define META_USER_POLICY_MAX (20 << 10)
 #define META_GROUPS_OF_USER_MAX 10 /* as in AWS IAM */
 #define META_ACCESS_KEY_MIN 3
@@ -51,12 +62,12 @@ struct meta_master_key; /* values.h */
 #define META_MASTER_NAME_MAX 64
 #define META_MASTER_WRAPPED_MAX 256
 #define META_ROOT_MARK 8           /* bytes of a root key's fingerprint */
-#define META_MASTER_KEYS_MAX 10000 /* counting each version of each key */
+#define META_MASTER_KEYS_MAX 10000 /* master key versions in total */
 #define META_DEVICE_MAX 64         /* bytes of a device's name */
 #define META_DEVICE_SETTINGS_MAX (8 << 10) /* bytes of its settings */
-#define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of its last report */
+#define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of a status report */
 #define META_CODE_HASH 32                  /* an enrolment code's SHA-256 */
-#define META_ERASE_FIELD_MAX 128           /* name of a metadata field */
+#define META_ERASE_FIELD_MAX 128           /* bytes of a metadata field name */
 #define META_ERASE_VALUE_MAX 1024          /* ... and its value */
 #define META_ERASE_REASON_MAX 1024
 #define META_ERASE_BY_MAX 256
@@ -73,12 +84,13 @@ struct meta_master_key; /* values.h */
 #define META_EVENT_SECRET_MAX 256
 #define META_EVENT_TROUBLE_MAX 255
 
-/* Limits of the registry. The sizes of ids and digests are in bytes. */
+/* Limits of the registry, which lists the servers, drives and join tokens. The
+ * sizes of ids and digests are in bytes. */
 #define META_CLUSTER_ID 16
 #define META_FINGERPRINT 32 /* SHA-256 of a server's public key */
 #define META_TOKEN_HASH 32  /* SHA-256 of a join token's secret */
 #define META_DRIVE_UUID 16
-#define META_NAME_MAX 63 /* A-Z a-z 0-9 . _ - */
+#define META_NAME_MAX 63 /* bytes of a server name: A-Z a-z 0-9 . _ - */
 #define META_ZONE_MAX 63 /* a-z 0-9 - */
 #define META_ADDRESS_MAX 255
 #define META_NOTE_MAX 255
@@ -97,24 +109,30 @@ enum command_type {
 #undef X
 };
 
-/* With @create, adds a user (ERR_EXISTS); otherwise replaces its policy
- * (ERR_NOT_FOUND). Only the gateway parses @policy; length 0 means none. */
+/* If @create is set, adds a user, and fails with ERR_EXISTS if the name is
+ * taken. Otherwise replaces the user's policy, and fails with ERR_NOT_FOUND if
+ * there is no such user. A @policy_len of 0 means no policy. Only the gateway
+ * parses @policy. */
 void command_user_put(struct buf *out, const char *name, bool create,
                       const void *policy, size_t policy_len, uint64_t time_ms);
-/* Replaces a user's policy if it still equals @read, else ERR_PRECONDITION. */
+/* Replaces a user's policy. Fails with ERR_PRECONDITION if the stored policy no
+ * longer equals @read. */
 void command_user_replace(struct buf *out, const char *name, const void *read,
                           size_t read_len, const void *policy,
                           size_t policy_len, uint64_t time_ms);
 /* Renames a user, keeping its keys. Fails with ERR_NOT_FOUND or ERR_EXISTS. */
 void command_user_rename(struct buf *out, const char *name, const char *to);
-/* Makes the user or group command at @start fail with ERR_EXISTS if another in
- * its account has that name, ignoring case. Call before command_add_actor. */
+/* Adds a uniqueness check to the user or group command at offset @start of
+ * @out. The command then fails with ERR_EXISTS if the name is already used in
+ * the same account, ignoring case. Call this before command_add_actor. */
 void command_add_alone(struct buf *out, size_t start);
-/* Removes a user, its keys and its account's groups (NAME/...). Fails with
- * ERR_NOT_FOUND; with ERR_PRECONDITION if it owns buckets or its account still
- * has users. */
+/* Removes a user and its access keys. If the user is an account, its groups
+ * (named NAME/...) are removed too. Fails with ERR_NOT_FOUND if there is no
+ * such user, and with ERR_PRECONDITION if the user owns buckets or is an
+ * account that still has users. */
 void command_user_remove(struct buf *out, const char *name);
-/* These work as for users. A group's policy applies to all its members. */
+/* These are like command_user_put and command_user_replace, but for a group. A
+ * group's policy applies to all its members. */
 void command_group_put(struct buf *out, const char *name, bool create,
                        const void *policy, size_t policy_len, uint64_t time_ms);
 void command_group_replace(struct buf *out, const char *name, const void *read,
@@ -134,22 +152,29 @@ void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms);
 /* Removes an access key. Fails with ERR_NOT_FOUND. */
 void command_key_remove(struct buf *out, const char *access_key);
-/* Permanently names the root account @name, whatever access keys root has. A
- * second such command gets ERR_EXISTS. */
+/* Sets the name of the root account to @name. The name is permanent, even if
+ * root's access keys change later. A second such command fails with
+ * ERR_EXISTS. */
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 
-/* Adds version @number (from 1) of the master key @name, wrapped by the root
- * key. Fails if that version exists (ERR_EXISTS), skips one (ERR_NOT_FOUND), is
- * one too many (ERR_LIMIT), or if @name is disabled (ERR_PRECONDITION). */
+/* Adds version @number of the master key @name; versions count from 1. @wrapped
+ * is the key, encrypted with the root key. Fails with ERR_EXISTS if that
+ * version exists; with ERR_NOT_FOUND if the previous version does not exist;
+ * with ERR_LIMIT if there are too many master keys; with ERR_PRECONDITION if
+ * the key is disabled. */
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
 /* Disables or enables every version of key @name. Fails with ERR_NOT_FOUND. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
-/* Replaces the root key @from. @keys are all master keys, wrapped by the new
- * one; adding a key wrapped by another then gets ERR_MISMATCH. @revision is 0,
- * or the registry revision at which all servers had the new key. Fails with
- * ERR_PRECONDITION if the master keys, the servers or @from have changed. */
+/* Replaces the root key, which encrypts the master keys. @from and @to are the
+ * fingerprints of the old and the new root key. @keys must hold all master
+ * keys, encrypted with the new root key. Afterwards, adding a master key that
+ * is encrypted with any other root key fails with ERR_MISMATCH.
+ *
+ * @revision is the registry revision at which all servers had the new key, or 0
+ * on a standalone server. Fails with ERR_PRECONDITION if the master keys, the
+ * registry or the root key have changed meanwhile. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -157,25 +182,29 @@ void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
 
 /* ---- the audit log: audit_entry.h ---- */
 
-/* Appends the @count entries that command_audit_draft wrote to @drafts; apply
- * adds numbers, time and hashes. A non-NULL @set changes the settings, which is
- * logged as an entry too. */
+/* Appends @count entries to the audit log. Write them to @drafts with
+ * command_audit_draft; apply adds their numbers, times and hashes. If @set is
+ * not NULL, the command also changes the audit settings and logs that
+ * change. */
 void command_audit_append(struct buf *out, const struct audit_settings *set,
                           const void *drafts, size_t len, uint32_t count);
 void command_audit_draft(struct buf *out, const struct audit_entry *e);
-/* Stores a signed checkpoint and drops entries older than the settings allow,
- * up to a checkpoint. Only the log's verifier checks the signature, not apply.
- * Fails with ERR_PRECONDITION if the entry is missing or has another hash. */
+/* Stores a signed checkpoint of the audit log. It also drops expired entries,
+ * always cutting the log at a checkpoint. Apply does not check the signature;
+ * that is left to whoever verifies the log. Fails with ERR_PRECONDITION if the
+ * entry that @c names is missing or has a different hash. */
 void command_audit_checkpoint(struct buf *out,
                               const struct audit_checkpoint *c);
 
-/* Who requested a command, for the audit entry of the change that it makes. */
+/* Identifies who requested a command. The audit entry for the command's change
+ * records these fields. */
 struct command_actor {
     uint32_t server;
     const char *request, *user, *access_key, *address; /* or NULL */
 };
-/* Adds @actor to the last command in @out, which begins at @start, unless it
- * already has one. Add all other options first. */
+/* Adds @actor to the last command in @out, which begins at offset @start. Does
+ * nothing if that command already has an actor. Call this after all other
+ * command_add_* functions. */
 void command_add_actor(struct buf *out, size_t start,
                        const struct command_actor *actor);
 
@@ -183,18 +212,22 @@ void command_add_actor(struct buf *out, size_t start,
  * A device is identified by its public key. Each enrolment gives it a new
  * number, because its sequence numbers then restart at 1. */
 
-/* Creates a device, or replaces its IAM policy and settings. @code_hash sets a
- * code for enrolling, or enrolling again, before @expires_ms; NULL keeps any
- * pending code. The device's state stays as it is until it enrols. Fails with
- * ERR_EXISTS if another device has this code. */
+/* Creates a device, or replaces its IAM policy and settings. @code_hash is the
+ * hash of a new enrolment code, with which the device can enrol (or enrol
+ * again) until @expires_ms. If it is NULL, any pending code stays valid. The
+ * device's state does not change until it enrols. Fails with ERR_EXISTS if
+ * another device has the same code. */
 void command_device_put(struct buf *out, const char *name, const void *policy,
                         size_t policy_len, const void *settings,
                         size_t settings_len, const uint8_t *code_hash,
                         uint64_t expires_ms, uint64_t time_ms);
-/* Enrols a device; the answer's body is its number. Fails with ERR_NOT_FOUND if
- * the code is unknown or used; with ERR_TIMEOUT if it expired; with ERR_EXISTS
- * if another device has the key. Here and for revoke and remove, the answer's
- * version is the device number that became invalid, or 0. */
+/* Enrols a device, and returns its new number in the answer's @body. Fails with
+ * ERR_NOT_FOUND if the code is unknown or already used; with ERR_TIMEOUT if the
+ * code has expired; with ERR_EXISTS if another device has the same public key.
+ *
+ * Enrolling, revoking or removing a device invalidates its previous number. All
+ * three commands return that number in the answer's @version, or 0 if there was
+ * none. */
 void command_device_enroll(struct buf *out,
                            const uint8_t code_hash[META_CODE_HASH],
                            const uint8_t fingerprint[META_FINGERPRINT],
@@ -208,15 +241,18 @@ void command_device_key(struct buf *out, uint64_t number,
 void command_device_revoke(struct buf *out, const char *name, uint64_t time_ms);
 /* Removes a device, but not its delivered objects. Fails with ERR_NOT_FOUND. */
 void command_device_remove(struct buf *out, const char *name);
-/* Replaces the device's last status report. Fails with ERR_DENIED. */
+/* Replaces the device's last status report. Fails with ERR_DENIED if the device
+ * is not enrolled or was revoked. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
                            size_t len, uint64_t time_ms);
-/* Tells a partition other than the first that @number is no longer valid. */
+/* Records that the device number @number is no longer valid. The command is for
+ * the partitions other than the first, which do not store the devices. */
 void command_device_end(struct buf *out, uint64_t number);
 
-/* Conditions on the key's current object: each is NULL, "*" or an unquoted
- * ETag. A failed condition gives ERR_PRECONDITION, but if_match on a missing
- * key gives ERR_NO_KEY. */
+/* The If-Match and If-None-Match conditions on a key's current object. Each is
+ * NULL, "*" or an ETag without quotes. If a condition does not hold, the
+ * command fails with ERR_PRECONDITION. As an exception, it fails with
+ * ERR_NO_KEY if @if_match is set and the key does not exist. */
 struct meta_condition {
     const char *if_match;
     const char *if_none_match;
@@ -232,8 +268,12 @@ enum meta_lock_mode {
  * empty object both are NULL and the size is 0. */
 struct meta_content {
     uint64_t size_bytes;
-    const void *inline_bytes; /* size_bytes of them, <= META_INLINE_MAX */
-    const void *manifest;     /* opaque; starts with a 24-byte run header */
+    /* The data itself, if it is stored inline. It has @size_bytes bytes, at
+     * most META_INLINE_MAX. */
+    const void *inline_bytes;
+    /* Says where the shards are. It is opaque to the catalogue, except for the
+     * first 24 bytes, which identify the run. */
+    const void *manifest;
     size_t manifest_len;
 };
 
@@ -241,9 +281,9 @@ struct meta_content {
 enum meta_erase_selector {
     META_ERASE_VERSION = 1, /* one version of a key */
     META_ERASE_KEY,         /* all versions of a key */
-    META_ERASE_PREFIX,      /* ... of all keys with this prefix */
-    META_ERASE_SUBJECT,     /* ... whose metadata field has this value */
-    META_ERASE_DEVICE,      /* ... that this device delivered */
+    META_ERASE_PREFIX,      /* all versions of all keys with a prefix */
+    META_ERASE_SUBJECT,     /* versions with a given metadata value */
+    META_ERASE_DEVICE,      /* versions that a given device delivered */
     META_ERASE_POLICY,      /* versions that the bucket's policy has expired */
     META_ERASE_SELECTORS
 };
@@ -251,20 +291,26 @@ struct command_erase {
     const char *bucket;
     enum meta_erase_selector selector;
     const char *key; /* the key or prefix to erase, or "" */
-    /* The version for META_ERASE_VERSION, or else the current meta_position. */
+    /* For META_ERASE_VERSION, this is the version to erase. For the other
+     * selectors, it is the current log position (meta_position). */
     uint64_t version;
-    /* META_ERASE_SUBJECT uses both, _DEVICE only @value. Unused ones are "". */
+    /* For META_ERASE_SUBJECT, these are the metadata field and the value to
+     * match. For META_ERASE_DEVICE, @value is the device. Unused fields are
+     * "". */
     const char *field, *value;
     const char *reason, *by; /* the reason and the requester */
 };
 
-/* How a version's bytes became unreadable. */
+/* Says how an erasure made a version's bytes unreadable. */
 enum meta_erased_how {
     META_ERASED_KEY = 1, /* its key was destroyed */
-    META_ERASED_BYTES,   /* it had no key; its bytes were released */
-    META_ERASED_MARKER,  /* a delete marker: it had no bytes */
-    /* Still readable, because a copy shares its bytes and their key. Commands
-     * never carry this value; apply detects the case. */
+    /* The version had no encryption key, so its bytes were released for
+     * deletion. */
+    META_ERASED_BYTES,
+    META_ERASED_MARKER, /* it was a delete marker, which has no bytes */
+    /* The bytes are still readable, because a copy of the object shares them
+     * and their encryption key. Commands never carry this value; apply detects
+     * the case itself. */
     META_ERASED_SHARED,
     META_ERASED_HOWS
 };
@@ -277,11 +323,15 @@ struct command_erased {
 
 /* Optional fields of a command. A zeroed struct sets none of them. */
 struct command_more {
-    /* For OBJECT_DELETE, _TAGS, _RETAIN, _HOLD, _ATTRS, or a copy's source. */
+    /* The version that OBJECT_DELETE, OBJECT_TAGS, OBJECT_RETAIN, OBJECT_HOLD
+     * or OBJECT_ATTRS acts on. For OBJECT_COPY, it is the source's version. */
     uint64_t version;
-    const uint64_t *versions; /* OBJECTS_DELETE: one for each key, or NULL */
-    /* These apply to the version that a put, copy or upload creates, or to the
-     * existing version for OBJECT_TAGS, OBJECT_RETAIN and OBJECT_HOLD. */
+    /* For OBJECTS_DELETE, this is the version to delete for each key, or
+     * NULL. */
+    const uint64_t *versions;
+    /* The next fields give the tags, retention and legal hold of the version
+     * that a put, copy or upload creates. OBJECT_TAGS, OBJECT_RETAIN and
+     * OBJECT_HOLD set them on an existing version. */
     const void *tags; /* if NULL, OBJECT_COPY keeps the source's tags */
     size_t tags_len;
     enum meta_lock_mode lock; /* NONE: the bucket's default */
@@ -289,20 +339,27 @@ struct command_more {
     bool hold;
     bool bypass; /* the requester may bypass GOVERNANCE retention */
     bool locked; /* BUCKET_CREATE: enable Object Lock and versioning */
-    /* OBJECT_PUT: it came from a POST form or a copy, as its event will say. */
+    /* For OBJECT_PUT, these say that the object came from a POST form or from a
+     * copy. They select the type of the event notification. */
     bool posted, copied;
-    /* For OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE: the sending device (or
-     * 0), its sequence number (from 1), and the lowest that it may still send.
-     * Lower ones count as delivered. A repeated delivery changes nothing and
-     * gets ERR_EXISTS. An unknown or revoked device gets ERR_DENIED, and a
-     * @sequence of META_DELIVERED_MAX or more above @floor gets ERR_LIMIT. */
+    /* These fields make OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE
+     * idempotent when a device sends them. @device is the device's number, or 0
+     * for other clients. @sequence numbers the device's deliveries, from 1.
+     * @floor is the lowest sequence number that the device may still send; all
+     * lower numbers count as delivered.
+     *
+     * A repeated delivery changes nothing and fails with ERR_EXISTS. The
+     * command fails with ERR_DENIED if the device is unknown or revoked, and
+     * with ERR_LIMIT if @sequence - @floor >= META_DELIVERED_MAX. */
     uint64_t device, sequence, floor;
-    /* A fingerprint of the delivered object (from format 7), or 0. Repeating a
-     * sequence number with another fingerprint gets ERR_MISMATCH. */
+    /* A fingerprint of the object that the device delivers, or 0. It needs
+     * format 7. If a device repeats a sequence number with a different
+     * fingerprint, the command fails with ERR_MISMATCH. */
     uint64_t mark;
     struct command_replica replica;
 };
-/* Adds @more, at most once, to the last command in @out, at offset @start. */
+/* Adds the optional fields @more to the last command in @out, which begins at
+ * offset @start. Call this at most once for each command. */
 void command_add_more(struct buf *out, size_t start,
                       const struct command_more *more);
 
@@ -313,11 +370,16 @@ void command_bucket_create(struct buf *out, const char *bucket,
  * it has objects or uploads in progress. */
 void command_bucket_delete(struct buf *out, const char *bucket);
 
-/* The kinds of bucket configuration, with their wire values. The gateway
- * encodes all but three, which apply reads. VERSIONING is one byte: 1 enabled,
- * 2 suspended. OBJECT_LOCK is the default retention: u8 mode (0: none), u8 unit
- * (1 days, 2 years), u16 zero, u32 count. STORE_POLICY is a document
- * (policy/store_policy.h); weakening compliance retention gets ERR_POLICY. */
+/* The kinds of bucket configuration, with their encoded numbers. The gateway
+ * defines how most values are encoded. Apply interprets these three:
+ *
+ * VERSIONING is one byte: 1 for enabled, 2 for suspended.
+ *
+ * OBJECT_LOCK is the default retention: u8 mode (0 for none), u8 unit (1 for
+ * days, 2 for years), u16 zero, u32 count.
+ *
+ * STORE_POLICY is a document (policy/store_policy.h). A change that weakens its
+ * compliance retention fails with ERR_POLICY. */
 #define META_CONFIG_TABLE(X) \
     X(VERSIONING, 1)         \
     X(OBJECT_LOCK, 2)        \
@@ -353,63 +415,79 @@ enum meta_config_kind {
 #define META_LOCK_CONFIG 8 /* bytes of OBJECT_LOCK's value */
 #define META_LOCK_DAYS 1
 #define META_LOCK_YEARS 2
-#define META_LOCK_COUNT_MAX 36500 /* days of default retention, as in AWS */
+/* The longest default retention, in days. AWS has the same limit. */
+#define META_LOCK_COUNT_MAX 36500
 
-/* Sets a configuration; @len 0 removes it, except VERSIONING and OBJECT_LOCK.
- * NOTIFICATION starts with rules (event.h), REPLICATION with a remote's name
- * (command_link.h); an unknown target or remote gets ERR_NOT_FOUND. Fails with
- * ERR_NO_BUCKET, or ERR_BUCKET_STATE if a setting would lack versioning. */
+/* Sets one kind of configuration of a bucket. A @len of 0 removes the
+ * configuration, but VERSIONING and OBJECT_LOCK cannot be removed. A
+ * NOTIFICATION value starts with event rules (event.h), and a REPLICATION value
+ * names a remote store (command_link.h).
+ *
+ * Fails with ERR_NO_BUCKET; with ERR_NOT_FOUND if the value names an unknown
+ * event target or remote; with ERR_BUCKET_STATE if the bucket would have Object
+ * Lock or replication without versioning. */
 void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
-/* Stores an object. Without versioning it replaces the old one, whose bytes
- * become garbage unless shared. Fails with ERR_NO_BUCKET, ERR_PRECONDITION or
- * ERR_NO_KEY; with ERR_NO_LOCK if it needs Object Lock and the bucket has none;
- * with ERR_RETAINED if it would replace a locked version. */
+/* Stores an object. In a bucket without versioning it replaces the old object,
+ * whose bytes become garbage unless a copy shares them. Fails with
+ * ERR_NO_BUCKET; with ERR_PRECONDITION or ERR_NO_KEY if @condition does not
+ * hold; with ERR_NO_LOCK if the object needs Object Lock and the bucket does
+ * not have it enabled; with ERR_RETAINED if a locked version would be
+ * replaced. */
 void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
                         const void *attrs, size_t attrs_len, uint64_t time_ms);
-/* Points @body (or its @part, if not 0) to the rewritten copy @content. The old
- * bytes are in the run @hi, @lo (low 24 bits clear), or inline if both are 0.
- * The old run becomes garbage unless it is shared. Fails with ERR_PRECONDITION
- * if the body was replaced, deleted or recoded meanwhile. */
+/* Switches an object's data to @content, a re-encoded copy of the same bytes.
+ * @body is the id of the data; @part selects one of its parts, or is 0. @hi and
+ * @lo (with its low 24 bits cleared) identify the run that holds the old bytes,
+ * and are both 0 if those bytes are inline. The old run becomes garbage unless
+ * it is shared. Fails with ERR_PRECONDITION if the body was replaced, deleted
+ * or re-encoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
-/* Deletes a version; if none is named in a versioned bucket, it creates a
- * delete marker. A missing key or version is an error only with if_match. Fails
- * with ERR_NO_BUCKET or ERR_RETAINED. */
+/* Deletes an object or one of its versions. If the bucket is versioned and the
+ * command names no version, it creates a delete marker instead. A missing key
+ * or version is an error only if @condition has if_match. Fails with
+ * ERR_NO_BUCKET or ERR_RETAINED. */
 void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            const struct meta_condition *condition,
                            uint64_t time_ms);
-/* Deletes up to META_DELETE_MAX keys; @etags[i] is a condition or NULL. The
- * answer has a code for each key, which holds a status and these flags: */
-#define META_CODE_MADE_MARKER \
-    0x80 /* made a marker: the answer's version + i, or the null version */
+/* command_objects_delete deletes up to META_DELETE_MAX keys. @etags[i] is the
+ * ETag that key i must have, or NULL. The answer has one byte for each key,
+ * which holds a status (META_CODE_STATUS) and the two flags below. */
+
+/* This flag says that deleting key i created a delete marker. The marker's
+ * version is the answer's @version + i, or the null version. */
+#define META_CODE_MADE_MARKER 0x80
 #define META_CODE_WAS_MARKER 0x40 /* the removed version was a marker */
 #define META_CODE_STATUS 0x3f
 void command_objects_delete(struct buf *out, const char *bucket,
                             const char *const *keys, const char *const *etags,
                             size_t count, uint64_t time_ms);
-/* Creates an object with @attrs and @etag that shares the source's bytes. @body
- * is the source's body id as the proposer read it. If that has changed, the
- * answer is ERR_PRECONDITION and the proposer must read it again. */
+/* Copies an object without copying its data: the new object has @attrs and
+ * @etag, and shares the source's bytes. @body is the id of the source's data,
+ * as the proposer read it. If the source has a different id by now, the command
+ * fails with ERR_PRECONDITION, and the proposer must read the source again. */
 void command_object_copy(struct buf *out, const char *src_bucket,
                          const char *src_key, uint64_t body, const char *bucket,
                          const char *key,
                          const struct meta_condition *condition,
                          const char *etag, const void *attrs, size_t attrs_len,
                          uint64_t time_ms);
-/* Sets a version's tags, retention or hold from @more, as @type says. Fails
- * with ERR_NO_BUCKET, _NO_KEY, _NO_VERSION, _IS_MARKER or _NO_LOCK. A new
- * retention must end in the future (else ERR_BAD_INPUT), and may be weaker than
- * the old one only with the right to bypass it (else ERR_RETAINED). */
+/* Sets a version's tags, retention or legal hold to the value in @more; @type
+ * selects which of the three. Fails with ERR_NO_BUCKET, ERR_NO_KEY,
+ * ERR_NO_VERSION, ERR_IS_MARKER or ERR_NO_LOCK. Setting a retention also fails
+ * with ERR_BAD_INPUT if it does not end in the future, and with ERR_RETAINED if
+ * it weakens a retention that the requester may not bypass. */
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
-/* Replaces the attrs of version @which. Fails with ERR_PRECONDITION unless they
- * equal @read; with ERR_NO_BUCKET, _NO_KEY, _NO_VERSION or _IS_MARKER. */
+/* Replaces the attrs (the stored headers) of version @which. Fails with
+ * ERR_PRECONDITION if the stored attrs no longer equal @read. It can also fail
+ * with ERR_NO_BUCKET, ERR_NO_KEY, ERR_NO_VERSION or ERR_IS_MARKER. */
 void command_object_attrs(struct buf *out, const char *bucket, const char *key,
                           uint64_t which, const void *read, size_t read_len,
                           const void *attrs, size_t attrs_len,
@@ -430,11 +508,14 @@ struct command_part {
     const char *etag; /* the ETag that the part must have */
 };
 
-/* Joins the parts into an object; unlisted parts become garbage. The proposer
- * computes the object's @etag and @attrs from the parts, and apply checks that
- * the parts are unchanged (ERR_BAD_PART) and in order (ERR_PART_ORDER). All but
- * the last need @part_min bytes (ERR_PART_TOO_SMALL). Fails with ERR_NO_UPLOAD
- * if the key has no such upload, or with ERR_PRECONDITION. */
+/* Completes a multipart upload by joining @parts into an object. Parts that are
+ * not listed become garbage. The proposer computes the object's @etag and
+ * @attrs from the parts.
+ *
+ * Fails with ERR_NO_UPLOAD if the key has no such upload; with ERR_BAD_PART if
+ * a part has changed; with ERR_PART_ORDER if the parts are out of order; with
+ * ERR_PART_TOO_SMALL if a part other than the last has fewer than @part_min
+ * bytes; with ERR_PRECONDITION if @condition does not hold. */
 void command_upload_complete(
     struct buf *out, const char *bucket, const char *key,
     const uint8_t upload[META_UPLOAD_ID], const struct command_part *parts,
@@ -444,11 +525,13 @@ void command_upload_complete(
 void command_upload_abort(struct buf *out, const char *bucket, const char *key,
                           const uint8_t upload[META_UPLOAD_ID],
                           uint64_t time_ms);
-/* Removes garbage rows whose runs have been deleted from the drives. */
+/* Removes rows from the table of garbage, after the runs of chunks that they
+ * list have been deleted from the drives. */
 void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
 
-/* Sets the layout (store/open/layout.h), which apply does not parse. @epoch
- * must be the current layout's epoch plus one, else ERR_PRECONDITION. */
+/* Sets the layout (store/open/layout.h), which apply stores without parsing it.
+ * Fails with ERR_PRECONDITION unless @epoch is the current layout's epoch plus
+ * one. */
 void command_layout_set(struct buf *out, uint32_t epoch, const void *layout,
                         size_t len);
 
@@ -476,7 +559,8 @@ enum meta_drive_state {
     META_DRIVE_REMOVED, /* for ever */
 };
 
-/* Each row has a refusal's name, its wire value and its message. */
+/* The reasons why a command on the registry can be refused. Each row has a
+ * reason's name, its encoded value and its message. */
 #define COMMAND_REGISTRY_REFUSALS(X)                                          \
     X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")   \
     X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")     \
@@ -506,7 +590,8 @@ enum meta_drive_state {
     X(OLDER, 29,                                                              \
       "all servers of the cluster have a newer Godwit by now: upgrade to "    \
       "their version")
-/* Refusals that bucket policies cause (meta/apply/apply_policy.c). */
+/* The reasons why a bucket's policy can refuse a command
+ * (meta/apply/apply_policy.c). */
 #define COMMAND_POLICY_REFUSALS(X)                                             \
     X(UNSEALED, 24,                                                            \
       "the bucket's policy requires a different kind of encryption (sealing)") \
@@ -527,14 +612,17 @@ enum command_refusal {
 #undef X
 };
 
-/* Returns the message for an answer's body, or NULL if it is not a refusal. */
+/* Returns the message for the enum command_refusal in an answer's @body, or
+ * NULL if @body is not one of those values. */
 const char *command_refusal_text(uint64_t body);
 
-/* These check names as apply does; see META_NAME_MAX and META_ZONE_MAX. */
+/* These return true if apply would accept @text as the name of a server or of a
+ * zone. See META_NAME_MAX and META_ZONE_MAX for the rules. */
 bool command_is_server_name(const char *text);
 bool command_is_zone(const char *text);
 
-/* The proposer picks a random uuid, so that apply can recognize a retry. */
+/* A drive to add to the cluster. The proposer picks a random @uuid, so that
+ * apply can recognize a retried command. */
 struct command_drive {
     uint32_t weight; /* MiB, > 0 */
     uint8_t uuid[META_DRIVE_UUID];
@@ -542,37 +630,46 @@ struct command_drive {
 
 struct command_server {
     const char *name;
-    const char *address;  /* the cluster port; printable, no blanks */
+    /* The address of the cluster port, in printable characters without
+     * spaces. */
+    const char *address;
     const char *endpoint; /* the S3 port's URL; may be "" */
     const char *zone;
-    uint32_t roles; /* one or more meta_server_role bits */
+    uint32_t roles; /* one or more bits of enum meta_server_role */
     const uint8_t *fingerprint;
-    uint32_t format; /* the highest format it supports, > 0 */
-    /* At most META_SERVER_DRIVES_MAX, and only if the server is a node. */
+    /* The highest data format that the server supports. It must not be 0. */
+    uint32_t format;
+    /* The server's drives, at most META_SERVER_DRIVES_MAX. Only a server with
+     * the role node may have any. */
     const struct command_drive *drives;
     size_t drive_count;
 };
 
-/* Creates the cluster and its first server, which needs the role meta and gets
- * id 1 and drive ids 0, 1, ... Answers with the server's id. Repeating it is
- * not an error, but a different cluster gets ERR_EXISTS. */
+/* Creates the cluster and its first server, which must have the role meta. The
+ * server gets id 1, which the answer returns, and its drives get the ids 0, 1,
+ * and so on. Repeating the command is not an error. It fails with ERR_EXISTS if
+ * a different cluster was already created. */
 void command_cluster_init(struct buf *out,
                           const uint8_t cluster[META_CLUSTER_ID],
                           const struct command_server *server,
                           uint64_t time_ms);
-/* Creates a token for @uses joins before @expires_ms (> @time_ms). Fails with
- * ERR_EXISTS, or with ERR_LIMIT beyond META_TOKENS_MAX usable tokens. */
+/* Creates a join token that can be used @uses times before @expires_ms, which
+ * must be later than @time_ms. Fails with ERR_EXISTS if the token exists, and
+ * with ERR_LIMIT if there are already META_TOKENS_MAX usable tokens. */
 void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
                           uint32_t uses, uint64_t expires_ms, const char *note,
                           uint64_t time_ms);
 /* Revokes a join token. Fails with ERR_NOT_FOUND. */
 void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
 /* Adds a server and answers with its id. Fails with ERR_DENIED if the token is
- * unknown, expired or used up, or the server was removed; with ERR_EXISTS if
- * its name, address or a drive is taken; with ERR_LIMIT if the cluster is full.
- * A repeated join (same fingerprint) changes nothing and gets the same id,
- * whatever its other fields say. It needs an unexpired token: either its
- * original one, or one with a use left. */
+ * unknown, expired or used up, or if the server was removed; with ERR_EXISTS if
+ * its name, its address or one of its drives is taken; with ERR_LIMIT if the
+ * cluster is full.
+ *
+ * If a server with the same fingerprint has already joined, the command changes
+ * nothing and answers with that server's id. Such a repeated join still needs
+ * an unexpired token: either the one that the server first joined with, or any
+ * token that has a use left. */
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
@@ -582,13 +679,14 @@ struct command_server_update {
     uint32_t roles, format;
 };
 /* Updates a server. Fails with ERR_NOT_FOUND or ERR_LIMIT; with ERR_EXISTS if
- * the address is taken; with ERR_PRECONDITION if the server was removed, would
- * lose the role node while it has drives, or would lose the role meta as the
- * last server with that role. */
+ * the address is taken; with ERR_PRECONDITION if the server was removed. It
+ * also fails with ERR_PRECONDITION if it would take the role node from a server
+ * that has drives, or the role meta from the last server that has it. */
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update);
-/* Sets JOINED or DRAINING, which empties the server's drives but keeps their
- * states. Fails with ERR_NOT_FOUND, or ERR_PRECONDITION if it was removed. */
+/* Sets a server's state to JOINED or DRAINING. The shards of a draining server
+ * are moved off its drives, but the states of those drives do not change. Fails
+ * with ERR_NOT_FOUND, or with ERR_PRECONDITION if the server was removed. */
 void command_server_state(struct buf *out, uint32_t server,
                           enum meta_server_state state);
 /* Removes a server, and with @force its drives too. It is idempotent. Fails
@@ -600,22 +698,28 @@ void command_server_remove(struct buf *out, uint32_t server, bool force);
  * taken; with ERR_PRECONDITION if the server is removed or is not a node. */
 void command_drive_add(struct buf *out, uint32_t server,
                        const struct command_drive *drive, uint64_t time_ms);
-/* Sets a drive's state. An unknown drive gets ERR_NOT_FOUND. A removed one gets
- * ERR_PRECONDITION, but removing it again succeeds. Before a removal the
- * proposer checks that no placement group in layout @epoch (0: none) uses the
- * drive. If that layout is no longer current, the answer is ERR_PRECONDITION
- * unless @force is set. */
+/* Sets a drive's state. Fails with ERR_NOT_FOUND if the drive is unknown, and
+ * with ERR_PRECONDITION if it was removed, except that repeating the removal
+ * succeeds.
+ *
+ * Before it removes a drive, the proposer checks that no placement group uses
+ * the drive. @epoch is the epoch of the layout that it checked, or 0 if there
+ * was no layout. If the layout has changed since, the removal fails with
+ * ERR_PRECONDITION unless @force is set. */
 void command_drive_state(struct buf *out, uint16_t drive,
                          enum meta_drive_state state, uint32_t epoch,
                          bool force);
 /* Sets a drive's weight, which must be > 0. Fails with ERR_NOT_FOUND; with
  * ERR_PRECONDITION if the drive was removed. */
 void command_drive_weight(struct buf *out, uint16_t drive, uint32_t weight);
-/* Expires up to META_DELETE_MAX versions under a bucket's rules. It silently
- * skips a version whose time or size has changed, that is locked, or whose
- * @due_ms the cluster time has not reached. META_VERSION_CURRENT acts like a
- * delete without a version id. Any other version is removed permanently, unless
- * it is the current one. Fails with ERR_NO_BUCKET. */
+/* command_expire deletes up to META_DELETE_MAX versions that a bucket's rules
+ * have expired; this struct describes one of them. If @version is
+ * META_VERSION_CURRENT, the item acts like a delete without a version id.
+ * Otherwise it must name a noncurrent version, which is removed permanently.
+ *
+ * The command silently skips a version if it is locked, if its time or size has
+ * changed, or if the cluster time has not reached @due_ms. It fails with
+ * ERR_NO_BUCKET. */
 struct command_expiry {
     const char *key;
     uint64_t version;
@@ -625,19 +729,26 @@ struct command_expiry {
 void command_expire(struct buf *out, const char *bucket,
                     const struct command_expiry *items, size_t count,
                     uint64_t time_ms);
-/* Sets the state of a bucket's expiry index (meta_due.h): META_DUE_FILLING
- * during a build, then an id of the rules. @position is the meta_position at
- * the build's start. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if
- * another build began or the bucket was recreated. META_DUE_NONE drops up to
- * META_DELETE_MAX index rows; the answer's body says whether more remain. */
+/* command_due_rules sets the state of a bucket's expiry index (meta_due.h).
+ * @rules is META_DUE_FILLING while the index is being built, and afterwards an
+ * id of the rules that it was built for. @position is the log position
+ * (meta_position) at which the build started. Fails with ERR_NO_BUCKET, or with
+ * ERR_PRECONDITION if another build has begun or the bucket was recreated.
+ *
+ * With META_DUE_NONE, the command deletes up to META_DELETE_MAX rows of the
+ * index, and the answer's @body is 1 if more rows remain. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
                        uint64_t position);
-/* Schedules the next check of up to META_DELETE_MAX keys (0: when they change),
- * and marks changes up to number @changes as seen. @position is the
- * meta_position at which the caller began to read. Fails with ERR_NO_BUCKET, or
- * with ERR_PRECONDITION if another caller has read keys at a later one. */
+/* command_due_times updates a bucket's expiry index (meta_due.h) for up to
+ * META_DELETE_MAX keys. Each key is checked again at @at_ms or, if that is 0,
+ * only when the key changes. The command also marks the bucket's changes up to
+ * number @changes as processed.
+ *
+ * @position is the log position (meta_position) at which the caller began to
+ * read the keys. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if another
+ * caller has read keys at a later position. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -645,51 +756,68 @@ struct command_due {
 void command_due_times(struct buf *out, const char *bucket, uint64_t position,
                        uint64_t changes, const struct command_due *items,
                        size_t count);
-/* Requests an erasure; the answer's body is its number. Fails with
- * ERR_NO_BUCKET; with ERR_LIMIT if too many requests are unfinished. */
+/* Creates an erasure request, and returns its number in the answer's @body.
+ * Fails with ERR_NO_BUCKET, or with ERR_LIMIT if too many requests are
+ * unfinished. */
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
-/* Permanently removes up to META_DELETE_MAX unchanged versions for erasure
- * @request. It keeps and counts those under legal hold, then those under any
- * retention. @begin starts a pass and resets the counts; @end completes the
- * request unless a version was kept. Fails with ERR_NOT_FOUND; with
- * ERR_PRECONDITION if the request is complete or cancelled. */
+/* Permanently removes up to META_DELETE_MAX versions for the erasure @request,
+ * skipping any that have changed. A version under legal hold is kept and
+ * counted as held. Any other version under retention, in either mode, is kept
+ * and counted as retained.
+ *
+ * Set @begin in the first command of a pass over the bucket, which resets these
+ * counts. Set @end in the last, which completes the request unless a version
+ * was kept. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if the request
+ * is already complete or cancelled. */
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* Encodes the part of the ERASE_SOME @some for partition @which; @of[i] is the
- * partition of item i. The first partition stores the request, and the others
- * only their own results. The answer's body counts the versions kept there.
- * @kept tells the first partition that another one kept a version. */
+/* Splits the ERASE_SOME command @some by partition: it encodes a command with
+ * only the items that belong to partition @which. @of[i] is the partition of
+ * item i. The answer's @body is the number of versions that this partition had
+ * to keep.
+ *
+ * The first partition stores the erasure request, and the others store only
+ * their own results. So set @kept to tell the first partition that another
+ * partition kept a version. */
 void command_erase_share(struct buf *out, const struct command *some,
                          const char *bucket, const uint16_t *of, unsigned which,
                          bool kept);
-/* Makes a partition other than the first record its log position for erasure
- * @request, which then covers only earlier versions. It is idempotent. */
+/* Records a partition's current log position for the erasure @request, so that
+ * the request erases only versions written before that position. The command is
+ * for the partitions other than the first, and is idempotent. */
 void command_erase_place(struct buf *out, const char *bucket, uint64_t request);
-/* Cancels a request and keeps what is left. Errors are as for ERASE_SOME. */
+/* Cancels an erasure request; versions that it has not erased yet are kept.
+ * Fails with the same errors as command_erase_some. */
 void command_erase_cancel(struct buf *out, uint64_t request);
-/* Records that @server has no trace of erasures up to log index @upto. */
+/* Records that the catalogue files on @server no longer hold any data that was
+ * erased up to log index @upto. */
 void command_erase_clean(struct buf *out, uint32_t server, uint64_t upto);
-/* Reports the servers' clocks, ordered by id; a single server may use any id.
- * The cluster time advances to the time that a majority of the active meta
- * servers have reached. Listing fewer than a majority gets ERR_PRECONDITION. */
+/* The reading of one server's clock. command_clock_vote takes these readings,
+ * sorted by server id, and advances the cluster time to the latest time that a
+ * majority of the active meta servers have reached. It fails with
+ * ERR_PRECONDITION if it has readings from fewer than a majority. A standalone
+ * server may use any id. */
 struct command_clock {
     uint32_t server;
     uint64_t time_ms;
 };
 void command_clock_vote(struct buf *out, const struct command_clock *votes,
                         size_t count);
-/* The same, but the time also goes back if a majority of clocks did. New
- * retention periods still count from the highest time so far. */
+/* Like command_clock_vote, but the cluster time also moves back if a majority
+ * of the clocks were set back. New retention periods still start from the
+ * highest cluster time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* Forgets the highest time so far, after an operator has confirmed that the
- * clocks are right and that the time was wrongly ahead, up to @latest_ms. */
+/* Resets the highest cluster time so far to the current cluster time. It is
+ * proposed after an operator has confirmed that the clocks are right now.
+ * @latest_ms is the wrong time that the cluster had reached. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
-/* Like LAYOUT_SET, but also gets ERR_PRECONDITION if the registry is no longer
- * at @revision. So a layout cannot use a drive removed while it was planned. */
+/* Like command_layout_set, but also fails with ERR_PRECONDITION if the registry
+ * is no longer at @revision. This keeps a new layout from using a drive that
+ * was removed while the layout was being planned. */
 void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
                            const void *layout, size_t len);
 
@@ -700,54 +828,68 @@ void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
 enum meta_shadow_state {
     META_SHADOW_GONE, /* there is no such bucket */
     META_SHADOW_OPEN, /* the bucket exists */
-    /* The bucket is being deleted. If this partition holds nothing of it,
-     * nothing can be added, and requests get ERR_BUSY. */
+    /* The bucket is being deleted. If this partition holds no data of the
+     * bucket, it refuses requests for the bucket with ERR_BUSY, so that the
+     * bucket stays empty. */
     META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
-/* Updates this partition's copy of a bucket (its shadow) to @revision. Fails
- * with ERR_PRECONDITION if the shadow is newer. If this partition holds data of
- * the bucket, CLOSED answers 1 and GONE gets ERR_BUCKET_NOT_EMPTY. */
+/* A partition's copy of a bucket's settings, called a shadow.
+ * command_bucket_shadow updates the copy to @revision, and fails with
+ * ERR_PRECONDITION if the partition already has a newer revision.
+ *
+ * If the partition still holds data of the bucket, setting META_SHADOW_CLOSED
+ * returns 1 in the answer's @body, and setting META_SHADOW_GONE fails with
+ * ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
     const char *bucket;
     uint64_t revision;
     enum meta_shadow_state state;
     uint8_t flags;       /* BUCKET_* of meta_db.h */
     const uint8_t *lock; /* META_LOCK_CONFIG bytes, or NULL */
-    const void *rules;   /* for events (event.h), or NULL */
+    const void *rules;   /* notification rules (event.h), or NULL */
     size_t rules_len;
     const void *policy; /* STORE_POLICY's value, or NULL */
     size_t policy_len;
     const char *owner; /* NULL leaves it unchanged */
 };
 void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
-/* With @ticket 0, starts deleting a bucket in the first partition and answers
- * with a ticket, or ERR_BUSY if a deletion is already running. Otherwise it
- * releases @ticket, which is idempotent. */
+/* Takes or releases the lock that the first partition holds while a bucket is
+ * being deleted. If @ticket is 0, the command takes the lock and answers with a
+ * ticket that identifies it, or fails with ERR_BUSY if another deletion holds
+ * the lock. Otherwise it releases the lock with that @ticket; releasing it
+ * twice is harmless. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
-/* Copies the BUCKET_DELETE at @p, adding @ticket. A wrong one gets ERR_BUSY. */
+/* Copies the BUCKET_DELETE command at @p to @out, and adds the @ticket from
+ * command_bucket_close. The deletion fails with ERR_BUSY if the ticket is
+ * wrong. */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
-/* Marks the last command in @out, an AUDIT_APPEND at @start, as holding entries
- * @after + 1 to @upto of another partition. It gets ERR_PRECONDITION if those
- * are not the next ones, because they were already appended. */
+/* Marks an AUDIT_APPEND command as forwarding the audit entries @after + 1 to
+ * @upto from @partition. The command must be the last one in @out, and begin at
+ * offset @start. It then fails with ERR_PRECONDITION unless @after is the last
+ * entry forwarded so far, so no entry is appended twice. */
 void command_of_partition(struct buf *out, size_t start, unsigned partition,
                           uint64_t after, uint64_t upto);
-/* Copies the OBJECTS_DELETE, EXPIRE or GARBAGE_DONE at @p, keeping only the
- * items whose @of[i] is @which. */
+/* Copies the OBJECTS_DELETE, EXPIRE or GARBAGE_DONE command at @p to @out,
+ * keeping only the items that belong to partition @which. @of[i] is the
+ * partition of item i. */
 void command_select(struct buf *out, const void *p, size_t len,
                     const uint16_t *of, unsigned which);
 /* ---- events: event.h ---- */
 
-/* Sets a target's URL, signing @secret (NULL keeps it) and queue size @room.
- * Fails with ERR_LIMIT, or with ERR_BAD_INPUT if a new target has no secret. */
+/* Creates or changes a target for event notifications. @secret signs the
+ * notifications, and NULL keeps the current secret. @room is the size of the
+ * target's queue. Fails with ERR_LIMIT if there are too many targets, and with
+ * ERR_BAD_INPUT if a new target has no secret. */
 void command_event_target(struct buf *out, const char *name, const char *url,
                           const char *secret, uint64_t room, uint64_t time_ms);
 /* Removes a target and its queued events. Fails with ERR_NOT_FOUND; with
  * ERR_PRECONDITION if the rules of a bucket use it. */
 void command_event_target_remove(struct buf *out, const char *name);
-/* Records that the target accepted all events up to number @upto (0: none).
- * @trouble says why a delivery failed, or is "". */
+/* Records that the target @name has accepted all events up to number @upto,
+ * which is 0 if it accepted none. @trouble says why a delivery failed, or is
+ * "". */
 void command_event_sent(struct buf *out, const char *name, uint64_t upto,
                         const char *trouble, uint64_t time_ms);
 
@@ -760,7 +902,8 @@ struct command_bytes {
 
 enum command_content { COMMAND_EMPTY, COMMAND_INLINE, COMMAND_MANIFEST };
 
-#define COMMAND_RUN_SIZE 24 /* bytes of a manifest that name its run */
+/* The size in bytes of the start of a manifest, which identifies its run. */
+#define COMMAND_RUN_SIZE 24
 
 struct command {
     enum command_type type;
@@ -771,7 +914,9 @@ struct command {
     struct command_bytes etag, attrs, check;
     enum command_content kind;
     uint64_t size_bytes;
-    /* Inline bytes, a manifest, a layout, a value, or OBJECT_ATTRS's @read. */
+    /* The command's payload. Depending on the type, it is an object's inline
+     * bytes, a manifest, a layout, a configuration value, or the attrs that
+     * OBJECT_ATTRS expects to find. */
     struct command_bytes content;
     uint64_t time_ms;
     uint64_t body;         /* OBJECT_COPY, BODY_RECODE */
@@ -780,10 +925,12 @@ struct command {
     uint32_t number;       /* PART_PUT, BODY_RECODE */
     uint32_t epoch;        /* LAYOUT_SET, LAYOUT_CHANGE, DRIVE_STATE */
     uint32_t count;        /* of items */
-    /* OBJECTS_DELETE, UPLOAD_COMPLETE, GARBAGE_DONE, CLUSTER_INIT,
-     * SERVER_JOIN: read with command_item */
+    /* The encoded list of items, for commands such as OBJECTS_DELETE,
+     * UPLOAD_COMPLETE, GARBAGE_DONE, CLUSTER_INIT and SERVER_JOIN. Read it with
+     * command_item. */
     struct command_bytes items;
-    /* Fields of the registry's commands. */
+    /* The next fields are for the commands on servers, drives and join
+     * tokens. */
     struct command_bytes name, address, endpoint, zone, note;
     const uint8_t *cluster;     /* META_CLUSTER_ID bytes */
     const uint8_t *from, *to;   /* ROOT_KEY: META_ROOT_MARK bytes */
@@ -791,63 +938,87 @@ struct command {
     const uint8_t *fingerprint; /* META_FINGERPRINT bytes */
     const uint8_t *uuid;        /* DRIVE_ADD: META_DRIVE_UUID bytes */
     uint64_t expires_ms;        /* TOKEN_CREATE */
-    uint64_t revision; /* LAYOUT_CHANGE, ROOT_KEY; DUE_RULES: the rules' id */
-    uint32_t uses;     /* TOKEN_CREATE */
+    /* For LAYOUT_CHANGE and ROOT_KEY, this is the registry's revision. For
+     * DUE_RULES, it is the id of the rules. */
+    uint64_t revision;
+    uint32_t uses; /* TOKEN_CREATE */
     uint32_t server, roles, format;
     uint32_t drive, weight;
     uint8_t state; /* enum meta_server_state, _drive_state, _erase_selector */
     bool force, alone;                       /* alone: command_add_alone */
     struct command_bytes access_key, secret; /* KEY_PUT, KEY_REMOVE */
-    enum meta_config_kind config; /* BUCKET_CONFIG; its value is in @content */
-    /* The fields of struct command_more. */
+    /* The kind of configuration that BUCKET_CONFIG sets to the value in
+     * @content. */
+    enum meta_config_kind config;
+    /* The next fields are decoded from struct command_more. */
     uint64_t version;
-    struct command_bytes versions; /* u64 each; NULL: all current */
-    struct command_bytes tags;     /* NULL: not given */
+    /* The version to delete for each key, as a u64. If it is NULL, the current
+     * version of each key is meant. */
+    struct command_bytes versions;
+    struct command_bytes tags; /* NULL: not given */
     enum meta_lock_mode lock;
     uint64_t retain_ms;
     bool hold, bypass, locked, posted, copied;
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor, mark;
     struct command_replica replica;
-    struct command_bytes settings; /* DEVICE_PUT; its policy is in @content */
-    /* These are for ERASE_BEGIN. GROUP_MEMBER has its user in @by. */
+    /* The device's settings, for DEVICE_PUT. Its policy is in @content. */
+    struct command_bytes settings;
+    /* These fields are for ERASE_BEGIN. GROUP_MEMBER also uses @by, for the
+     * name of the user. */
     struct command_bytes field, value, reason, by;
     uint64_t request; /* the other ERASE_* commands */
     bool begin, end;  /* ERASE_SOME, _SHARE */
-    bool sees_copies; /* detect bytes shared by copies; new commands set it */
-    bool kept;        /* ERASE_SHARE */
-    /* The hash (META_CODE_HASH bytes) of a code or of a checkpoint, or NULL. */
+    /* If true, an erasure checks whether a copy still shares the erased bytes
+     * (META_ERASED_SHARED). Only erasure commands from older releases leave it
+     * false. */
+    bool sees_copies;
+    bool kept; /* ERASE_SHARE */
+    /* The hash of an enrolment code or of an audit checkpoint, or NULL. It has
+     * META_CODE_HASH bytes. */
     const uint8_t *code;
-    /* These are for AUDIT_APPEND. AUDIT_CHECKPOINT has its number in @revision,
-     * its key in @fingerprint and its signature in @content. */
+    /* @audit_set is true if an AUDIT_APPEND changes the settings to @audit.
+     * AUDIT_CHECKPOINT uses other fields: its entry number is in @revision, its
+     * public key in @fingerprint, and its signature in @content. */
     bool audit_set;
     struct audit_settings audit;
     struct command_bytes actor; /* read with command_read_actor */
     uint64_t ticket;            /* BUCKET_CLOSE, BUCKET_DELETE */
-    uint8_t flags; /* BUCKET_SHADOW; its Object Lock setting is in @content */
+    /* The bucket's flags, for BUCKET_SHADOW. Its Object Lock setting is in
+     * @content. */
+    uint8_t flags;
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
     const uint8_t *amounts;     /* read with command_amount */
-    /* These commands reuse fields. EVENT_TARGET: @address (URL), @revision
-     * (room). EVENT_SENT: @revision (number), @reason (trouble). REMOTE_PUT:
-     * @address (URL), @field (region), @by (users). OWED_TOLD: @revision
-     * (number), @after (retry time), @number (failures), @reason (trouble).
-     * OWED_WALK: @revision (walk id), @value (key reached). */
-    unsigned partition; /* AUDIT_APPEND: source partition; 0 for a gateway */
-    /* AUDIT_APPEND: the range in @partition. DUE_TIMES: position and changes.
-     * DUE_RULES: position. CLOCK_SET_BACK: latest_ms. */
+    /* Some commands store their arguments in fields with unrelated names:
+     * - EVENT_TARGET has its URL in @address and its queue size in @revision.
+     * - EVENT_SENT has the event number in @revision and the error in @reason.
+     * - REMOTE_PUT has its URL in @address, its region in @field and its users
+     *   in @by.
+     * - OWED_TOLD has the row number in @revision, the retry time in @after,
+     *   the number of failures in @number and the error in @reason.
+     * - OWED_WALK has its id in @revision and the key it reached in @value. */
+
+    /* For AUDIT_APPEND, this is the partition that forwards the entries, or 0
+     * if they come from a gateway. */
+    unsigned partition;
+    /* For AUDIT_APPEND, these give the range of entries forwarded from
+     * @partition. For DUE_TIMES and DUE_RULES, @after holds the argument
+     * @position, and for CLOCK_SET_BACK it holds @latest_ms. For DUE_TIMES,
+     * @upto holds the argument @changes. */
     uint64_t after, upto;
 };
 
 struct command_item {
-    /* A key for OBJECTS_DELETE and EXPIRE, a draft entry for AUDIT_APPEND, or a
-     * master key's name for ROOT_KEY. */
+    /* This is an object key for OBJECTS_DELETE and EXPIRE, an audit entry's
+     * draft for AUDIT_APPEND, and a master key's name for ROOT_KEY. */
     struct command_bytes key;
     /* An ETag (OBJECTS_DELETE, UPLOAD_COMPLETE) or a wrapped key (ROOT_KEY). */
     struct command_bytes etag;
     /* A part number for UPLOAD_COMPLETE, a key version for ROOT_KEY, or a
      * server id for CLOCK_VOTE and CLOCK_FOLLOW. */
     uint32_t number;
-    /* A garbage id (GARBAGE_DONE) or a server's time (CLOCK_VOTE, _FOLLOW). */
+    /* This is the id of a garbage row for GARBAGE_DONE, and the time on a
+     * server's clock for CLOCK_VOTE and CLOCK_FOLLOW. */
     uint64_t id;
     uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
     const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
@@ -859,17 +1030,21 @@ struct command_item {
 /* Decodes a command and its items, or returns ERR_BAD_INPUT with the reason. */
 int command_decode(const void *p, size_t len, struct command *out,
                    struct err *err);
-/* Reads the next item of @c. Start with *@at 0, and stop after @c->count. */
+/* Reads the next item of the command @c. Set *@at to 0 before the first call,
+ * and call this at most @c->count times. */
 void command_item(const struct command *c, size_t *at,
                   struct command_item *out);
-/* Gets the actor's request id, user, access key and address. Returns false if
- * the command has no actor. */
+/* Gets who requested the command: @out receives the request id, user, access
+ * key and address. Returns false if the command has no actor
+ * (command_add_actor). */
 bool command_read_actor(const struct command *c, uint32_t *server,
                         struct command_bytes out[4]);
-/* Returns the type of an encoded command without decoding it, or 0 if empty. */
+/* Returns the type of an encoded command without decoding the rest, or 0 if
+ * @len is 0. */
 int command_peek(const void *p, size_t len);
 const char *command_name(int type);
-/* Returns true for commands that add data; they are refused if space is low. */
+/* Returns true if commands of this type add data. Such commands are refused
+ * when disk space is low. */
 bool command_adds(int type);
 
 /* ---- many commands as one log entry ---- */
@@ -877,7 +1052,8 @@ bool command_adds(int type);
 #define COMMAND_BATCH_MAX 1000
 #define COMMAND_BATCH_BYTES_MAX (4 << 20)
 
-/* Returns the size of an entry with @count commands that total @bytes. */
+/* Returns the size of a log entry that holds @count commands, whose sizes add
+ * up to @bytes. */
 size_t command_batch_size(size_t count, size_t bytes);
 
 struct command_batch {
