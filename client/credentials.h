@@ -1,15 +1,16 @@
-/* credentials.h: finds the keys to sign with, in the same places as S3 tools.
+/* credentials.h: finds S3 credentials in the places that other S3 tools use.
  *
  * The first of these sources that has both keys is used:
  *   1. AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY;
  *   2. GODWIT_ACCESS_KEY_ID and GODWIT_SECRET_ACCESS_KEY;
- *   3. the section AWS_PROFILE, or "default", of AWS_SHARED_CREDENTIALS_FILE
- *      or ~/.aws/credentials;
+ *   3. a profile in the file $AWS_SHARED_CREDENTIALS_FILE (by default
+ *      ~/.aws/credentials); $AWS_PROFILE names the profile (by default
+ *      "default");
  *   4. for a server on this machine, the section "default" of
  *      ./data/credentials.
- * Sources 1 and 2 are skipped if a flag names a profile. Temporary credentials
- * also have a token: AWS_SESSION_TOKEN with source 1, or aws_session_token in a
- * file.
+ * Sources 1 and 2 are skipped if a profile is named on the command line.
+ * Temporary credentials also have a token: AWS_SESSION_TOKEN with source 1, or
+ * aws_session_token in a file.
  *
  * Source: AWS "Configuration and credential file settings".
  * Threads: any.
@@ -23,7 +24,7 @@
 struct err;
 
 #define CREDENTIALS_FILE_MAX ((size_t)1 << 20)
-/* The last file that is tried. */
+/* The credentials file of a server on this machine. It is tried last. */
 #define CREDENTIALS_LOCAL "data/credentials"
 
 struct credentials {
@@ -38,9 +39,11 @@ struct credentials {
 
 void credentials_free(struct credentials *c); /* wipes */
 
-/* Finds credentials. @profile is NULL if no flag named one. @loopback says that
- * the server is on this machine. On ERR_NOT_FOUND, the message lists the places
- * searched; on ERR_BAD_INPUT, it names the file, line or section. */
+/* Searches the sources listed at the top of this file for credentials. @profile
+ * is the profile named on the command line, or NULL. Set @loopback if the
+ * server is on this machine. Returns ERR_NOT_FOUND with a message that lists
+ * the places searched, or ERR_BAD_INPUT with a message that names the invalid
+ * file, line or section. */
 int credentials_find(const char *profile, bool loopback,
                      struct credentials *out, struct err *err);
 
@@ -57,9 +60,10 @@ int credentials_of_file(const char *path, struct credentials *out,
  * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
  *
  * As in AWS's SDKs, '#' or ';' starts a comment at the beginning of a line or
- * after a space. Quotes around a value are removed. The exception is a secret
- * key that does not look generated (40 base64 characters), when the access key
- * is unquoted: the quotes are kept, because they may be part of the secret. */
+ * after a space. Quotes around a value are removed. But a secret key that a
+ * person chose may really contain quotes. So the secret key's quotes are
+ * removed only if the access key is quoted too, or if the secret looks
+ * generated (40 base64 characters). */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

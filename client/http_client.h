@@ -3,17 +3,19 @@
  * A request body comes from memory or from a callback. The response body is
  * collected in memory or, for a 2xx status, streamed to a sink. Connections are
  * reused, and all IPv6 and IPv4 addresses of a name are tried. HTTPS uses
- * HTTP/2 if the server does. Large bodies wait up to HTTP_EXPECT_WAIT_MS for
- * "100 Continue", so a refused request uploads nothing.
+ * HTTP/2 if the server does. Before it sends a large body, the client waits up
+ * to HTTP_EXPECT_WAIT_MS for "100 Continue", so a refused request uploads
+ * nothing.
  *
  * Proxies come from http_proxy, https_proxy, all_proxy and no_proxy, as in
  * curl, but are never used for a loopback address. Redirects are not followed,
- * and paths are not normalized, because they are signed.
+ * and paths are not normalized, because the signature covers the path.
  *
- * libcurl costs 2 ms at each start and about 50 us per request, so `godwit
- * bench` has a small client of its own. The caller must ignore SIGPIPE.
+ * libcurl adds 2 ms to each program start and about 50 us to each request, so
+ * `godwit bench` has a small client of its own. The caller must ignore SIGPIPE.
  *
- * Threads: any may share a client; each request runs on its caller's thread.
+ * Threads: threads may share a client; each request runs on its caller's
+ * thread.
  */
 #ifndef GODWIT_CLIENT_HTTP_CLIENT_H
 #define GODWIT_CLIENT_HTTP_CLIENT_H
@@ -39,8 +41,8 @@ struct http_endpoint;
 
 struct http_client_options {
     const char *endpoint; /* "http://127.0.0.1:9000" */
-    /* A PEM file with the certificates to trust; NULL means the system's. With
-     * @insecure, any certificate is accepted. */
+    /* A PEM file with the certificates to trust, or NULL to use the system's
+     * trust store. If @insecure is set, any certificate is accepted. */
     const char *ca_file;
     bool insecure;
     bool direct;                 /* ignore the proxy variables */
@@ -49,10 +51,12 @@ struct http_client_options {
     uint64_t whole_timeout_ms;   /* limit for a whole request; 0: none */
 };
 
-/* Returns ERR_BAD_INPUT if the endpoint or the certificate file is invalid. */
+/* Creates a client. Returns ERR_BAD_INPUT if the endpoint or the certificate
+ * file is invalid. */
 int http_client_new(const struct http_client_options *options,
                     struct http_client **out, struct err *err);
-void http_client_free(struct http_client *c); /* no request may be running */
+/* Frees the client. Call it only when no request is running. */
+void http_client_free(struct http_client *c);
 /* Makes running and future requests fail with ERR_CLOSED within a second. Call
  * it from any thread, to shut down without waiting. */
 void http_client_break(struct http_client *c);
@@ -83,19 +87,23 @@ struct http_request {
                 size_t len, struct err *err);
     void *sink_arg;
 
-    /* Either flag prevents the request from being sent twice. @once opens a new
-     * connection. @unrepeated may reuse one, and fails with ERR_CLOSED if that
-     * connection is dead. A POST is always unrepeated. */
+    /* Set either flag to ensure that the request is never sent twice. With
+     * @once, the request uses a new connection. With @unrepeated, it may reuse
+     * a connection, and fails with ERR_CLOSED if that connection is dead. A
+     * POST always behaves as if @unrepeated were set. */
     bool once, unrepeated;
 };
 
-/* Sends a request and receives the response; any HTTP status counts as success.
- * @response must be empty, and must be freed after success. Returns
- * ERR_UNAVAILABLE if nothing was sent, ERR_DENIED for a bad certificate,
- * ERR_LIMIT if the collected body is too large, or the error of a callback.
- * After ERR_CLOSED (the connection ended), ERR_TIMEOUT or ERR_CORRUPT (a
- * malformed response), no complete response has arrived, and the server may
- * have executed the request. */
+/* Sends a request and receives the response. Any HTTP status counts as success.
+ * @response must be empty before the call, and the caller frees it after a
+ * success.
+ *
+ * Returns ERR_UNAVAILABLE if nothing was sent, ERR_DENIED for a bad
+ * certificate, ERR_LIMIT if the response body is too large to collect in
+ * memory, or the error of a callback. Returns ERR_CLOSED if the connection
+ * ended, ERR_TIMEOUT if time ran out, or ERR_CORRUPT if the response is
+ * malformed. In these last three cases the server may have executed the
+ * request. */
 int http_client_request(struct http_client *c, const struct http_request *q,
                         struct http_response *response, struct err *err);
 

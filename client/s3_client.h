@@ -1,9 +1,9 @@
 /* s3_client.h: the S3 operations that the command line and agents use.
  *
- * Requests are path-style and signed (SigV4). Bodies carry their CRC64NVME, so
- * that they are checked end to end; a whole object that is read is checked
- * against the checksum it was stored with. Small bodies over plain HTTP are
- * signed with their SHA-256, others go as UNSIGNED-PAYLOAD.
+ * Requests are path-style and signed (SigV4). Each request body is sent with
+ * its CRC64NVME, so that it is checked end to end. A download of a whole object
+ * is checked against the stored checksum. Over plain HTTP, the signature covers
+ * the SHA-256 of a small body. All other bodies are sent as UNSIGNED-PAYLOAD.
  *
  * The client retries a request if it never reached the server, if the answer
  * was 500, 502, 503 or 504, or if it is idempotent and got no answer. It makes
@@ -100,7 +100,8 @@ struct s3_page {
     size_t object_count;
     char **prefixes;
     size_t prefix_count;
-    char *next; /* token of the next page; NULL: this was the last */
+    /* The continuation token for the next page, or NULL on the last page. */
+    char *next;
 };
 struct s3_list {
     const char *bucket;
@@ -125,15 +126,16 @@ struct s3_version {
     uint64_t time_ms;
     bool is_marker;
     bool is_latest;
-    /* Set only if the store is MinIO and @with_metadata was requested: most of
-     * the object's headers, as names and values that each end in a NUL. Tags
-     * are in the header x-amz-tagging. */
+    /* Most of the object's headers, as alternating NUL-terminated names and
+     * values. The tags are in the header x-amz-tagging. This field is filled
+     * only if the listing asked for @with_metadata and the store is MinIO. */
     struct buf headers;
 };
 struct s3_versions {
     struct s3_version *items;
     size_t count;
-    char *next_key; /* start of the next page; NULL on the last */
+    /* The key at which the listing continues, or NULL on the last page. */
+    char *next_key;
     char *next_version;
 };
 struct s3_list_versions {
@@ -148,8 +150,9 @@ int s3_client_list_versions(struct s3_client *c,
                             const struct s3_list_versions *l,
                             struct s3_versions *out, struct err *err);
 void s3_versions_free(struct s3_versions *v);
-/* Puts the delete markers in their places among the versions. Some stores list
- * them after all versions of a page. */
+/* Merges the delete markers of a page into its versions, in listing order. This
+ * is needed because some stores list all versions first and the delete markers
+ * afterwards. */
 void s3_versions_interleave(struct s3_versions *v);
 
 /* ---- objects ---- */
@@ -161,13 +164,14 @@ struct s3_body {
     int fd;
     uint64_t offset;
     uint64_t size;
-    /* Reads up to @max bytes at offset @at. A retry goes back to an earlier
-     * offset. */
+    /* Supplies up to @max bytes of the body, starting at offset @at. If the
+     * request is retried, it is called again with earlier offsets. */
     int (*read)(void *arg, uint64_t at, void *p, size_t max, size_t *len,
                 struct err *err);
     void *read_arg;
-    /* Called when @bytes more bytes have been sent. After a failed attempt,
-     * @bytes is negative. May be NULL. */
+    /* An optional callback that reports that @bytes more bytes have been sent.
+     * After a failed attempt it is called with a negative @bytes, to subtract
+     * what that attempt sent. */
     void (*progress)(void *arg, int64_t bytes);
     void *progress_arg;
 };
@@ -180,7 +184,8 @@ struct s3_put {
     size_t header_count;
     const char *if_match;      /* or NULL */
     const char *if_none_match; /* "*" or NULL */
-    /* The version id that MinIO gives to the replica, or NULL. */
+    /* If not NULL, this is sent as the versionId parameter. MinIO then stores
+     * the replicated object under this version id. */
     const char *version;
     struct s3_body body;
 };
@@ -210,9 +215,9 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            struct s3_info *out, struct err *err);
 
-/* Sets *@size to the size of part @number of a multipart object. Returns
- * ERR_UNSUPPORTED if the store does not say that the object has @parts parts.
- */
+/* Sets *@size to the size of part @number of a multipart object. @parts is the
+ * expected number of parts. Returns ERR_UNSUPPORTED if the store's response has
+ * no part count, or a different one. */
 int s3_client_part_size(struct s3_client *c, const char *bucket,
                         const char *key, const char *version, unsigned number,
                         unsigned parts, uint64_t *size, struct err *err);
@@ -232,14 +237,15 @@ struct s3_get {
 };
 
 /* Downloads an object. Returns ERR_MISMATCH if a whole object does not match
- * its checksum; all bytes have been delivered by then. */
+ * its checksum. The sink has already received all bytes when that is
+ * detected. */
 int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
                          struct err *err);
 
 int s3_client_delete_object(struct s3_client *c, const char *bucket,
                             const char *key, struct err *err);
-/* Permanently deletes @version. With NULL, it acts like
- * s3_client_delete_object. */
+/* Permanently deletes one version of an object. If @version is NULL, it acts
+ * like s3_client_delete_object. */
 int s3_client_delete_version(struct s3_client *c, const char *bucket,
                              const char *key, const char *version,
                              struct err *err);
@@ -291,8 +297,8 @@ struct s3_client_upload {
     size_t header_count;
 };
 
-/* Starts a multipart upload, ignoring the conditions and body of @p. The caller
- * frees *@id. */
+/* Starts a multipart upload. It ignores the fields if_match, if_none_match and
+ * body of @p. The caller frees *@id. */
 int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
                             char **id, struct err *err);
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
@@ -311,9 +317,9 @@ int s3_client_abort_upload(struct s3_client *c,
 /* ---- beside S3 ---- */
 
 /* s3_client_tell and s3_client_ask send a signed request for a path such as
- * "/-/status", and append the response body to @out. @pairs is NULL or a
- * NULL-terminated list of query names and values; a pair with a NULL value is
- * left out. */
+ * "/-/status", and append the response body to @out. @pairs holds the query
+ * parameters as alternating names and values, ending with a NULL name. A
+ * parameter whose value is NULL is left out. @pairs itself may be NULL. */
 int s3_client_tell(struct s3_client *c, const char *path,
                    const char *const *pairs, const void *body, size_t len,
                    struct buf *out, struct err *err); /* POST with @body */
@@ -324,8 +330,10 @@ int s3_client_ask(struct s3_client *c, const char *method, const char *path,
  * of @p. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
-/* Like s3_client_post, but uses @method and sends no body. The key of @p may be
- * NULL. After a success the caller frees @out. */
+/* Sends a request without a body, using @method and the bucket, key and headers
+ * of @p. If the key is NULL, the request addresses the bucket. @pairs holds
+ * query parameters as for s3_client_ask, but a NULL value is sent as an empty
+ * one. After a success the caller frees @out. */
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);
