@@ -2,10 +2,11 @@
  *
  *     SCHEME[+tls]://[USER@]HOST[:PORT][,HOST[:PORT]...][/PATH][?NAME=VALUE&...]
  *
- * The server checks a URL with this when a target is defined, and the sender
- * reads it with the same code. docs/EVENTS.md lists the paths and options of
- * each broker. A URL never holds a password, because URLs are shown; no error
- * repeats a part of the URL that could be one.
+ * The server uses this code to validate the URL when an event target is
+ * defined. The sender program, which publishes the events, uses it too.
+ * docs/EVENTS.md lists the paths and options of each broker. A URL must not
+ * contain a password, because URLs are displayed. Error messages never quote a
+ * part of the URL that could be a password.
  *
  * Pure functions. Threads: any.
  */
@@ -18,7 +19,8 @@
 
 struct err;
 
-/* The most hosts in a URL. They are tried in turn, all within one timeout. */
+/* The maximum number of hosts in a URL. The sender tries them in turn, and one
+ * timeout covers all attempts. */
 #define BROKER_HOSTS_MAX 8
 #define BROKER_PASSWORD_MAX 1024 /* bytes; enough for a token */
 
@@ -32,7 +34,7 @@ enum broker_kind {
 };
 
 enum broker_option {
-    BROKER_CA,   /* PEM file of the authorities that are trusted */
+    BROKER_CA,   /* PEM file of the trusted CA certificates */
     BROKER_CERT, /* PEM files of a client certificate and its key */
     BROKER_KEY,
     BROKER_TIMEOUT,
@@ -47,7 +49,7 @@ enum broker_option {
 };
 
 struct broker_host {
-    char *name; /* an IPv6 address has no brackets here */
+    char *name; /* host name or IP address; IPv6 without brackets */
     int port;
 };
 
@@ -59,12 +61,14 @@ struct broker_url {
     char *user;  /* NULL if there is none */
     struct broker_host hosts[BROKER_HOSTS_MAX];
     size_t host_count;
-    char *path;                    /* without the first slash; may be "" */
-    char *options[BROKER_OPTIONS]; /* NULL for those that are not given */
+    char *path; /* without the first slash; may be "" */
+    /* The value of each option, or NULL if the URL does not set it. */
+    char *options[BROKER_OPTIONS];
     uint64_t timeout_ms; /* time limit for one batch, including connecting */
 };
 
-/* Returns false if @url begins with http:// or https://, and true otherwise. */
+/* Returns true if @url is to be treated as a broker's URL, which is the case
+ * unless it begins with http:// or https://. */
 bool broker_url_is_broker(const char *url);
 
 /* Parses @text. Returns ERR_BAD_INPUT if it is invalid; the message names the
@@ -73,9 +77,10 @@ bool broker_url_is_broker(const char *url);
 int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
 void broker_url_free(struct broker_url *u);
 
-/* Returns ERR_BAD_INPUT if the broker needs a password for the URL's user but
- * none is given, or if a password is given without a user and the broker cannot
- * use it. */
+/* Checks that the URL's user and the presence of a password suit the broker.
+ * Returns ERR_BAD_INPUT if the URL names a user and the broker requires a
+ * password, but there is none. It also does so if there is a password and the
+ * broker requires a user, but the URL names none. */
 int broker_url_check_login(const struct broker_url *u, bool has_password,
                            struct err *err);
 

@@ -1,4 +1,4 @@
-/* protocol.h: what the server and a sender program say to each other.
+/* protocol.h: the protocol between the server and a sender program.
  *
  * A sender, such as godwit-send-kafka, publishes events to one broker. It is a
  * separate process, so that a fault in a broker's library cannot crash the
@@ -16,14 +16,16 @@
  *
  * - "confirmed" says how many messages, from the start of the batch, the broker
  *   has confirmed. The server removes only those from the catalogue, and sends
- *   the others again. Without an error it is at least 1, unless the batch is
- *   empty. An empty batch only makes the sender connect and log in.
+ *   the others again. A reply without an error confirms at least one message,
+ *   unless the batch is empty. An empty batch only makes the sender connect and
+ *   log in.
  * - A sender publishes a message only after the broker has confirmed all
  *   earlier ones with the same key, so no failure can reorder them.
  * - "error" is empty if nothing failed. After an error the sender exits, and
- *   the next attempt starts a new one: no sender ever reconnects.
- * - A sender replies within the URL's timeout. The server kills one that takes
- *   1.5 times as long, or whose reply breaks these rules.
+ *   the server starts a new sender for the next attempt. So a sender never
+ *   reconnects.
+ * - A sender replies within the URL's timeout. The server kills a sender that
+ *   takes 1.5 times as long, or whose reply breaks these rules.
  * - When the server closes the socket, the sender disconnects and exits.
  *
  * Threads: a socket belongs to one thread at a time.
@@ -39,10 +41,11 @@ struct buf;
 struct err;
 
 #define PROTOCOL_VERSION 1
-/* The most messages in a batch. HTTP targets have the same limit. */
+/* The maximum number of messages in a batch. HTTP targets have the same
+ * limit. */
 #define PROTOCOL_BATCH_MAX 100
-/* The largest frame. It fits a full batch, because a message has less than 20
- * KiB. */
+/* The maximum size of a frame. A full batch always fits, because each message
+ * is smaller than 20 KiB. */
 #define PROTOCOL_FRAME_MAX (4 << 20)
 
 struct protocol_message {
@@ -74,10 +77,10 @@ int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
                        struct err *err);
 
 void protocol_put_reply(struct buf *out, size_t confirmed, const char *error);
-/* Reads the reply to a batch of @count messages. Returns ERR_CORRUPT if the
- * reply breaks the rules above. If the sender reports an error, returns
- * ERR_UNAVAILABLE with that error as one line of ASCII, and still sets
- * *@confirmed. */
+/* Decodes the reply to a batch of @count messages. Returns ERR_CORRUPT if the
+ * reply breaks the rules at the top of this file. If the sender reports an
+ * error, the function still sets *@confirmed, and returns ERR_UNAVAILABLE with
+ * the sender's message as one line of ASCII. */
 int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
                        struct err *err);
 
@@ -85,8 +88,10 @@ int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
 
 /* How long a read or write may wait. */
 struct protocol_wait {
-    uint64_t deadline_ms;     /* by clock_mono_ms; UINT64_MAX for none */
-    bool (*stops)(void *arg); /* polled while waiting; may be NULL */
+    uint64_t deadline_ms; /* a clock_mono_ms time; UINT64_MAX for none */
+    /* An optional callback that is polled during the wait. If it returns true,
+     * the wait ends. */
+    bool (*stops)(void *arg);
     void *arg;
 };
 

@@ -7,7 +7,8 @@
  *          4     1  version, 1
  *          5     1  S, count of segment headers, at most BATCH_SEGMENTS_MAX
  *          6     2  N, count of objects, 1 to BATCH_OBJECTS_MAX
- *          8     8  floor: the lowest sequence that the device may still send
+ *          8     8  floor: the lowest sequence number that the device
+ *                   may still send
  *         16     8  device time when it was sent, ms since 1970
  *         24     4  CRC32C of bytes 0 to 23
  *
@@ -26,9 +27,12 @@
  *              value
  *     text     u16 length with its NUL (0: none), bytes, NUL
  *
- * A sealed object's bytes are an envelope (crypto/seal.h) without its segment
- * header, which several objects can share. Objects may come in any order. The
- * body ends with the last object.
+ * A sealed (encrypted) object is an envelope as in crypto/seal.h. Several
+ * envelopes can have the same segment header, so the batch lists these headers
+ * once and omits them from the objects' bytes. Objects may come in any order.
+ * The body ends with the last object.
+ *
+ * The response body is:
  *
  *     answer   0  4  magic "GWBA"
  *              4  4  N
@@ -36,7 +40,7 @@
  *                    object in the order of the request
  *                 4  CRC32C of all preceding bytes
  *
- * Threads: a writer and a reader belong to their caller.
+ * Threads: only one thread at a time may use a writer or a reader.
  */
 #ifndef GODWIT_FLEET_BATCH_H
 #define GODWIT_FLEET_BATCH_H
@@ -81,9 +85,9 @@ struct batch_object {
     const char *key;
     const char *content_type; /* may be NULL */
     struct batch_pair pairs[BATCH_META_MAX];
-    /* A writer passes all bytes, including the whole envelope if the object is
-     * sealed. A reader gets an envelope without its segment header, which is in
-     * @segment. */
+    /* The object's bytes. For a sealed (encrypted) object, pass the whole
+     * envelope to batch_add. batch_next returns the envelope without its
+     * segment header, and puts that header in @segment. */
     const void *data;
     size_t len;
     const void *segment; /* set by the reader; NULL unless sealed */
@@ -98,9 +102,10 @@ struct batch_writer *batch_writer_new(void);
 void batch_writer_free(struct batch_writer *w); /* accepts NULL */
 /* Returns true if no object has been added. */
 bool batch_writer_empty(const struct batch_writer *w);
-/* Adds an object. Returns ERR_FULL if it does not fit into this batch, which
- * the caller must then send first; ERR_LIMIT if it is too large for any batch;
- * ERR_BAD_INPUT if it is marked as sealed but is not an envelope. */
+/* Adds an object to the batch. Returns ERR_FULL if it does not fit; the caller
+ * must then send this batch and add the object to the next. Returns ERR_LIMIT
+ * if the object is too large for any batch, and ERR_BAD_INPUT if it has the
+ * flag BATCH_SEALED but is not a valid envelope (crypto/seal.h). */
 int batch_add(struct batch_writer *w, const struct batch_object *o,
               struct err *err);
 /* Appends the request body to @out and resets the writer. At least one object
@@ -131,14 +136,15 @@ int batch_open(struct batch_reader *r, const void *p, size_t len,
  * body it sets *@more to false instead. */
 int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
                struct err *err);
-/* Appends the bytes to store. For a sealed object this is the whole envelope,
- * including its segment header. */
+/* Appends to @out the bytes that the cluster must store for @o. For a sealed
+ * object these are the whole envelope, including its segment header. */
 void batch_content(const struct batch_object *o, struct buf *out);
 
-/* Returns a number from 1 to 2^63 - 1 that identifies an object, whether it is
- * delivered in a batch or in parts. The cluster uses it to tell a retry from a
- * different object with the same sequence number, which a cloned device may
- * send. @size is the number of bytes to store. */
+/* Returns a fingerprint of an object, from 1 to 2^63 - 1. It is the same
+ * whether the object is delivered in a batch or in parts. A cloned device may
+ * send a different object under a sequence number that was already used, and
+ * the cluster uses the fingerprint to distinguish that from a retry. @size is
+ * the number of bytes to store. */
 uint64_t batch_mark(const char *key, uint64_t time_ms, uint64_t size);
 
 /* ---- the answer ---- */

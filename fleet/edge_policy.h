@@ -2,8 +2,8 @@
  *
  * The operator writes a JSON object of at most EDGE_POLICY_MAX bytes;
  * docs/EDGE.md lists its fields. For an omitted field the device keeps its own
- * setting. An unknown field is refused by name, because a device must not apply
- * only part of a policy.
+ * setting. A policy with an unknown field is refused, because a device must not
+ * apply only part of a policy. The error names the field.
  *
  * The policy is sent in a document that the cluster's CA has signed:
  *
@@ -12,8 +12,9 @@
  *                PKI_POLICY_DOMAIN (crypto/pki.h) and the document's bytes
  *
  * The document is valid only for the named device, and its version is higher
- * than all earlier ones. The optional "redact" lists further data that the
- * device must remove because its bucket requires that.
+ * than all earlier ones. The optional "redact" holds the redaction rules of the
+ * device's bucket, which name further fields that the device must remove from
+ * objects.
  *
  * Threads: any; a policy belongs to its caller.
  */
@@ -30,15 +31,18 @@ struct buf;
 struct err;
 struct json_node;
 
-/* The signed document must fit into a device's settings in the catalogue. */
+/* The maximum size of a policy. It is small because the signed document must
+ * fit into the device's settings in the catalogue. */
 #define EDGE_POLICY_MAX (3U * 1024)
 #define EDGE_POLICY_REDACT_BYTES 1024U /* the bucket's "redact" */
 #define EDGE_POLICY_DOCUMENT_MAX \
     (EDGE_POLICY_MAX + EDGE_POLICY_REDACT_BYTES + 256U)
 #define EDGE_CLASSES 10
-/* The percentage of the spool that all classes together may reserve. */
+/* The maximum percentage of the spool (the device's queue on disk) that all
+ * classes of objects together may reserve. */
 #define EDGE_RESERVED_MAX 90
-/* The most names in each of the lists drop_metadata and drop_json. */
+/* The maximum number of names in each of the lists drop_metadata and
+ * drop_json. */
 #define EDGE_REDACT_MAX 32
 #define EDGE_REDACT_NAME_MAX 128
 #define EDGE_PATH_MAX 255
@@ -54,7 +58,8 @@ enum edge_full {
 
 enum edge_order { EDGE_ORDER_UNSAID, EDGE_ORDER_OLDEST, EDGE_ORDER_NEWEST };
 
-/* What happens to content that `redact` cannot read. */
+/* What the device does with an object that it cannot redact, because the
+ * content cannot be parsed as JSON. */
 enum edge_unreadable {
     EDGE_UNREADABLE_UNSAID,
     EDGE_UNREADABLE_REFUSE,
@@ -62,21 +67,22 @@ enum edge_unreadable {
 };
 
 struct edge_policy_class {
-    uint8_t priority; /* defaults to the number of the class */
+    uint8_t priority; /* delivery priority; by default the class number */
     uint8_t reserved; /* percent of the spool reserved for this class */
     enum edge_order order;
     uint64_t deadline_ms; /* 0: none */
 };
 
-/* The smallest data budget, which is enough for a few connections. */
+/* The smallest data budget that a policy may set, in bytes. It is enough for a
+ * few connections. */
 #define EDGE_DATA_MIN ((uint64_t)64 << 10)
 #define EDGE_DATA_RESERVED 10 /* percent, by default */
 
 /* A limit on the traffic of a device. */
 struct edge_data_budget {
     uint64_t day, month; /* bytes; 0: unlimited */
-    /* The last @reserved percent of each budget may be used only by objects of
-     * at least @priority. */
+    /* The last @reserved percent of the daily and of the monthly budget are
+     * kept for objects whose priority is at least @priority. */
     uint8_t reserved;
     uint8_t priority;
 };
@@ -84,32 +90,42 @@ struct edge_data_budget {
 #define EDGE_GATHER_MAX 8 /* rules */
 #define EDGE_GATHER_PREFIX_MAX 128
 
-/* A rule that combines small objects and messages into one object. It applies
- * to keys that begin with the device's prefix followed by @prefix. The combined
- * object is complete as soon as it reaches @wait_ms, @count or @size. */
+/* A rule that combines small objects and MQTT messages into one object. It
+ * applies to keys that begin with the device's prefix followed by @prefix. The
+ * combined object is complete as soon as it is @wait_ms old, holds @count items
+ * or has @size bytes. */
 struct edge_gather {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t wait_ms, count, size;
-    uint64_t commit_delay_ms; /* how long an acknowledgement may wait */
+    /* How long the device may delay its acknowledgement of an item. */
+    uint64_t commit_delay_ms;
 };
 
-/* A field that the policy omits is zero or NULL, except for priorities. A flag
- * named *_said is true if the policy sets the corresponding field. */
+/* A parsed policy. A field that the policy omits is zero or NULL, except that
+ * the priorities have default values. A flag named *_said is true if the policy
+ * sets the corresponding field. */
 struct edge_policy {
     enum edge_full when_full;
     uint64_t max_bytes, max_objects;
     bool rate_said;
     uint64_t rate; /* bytes per second; 0: unlimited */
-    char *hours;   /* such as "22-6"; "": at any hour */
-    /* The report interval when there are changes, and when there are none. */
+    /* Hours of the day in which the device may send, such as "22-6". "" means
+     * at any hour. */
+    char *hours;
+    /* The interval between the device's status reports. @report_ms applies when
+     * there is something new to report, and @idle_report_ms otherwise. */
     uint64_t report_ms, idle_report_ms;
     bool zstd_said, zstd;
     bool local_read_said, local_read;
     bool data_budget_said;
     struct edge_data_budget data_budget;
     uint64_t flash_budget; /* bytes per day */
-    char *metered_file;    /* file that tells whether the link is metered */
-    uint8_t metered_class; /* lowest priority sent on a metered link */
+    /* The path of a file that says whether the network connection is
+     * metered. */
+    char *metered_file;
+    /* On a metered connection, only objects of at least this priority are
+     * sent. */
+    uint8_t metered_class;
     struct config_list drop_metadata, drop_json;
     enum edge_unreadable unreadable;
     struct edge_policy_class classes[EDGE_CLASSES];
@@ -127,14 +143,16 @@ void edge_policy_free(struct edge_policy *p);
 int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
                      struct err *err);
 
-/* Appends the document that holds @policy, which edge_policy_read must accept,
- * and the bucket's redaction rules @redact, which may be empty. */
+/* Appends to @out the policy document for @device, ready to be signed. @policy
+ * must be JSON that edge_policy_read accepts. @redact holds the redaction rules
+ * of the bucket, and may be empty. */
 void edge_policy_document(const char *device, uint64_t version,
                           const void *policy, size_t policy_len,
                           const struct buf *redact, struct buf *out);
-/* Parses a whole document, whose signature the caller has verified. Sets
- * *@version even if the policy in it is refused, or to 0 if the document has no
- * version. Returns ERR_DENIED if the document is for another device. */
+/* Parses a policy document, whose signature the caller has verified. Returns
+ * ERR_DENIED if the document is for another device. *@version is set to the
+ * document's version even if the policy is refused. It is 0 if the document has
+ * no version. */
 int edge_policy_open(const void *document, size_t len, const char *device,
                      uint64_t *version, struct edge_policy *out,
                      struct err *err);

@@ -3,8 +3,8 @@
  * A camera reports every minute and a ship once in a few days, so no single
  * limit suits both. The habit of a device is the longest gap between two of its
  * reports in the current and the previous week. The device is overdue after
- * twice that time, but never before HABIT_LIMIT_MIN_MS. Until the habit covers
- * a whole day, the limit is at least a day.
+ * twice that time, but never before HABIT_LIMIT_MIN_MS. Until the device's
+ * reports span a whole day, the limit is at least a day.
  *
  * Pure functions. Threads: any.
  */
@@ -26,20 +26,21 @@ struct habit {
     uint64_t earlier_gap_ms; /* longest gap in the week before that */
 };
 
-/* Notes a report at @now_ms. The previous one came at @seen_ms. */
+/* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the
+ * device's previous report. */
 void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms);
 /* Returns how long a device may be silent before it is overdue. @seen_ms is the
  * time of its last report. */
 uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms);
 
-/* The catalogue keeps the habit as the first member of the device's report.
- * This appends the JSON object @report with that member added. */
+/* Appends the JSON object @report to @out, with @h inserted as its first
+ * member. The catalogue stores a device's report in this form. */
 void habit_put(const struct habit *h, const char *report, size_t len,
                struct buf *out);
-/* Reads the habit from a stored report, which may be NULL or contain no
- * habit. */
+/* Reads the reporting intervals that habit_put added to a stored report.
+ * @stored may be NULL or lack them. */
 void habit_read(const char *stored, struct habit *out);
-/* Appends a stored report without its habit. */
+/* Appends a stored report to @out, without the member that habit_put added. */
 void habit_strip(const char *stored, struct buf *out);
 
 #endif

@@ -28,7 +28,8 @@ struct err;
 
 #define RELEASE_LINE_MAX 320
 #define RELEASE_VERSION_MAX 31
-/* Enough for an agent with debugging symbols. */
+/* The maximum size of the program. It is enough for an agent with debugging
+ * symbols. */
 #define RELEASE_SIZE_MAX (16U << 20)
 #define RELEASE_PIECE_MAX (128U << 10) /* bytes per download request */
 
@@ -44,12 +45,13 @@ struct release {
     size_t signature_len;
 };
 
-/* Appends the text that is signed. */
+/* Appends to @out the text that the release's signature covers. */
 void release_statement(const struct release *r, struct buf *out);
-/* Appends the whole line, without a line feed. */
+/* Appends the first line of the release file to @out, without its line feed. */
 void release_format(const struct release *r, struct buf *out);
-/* Parses a line, without checking its signature. Returns ERR_BAD_INPUT unless
- * it is exactly what release_format writes. */
+/* Parses the first line of a release file, without checking its signature.
+ * Returns ERR_BAD_INPUT unless the line is exactly what release_format
+ * writes. */
 int release_parse(const char *line, struct release *out, struct err *err);
 
 /* Returns true if @version is one to four numbers with dots between them. */
@@ -66,8 +68,9 @@ const char *release_arch_of(const void *program, size_t len);
 /* Returns the architecture that this program was built for, or NULL. */
 const char *release_own_arch(void);
 
-/* Returns true if @device is among the first @percent of all devices. The order
- * depends only on the names, so a larger share includes every smaller one. */
+/* Returns true if @device takes part in a rollout to @percent percent of the
+ * devices. Devices are chosen by a hash of their name, so raising the
+ * percentage only adds devices. */
 bool release_is_in_share(const char *device, uint64_t percent);
 
 void release_key_format(const uint8_t point[PKI_POINT], struct buf *out);

@@ -16,7 +16,7 @@
  * Source: POSIX.1-2017, pax, ustar Interchange Format; GNU tar manual, Basic
  * Tar Format.
  *
- * Threads: a reader belongs to its caller.
+ * Threads: only one thread at a time may use a reader.
  */
 #ifndef GODWIT_FLEET_TAR_H
 #define GODWIT_FLEET_TAR_H
@@ -42,8 +42,9 @@ struct tar_member {
     uint64_t mtime_s; /* 0 if missing or before 1970 */
 };
 
-/* Sets *@p to the @len bytes at @offset, which always lie within the archive.
- * They must stay valid until the next call. Returning an error stops the
+/* The callback through which the reader gets bytes of the archive. It sets *@p
+ * to the @len bytes at @offset; that range is always within the archive. The
+ * bytes must stay valid until the next call. Returning an error stops the
  * reader. */
 typedef int (*tar_fetch)(void *arg, uint64_t offset, size_t len,
                          const uint8_t **p, struct err *err);
