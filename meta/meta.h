@@ -2,18 +2,22 @@
  *
  * To write, a caller proposes a command (meta/command/command.h). All waiting
  * commands are batched into one Raft log entry. Once that is durable, it is
- * applied to SQLite in one transaction with the applied index, and only then
- * are the commands acknowledged. A read sees every write that was acknowledged
- * before it began (read-after-write and list-after-write consistency: promise
- * P2 in docs/ARCHITECTURE.md).
+ * applied to SQLite in one transaction, which also stores the entry's index.
+ * Only then are the commands acknowledged. A read sees every write that was
+ * acknowledged before it began (read-after-write and list-after-write
+ * consistency: promise P2 in docs/ARCHITECTURE.md).
  *
- * The bytes of small objects and older versions have tables of their own. So a
- * listing or a GET reads only short rows, even for a key with a thousand
- * versions; the price is that an overwrite moves the old row.
+ * Noncurrent versions are kept in a separate table, and so are the contents of
+ * small objects. A listing or a GET therefore reads only short rows, even for a
+ * key with a thousand versions. The cost is that an overwrite must move a row
+ * to the table of noncurrent versions.
  *
- * Threads: any may call meta_propose and the reads. done() runs on the
- * catalogue's apply thread and must not block. A read takes a connection from a
- * small SQLite pool and may wait for the disk.
+ * A *body* is the content of an object version. Copies of an object can share
+ * one body.
+ *
+ * Threads: any thread may call meta_propose and the read functions. A
+ * proposal's done() runs on the catalogue's apply thread and must not block. A
+ * read takes a connection from a small SQLite pool and may wait for the disk.
  */
 #ifndef GODWIT_META_META_H
 #define GODWIT_META_META_H
@@ -31,22 +35,27 @@ struct net;
 
 struct meta_options {
     const char *dir; /* DIR/meta; created if missing */
-    /* With less free space than this, proposals that add data get ERR_FULL.
-     * With 0, no space is reserved for the other proposals either. */
+    /* If the disk has fewer free bytes than this, proposals that add data fail
+     * with ERR_FULL. Unless this is 0, the catalogue also keeps a reserve file
+     * (meta_reserve.h), so that deletes succeed on a full disk. */
     uint64_t reserve_bytes;
     uint64_t log_segment_bytes; /* 0: 16 MiB */
     uint32_t snapshot_entries;  /* log entries between snapshots; 0: 8192 */
     /* Log entries kept for lagging members; 0: 4096. */
     uint32_t trailing_entries;
-    /* These are for a cluster. If @net is NULL, this is the only voter. */
-    /* The network must be open but not yet started. The caller keeps it valid,
-     * and stops it before meta_close. */
+    /* The cluster's network, or NULL if this server is the only voter. The next
+     * three fields are also used only in a cluster. The network must be open
+     * but not yet started. The caller keeps it valid, and stops it before
+     * meta_close. */
     struct net *net;
     uint32_t server;     /* this server's id, from 1 */
     const char *address; /* this server's address on the cluster port */
-    bool join;           /* wait to be added instead of creating a catalogue */
-    /* The number of Raft groups (meta/command/partition.h); 0 means 1. It must
-     * be the number that the catalogue was created with, or no row is found. */
+    /* If set, the server does not create a catalogue, but waits until it is
+     * added to an existing cluster. */
+    bool join;
+    /* The number of partitions of the catalogue, each of which is a Raft group
+     * (meta/command/partition.h); 0 means 1. It must be the number that the
+     * catalogue was created with, or lookups will not find their rows. */
     unsigned partitions;
     /* Opens the database of a stopped server, clustered or not, for reading
      * only. The log is not opened, nothing may be proposed, and @net must be
@@ -54,11 +63,12 @@ struct meta_options {
     bool look_only;
 };
 
-/* Opens or creates the catalogue. On a single server it returns once it has
- * applied its log and is the leader; if the disk is too full for that
- * (meta_room.h), it serves only reads. In a cluster it returns at once, and
- * meta_barrier tells when it can serve. It can fail with ERR_VERSION, ERR_IO or
- * ERR_CORRUPT, whose message gives the file and offset. */
+/* Opens or creates the catalogue. On a single server, the call returns once the
+ * log is applied and the server is the leader. If the disk is too full for that
+ * (meta_room.h), the catalogue serves only reads. In a cluster, the call
+ * returns at once, and the catalogue is ready when meta_barrier succeeds. Fails
+ * with ERR_VERSION, ERR_IO or ERR_CORRUPT. The message of ERR_CORRUPT gives the
+ * file and offset. */
 int meta_open(const struct meta_options *options, struct meta **out,
               struct err *err);
 /* Prepares for meta_close. Running and later reads fail with ERR_CLOSED. Writes
@@ -66,9 +76,10 @@ int meta_open(const struct meta_options *options, struct meta **out,
 void meta_leave(struct meta *m);
 void meta_close(struct meta *m);
 
-/* Sets the format that all servers of the cluster support (meta/format.h). No
- * command of a higher format is proposed. Until this is called, a cluster uses
- * the first format, and a single server the highest that this program knows. */
+/* Sets the highest format that all servers of the cluster support
+ * (meta/format.h). Commands that need a higher format are then refused. Until
+ * this is called, a cluster uses the oldest format, and a single server uses
+ * the newest format that this program supports. */
 void meta_use_format(struct meta *m, uint32_t format);
 uint32_t meta_format(const struct meta *m);
 
@@ -81,20 +92,24 @@ unsigned meta_partitions(const struct meta *m);
 /* Returns the number of the partition that holds the key. */
 unsigned meta_partition_of(const struct meta *m, const char *bucket,
                            const char *key);
-/* Returns partition @i (from 0), to manage its members and its leadership. */
+/* Returns the handle of partition @i (from 0). Use it to manage that
+ * partition's members and leadership. */
 struct meta *meta_partition(struct meta *m, unsigned i);
-/* Returns true if both keys are in one partition, so a copy can share bytes. */
+/* Returns true if both keys are in the same partition. Only then can a copy
+ * from one key to the other share the stored bytes. */
 bool meta_together(const struct meta *m, const char *bucket, const char *key,
                    const char *other_bucket, const char *other_key);
-/* Writes the partition of the key into the id of a new upload. */
+/* Writes the number of the key's partition into @id, the id of a new multipart
+ * upload, so that the upload can be found by its id alone. */
 void meta_mark_upload(const struct meta *m, const char *bucket, const char *key,
                       uint8_t id[META_UPLOAD_ID]);
-/* Call this periodically on the leader. It finishes any creation, change or
- * deletion of a bucket that a crashed gateway left incomplete. It does nothing
- * if there is only one partition. */
+/* Finishes any creation, change or deletion of a bucket that reached only some
+ * partitions because a gateway crashed. Call it periodically on the leader. It
+ * does nothing if there is only one partition. */
 int meta_settle_buckets(struct meta *m, struct err *err);
-/* Call this periodically on the leader too. It copies the audit entries for
- * object changes in other partitions into the audit log, each exactly once. */
+/* Copies the audit entries that the other partitions recorded for object
+ * changes into the audit log, which is in the first partition. Each entry is
+ * copied exactly once. Call it periodically on the leader. */
 int meta_gather_audit(struct meta *m, struct err *err);
 
 /* ---- writes ---- */
@@ -103,23 +118,26 @@ struct meta_proposal {
     const void *command; /* one command; must be valid until done() runs */
     size_t command_len;
     void (*done)(struct meta_proposal *p);
-    /* The answer, which is valid from the call of done() on: */
-    /* 0, an error that command.h lists for the command, ERR_FULL, ERR_BUSY, or
-     * ERR_UNKNOWN, which means that the command may or may not have been
-     * applied. */
+    /* The following fields hold the result. They are valid once done() is
+     * called. */
+    /* The status is 0, an error that command.h lists for the command, ERR_FULL,
+     * ERR_BUSY or ERR_UNKNOWN. After ERR_UNKNOWN, the command may or may not
+     * have been applied. */
     int status;
     struct err err;
-    uint64_t body; /* body id from OBJECT_PUT, OBJECT_COPY, UPLOAD_COMPLETE */
-    /* The version that was created: META_VERSION_* or a number. If
-     * META_VERSION_MARKER is set, a delete marker was created or removed. It is
-     * 0 in a bucket that was never versioned. */
+    /* The id of the content that OBJECT_PUT, OBJECT_COPY or UPLOAD_COMPLETE
+     * stored (see struct meta_object). */
+    uint64_t body;
+    /* The version that the command created, as a number or a META_VERSION_*
+     * value. The bit META_VERSION_MARKER is set if a delete marker was created
+     * or removed. The field is 0 if the bucket was never versioned. */
     uint64_t version;
-    /* Receives a code for each key of OBJECTS_DELETE. The caller supplies
-     * META_DELETE_MAX bytes, or NULL. */
+    /* For OBJECTS_DELETE, this array receives a result code for each key. The
+     * caller supplies META_DELETE_MAX bytes, or NULL. */
     uint8_t *codes;
-    /* The caller supplies this array as it does @codes. For each key with
-     * META_CODE_MADE_MARKER, meta_propose_wait stores the version of the new
-     * delete marker. */
+    /* For OBJECTS_DELETE, the caller may supply an array of META_DELETE_MAX
+     * elements here. For each key whose code is META_CODE_MADE_MARKER,
+     * meta_propose_wait stores the version of the new delete marker in it. */
     uint64_t *markers;
     void *owner;        /* for the caller's use */
     uint64_t queued_us; /* this and @next are private to the catalogue */
@@ -138,24 +156,26 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
  * confirms a leader in time. */
 int meta_barrier(struct meta *m, struct err *err);
 
-/* Gets the current log position of partition @m (for a whole catalogue, that of
- * its first). Versions acknowledged earlier have a lower order (struct
- * meta_list_entry) than this position, and later versions do not. */
+/* Gets the current log position of partition @m, or of the first partition if
+ * @m is the whole catalogue. Compare it with the field @order of struct
+ * meta_list_entry: versions acknowledged before this call have a lower value,
+ * and versions written afterwards have an equal or higher one. */
 int meta_position(struct meta *m, uint64_t *out, struct err *err);
 
 /* ---- members: the servers that replicate the catalogue ---- */
 
 enum meta_role { META_SPARE, META_STANDBY, META_VOTER };
 
-/* The members are all active servers, and possibly some that were just
- * removed. */
+/* The maximum number of Raft members. All active servers are members, and
+ * servers that were just removed may still be. */
 #define META_MEMBERS_MAX 512
 
 struct meta_member {
     uint32_t server;
     enum meta_role role;
 };
-/* Fills @out with this member's view of the members, and returns the count. */
+/* Fills @out with the Raft members as this server knows them, and returns their
+ * count. */
 size_t meta_members(struct meta *m, struct meta_member out[META_MEMBERS_MAX]);
 /* Adds @server (as a spare), changes its role, or removes it if @remove is set.
  * Only one change can run at a time. Returns ERR_UNAVAILABLE if this server is
@@ -167,9 +187,9 @@ int meta_member_change(struct meta *m, uint32_t server, const char *address,
  * true if @server now leads, or if this server was not the leader. It takes up
  * to one election timeout (500 ms), during which proposals wait. */
 bool meta_give_lead(struct meta *m, uint32_t server);
-/* Returns true if other members are waiting for answers to proposals that they
- * forwarded here, or if one arrived so recently that more may be on their
- * way. */
+/* Returns true if other servers are still waiting for the results of proposals
+ * that they forwarded to this server. It also returns true shortly after such a
+ * proposal arrived, because more may follow. */
 bool meta_owes_answers(struct meta *m);
 
 /* ---- reads ----
@@ -186,7 +206,9 @@ struct meta_bucket {
     char *owner;
     uint64_t created_ms;
     /* Listings of buckets do not fill in these fields: */
-    uint64_t due; /* identifies the expiry rules in use (command_due_rules) */
+    /* The id of the expiry rules for which the expiry index (meta_due.h) was
+     * built; see command_due_rules. */
+    uint64_t due;
     struct meta_config config[META_CONFIG_END]; /* by enum meta_config_kind */
 };
 int meta_bucket_get(struct meta *m, const char *bucket, struct meta_bucket *out,
@@ -197,33 +219,44 @@ void meta_bucket_free(struct meta_bucket *b);
 int meta_buckets(struct meta *m, const char *after, size_t max,
                  struct meta_bucket **out, size_t *count, struct err *err);
 
-/* Like meta_buckets, but lists only buckets with a setting for their erasure
- * code, compression or zones (ERASURE, COMPRESSION, RECODED, STORE_POLICY). */
+/* Like meta_buckets, but lists only buckets that have their own setting for
+ * erasure coding, compression or zones. These are the META_CONFIG_* kinds
+ * ERASURE, COMPRESSION, RECODED and STORE_POLICY. */
 int meta_buckets_told(struct meta *m, const char *after, size_t max,
                       struct meta_bucket **out, size_t *count, struct err *err);
 
 struct meta_object {
-    uint64_t body; /* identifies the bytes; changes with each put */
+    uint64_t body; /* id of the content; each PUT gets a new one */
     uint64_t size_bytes;
     uint64_t modified_ms;
     char etag[META_ETAG_MAX + 1];
     uint8_t *attrs;
     size_t attrs_len;
-    uint32_t parts;        /* number of parts; 0 unless multipart */
-    uint8_t *inline_bytes; /* NULL unless stored in the row and requested */
-    uint8_t *manifest;     /* NULL when inline, empty or multipart */
+    uint32_t parts; /* number of parts; 0 unless multipart */
+    /* The content of a small object that is stored in the catalogue itself. It
+     * is NULL for other objects, or if the content was not requested. */
+    uint8_t *inline_bytes;
+    /* Says where the object's shards are. It is NULL if the object is empty,
+     * multipart, or stored in the catalogue itself. */
+    uint8_t *manifest;
     size_t manifest_len;
-    /* The version's name (version_name.h); 0 in a bucket that was never
-     * versioned. */
+    /* The S3 version id in its 64-bit form, which version_name.h calls the
+     * "name". It is 0 if the bucket was never versioned. */
     uint64_t version;
-    uint64_t number; /* the version's number, or META_VERSION_NULL */
-    /* The S3 version id if the version's name is a hash of it; otherwise "". */
+    /* The number that orders the versions of this key, or META_VERSION_NULL. */
+    uint64_t number;
+    /* If the version id came from another store, this is its text, and @version
+     * is a hash of it. Otherwise this is "". */
     char id[META_VERSION_ID_MAX + 1];
-    bool is_moved;   /* a replica that was migrated from an old store */
-    bool is_marker;  /* a delete marker has only a version and a time */
+    /* True if the version was migrated from an old store. @is_replica is then
+     * true too. */
+    bool is_moved;
+    /* True for a delete marker, which has only a version and a time. */
+    bool is_marker;
     bool is_replica; /* replicated from elsewhere (command_link.h) */
     bool hold;
-    bool hold_said; /* @hold was set explicitly, to on or off */
+    /* True if the legal hold (@hold) was explicitly turned on or off. */
+    bool hold_said;
     enum meta_lock_mode lock;
     uint64_t retain_ms;
     uint8_t *tags; /* as passed to OBJECT_TAGS; NULL if none */
@@ -234,9 +267,9 @@ struct meta_object {
 int meta_object_get(struct meta *m, const char *bucket, const char *key,
                     bool with_content, struct meta_object *out,
                     struct err *err);
-/* Like meta_object_get, but for the version @which (META_VERSION_* or a
- * name). It also returns delete markers, even for META_VERSION_CURRENT if a
- * marker hides the key. Returns ERR_NO_VERSION if the version does not
+/* Like meta_object_get, but gets the version @which, which is a version id in
+ * its 64-bit form or a META_VERSION_* value. The result can be a delete marker,
+ * even for META_VERSION_CURRENT. Returns ERR_NO_VERSION if the version does not
  * exist. */
 int meta_version_get(struct meta *m, const char *bucket, const char *key,
                      uint64_t which, bool with_content, struct meta_object *out,
@@ -245,7 +278,7 @@ void meta_object_free(struct meta_object *o);
 
 struct meta_part {
     uint32_t number;
-    /* Position in the object; 0 until the upload is completed. */
+    /* The part's byte offset in the object; 0 until the upload is completed. */
     uint64_t offset;
     uint64_t size_bytes;
     uint64_t modified_ms;
@@ -255,8 +288,9 @@ struct meta_part {
     uint8_t *manifest;
     size_t manifest_len;
 };
-/* Gets the part of a multipart object that holds byte @offset, with its
- * content. Returns ERR_NOT_FOUND if the body was deleted since it was read. */
+/* Gets the part of a multipart object that contains byte @offset, including the
+ * part's inline bytes or manifest. @body comes from struct meta_object. Returns
+ * ERR_NOT_FOUND if that content has since been deleted. */
 int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
                  struct meta_part *out, struct err *err);
 /* Gets the @number-th part of a multipart object, counting from 1. */
@@ -286,20 +320,23 @@ int meta_upload_parts(struct meta *m, const uint8_t id[META_UPLOAD_ID],
 
 struct meta_list_query {
     const char *bucket;
-    const char *prefix;    /* "" for none */
-    bool exact;            /* versions only: the prefix is the whole key */
+    const char *prefix; /* "" for none */
+    /* If set, a listing of versions includes only the key that equals
+     * @prefix. */
+    bool exact;
     const char *delimiter; /* "" for none; may be longer than one byte */
-    /* List the keys and common prefixes after this one; "" lists from the
-     * start. If it is a common prefix that ends in the delimiter, all keys
-     * under it are skipped. */
+    /* The listing starts after this key or common prefix, or at the beginning
+     * if this is "". If it is a common prefix that ends in the delimiter, all
+     * keys under it are skipped. */
     const char *after;
-    /* A listing of uploads resumes after this upload of the key @after. NULL
-     * starts at the next key. */
+    /* A listing of uploads resumes after this upload of the key @after. If this
+     * is NULL, it resumes at the next key. */
     const uint8_t *after_upload;
-    /* A listing of versions resumes after this version of the key @after. 0
-     * starts at the next key. */
+    /* A listing of versions resumes after this version of the key @after. If
+     * this is 0, it resumes at the next key. */
     uint64_t after_version;
-    size_t max;     /* 1..1000 entries, keys and prefixes together */
+    /* The page size, from 1 to 1000. Both keys and common prefixes count. */
+    size_t max;
     bool with_tags; /* objects only */
 };
 
@@ -309,16 +346,24 @@ struct meta_list_entry {
     uint64_t size_bytes;
     uint64_t modified_ms;
     char etag[META_ETAG_MAX + 1];
-    uint8_t *attrs; /* for the checksum algorithm in listings */
+    /* The object's attributes, from which a listing takes the checksum
+     * algorithm. */
+    uint8_t *attrs;
     size_t attrs_len;
-    uint8_t *tags; /* set only with @with_tags; as passed to OBJECT_TAGS */
+    /* The object's tags, encoded as for OBJECT_TAGS. They are filled in only if
+     * the query sets @with_tags. */
+    uint8_t *tags;
     size_t tags_len;
     uint8_t upload[META_UPLOAD_ID]; /* only in a listing of uploads */
-    /* Only in a listing of versions: */
-    uint64_t version; /* its name (version_name.h) */
-    char *id; /* the S3 version id if @version is its hash; otherwise NULL */
-    /* Orders the versions of a partition by their creation. The exception is a
-     * replica that arrived after a newer version of its key. */
+    /* The remaining fields are set only in a listing of versions. @version is
+     * the S3 version id in its 64-bit form (version_name.h). */
+    uint64_t version;
+    /* If the version id came from another store, this is its text, and @version
+     * is a hash of it. Otherwise this is NULL. */
+    char *id;
+    /* A value that increases in the order in which the versions of a partition
+     * were created. This does not hold for a replicated version that arrived
+     * after a newer version of the same key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
 };
@@ -352,23 +397,25 @@ struct meta_garbage {
     uint8_t *manifest;
     size_t manifest_len;
 };
-/* Lists up to @max runs that became unreferenced before @before_ms. */
+/* Lists up to @max garbage runs that lost their last reference before
+ * @before_ms. A run is the set of chunks that one upload wrote. */
 int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct meta_garbage **out, size_t *count,
                       struct err *err);
 void meta_garbage_free(struct meta_garbage *g);
 
-/* Returns true if any object, part or garbage row refers to the run. @hi and
- * @lo are its chunk id with the low 24 bits clear. It also returns true on an
- * error, so that the caller deletes nothing. */
+/* Returns true if any object, part or garbage row refers to a run (the chunks
+ * that one upload wrote). @hi and @lo are the id of any of its chunks, with the
+ * low 24 bits cleared. It also returns true on an error, so that the caller
+ * deletes nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
 /* Like meta_run_known, but ignores garbage rows. So it returns true if the
  * bytes are still needed. */
 bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn
- * returns false. @fn may get NULL for the bucket and key, and 0 for the part
- * number. Used by godwit verify. */
+ * returns false. @part is 0 unless the manifest belongs to a part of a
+ * multipart object or upload. `godwit verify` uses this function. */
 int meta_each_manifest(struct meta *m,
                        bool (*fn)(void *arg, const char *bucket,
                                   const char *key, uint32_t part,
@@ -385,27 +432,35 @@ int meta_layout(struct meta *m, uint32_t *epoch, struct buf *out,
 uint64_t meta_verify(struct meta *m,
                      void (*report)(void *arg, const char *what), void *arg);
 
-/* How much space the catalogue's disk has; meta_room.h gives the effects. */
+/* Says whether the catalogue's disk has enough, little or no free space.
+ * meta_room.h describes which writes are refused in each state. */
 enum meta_room { META_ROOM, META_ROOM_LOW, META_ROOM_NONE };
 
 struct meta_stats {
-    enum meta_room room; /* the worst of all partitions */
+    enum meta_room room; /* the worst state among the partitions */
     struct err room_why; /* empty for META_ROOM */
     uint64_t applied_index;
     uint64_t term;
     bool leader;
     uint32_t leader_server; /* 0: not known */
-    /* The time since a leader was last heard; the longest of all partitions. */
+    /* The time since this server last heard from a leader. With several
+     * partitions, it is the longest such time. */
     uint64_t leaderless_ms;
     uint64_t buckets, objects, uploads, garbage; /* rows */
     uint64_t commands;                           /* applied since start */
     uint64_t entries;                            /* log entries since start */
     uint64_t log_bytes, database_bytes;
-    uint64_t database_free_bytes; /* space left by deleted rows; may lag */
-    bool shrinking;    /* free pages are being released: meta_shrink.h */
-    uint64_t clock_ms; /* the cluster time; 0 if not yet set */
-    /* The highest cluster time so far. It exceeds clock_ms if clocks were set
-     * back or a machine lost its time. */
+    /* Space in the database file that deleted rows have left unused. The value
+     * may be out of date. */
+    uint64_t database_free_bytes;
+    /* True while free pages are being returned to the file system
+     * (meta_shrink.h). */
+    bool shrinking;
+    /* The cluster time, which is the time that a majority of the catalogue's
+     * servers have reached; 0 if not yet set. */
+    uint64_t clock_ms;
+    /* The highest cluster time so far. It exceeds @clock_ms if clocks were set
+     * back or a machine's clock was reset. */
     uint64_t latest_ms;
     uint64_t waiting; /* proposals not yet in a log entry */
 };

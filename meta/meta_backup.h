@@ -4,12 +4,12 @@
  *
  *     off  len  field
  *       0    8  "GWCATBAK"
- *       8    4  version: 1, or 2: the database is sealed
+ *       8    4  version: 1 if plain, 2 if sealed (encrypted)
  *      12    4  format of the database (META_FORMAT)
  *      16   16  id of the cluster
  *      32    8  index of the last log entry that it holds
  *      40    8  era (meta_era.h)
- *      48    8  made at, milliseconds since 1970
+ *      48    8  creation time, milliseconds since 1970
  *      56    8  n, bytes of the database
  *      64    4  server that made it
  *      68    8  version 2: mark of the root key (crypto/root_key.h)
@@ -33,10 +33,10 @@
  *
  * A file is intact if all checksums match, all partitions are present and
  * nothing follows the last trailer. Checking this needs no root key, but
- * reading a sealed backup does. So once the root key that sealed it is
- * destroyed, data that was erased since cannot be recovered from the backup.
+ * reading a sealed backup does. So destroying that root key ensures that an old
+ * backup cannot bring back data that was erased after the backup was made.
  *
- * Threads: any; only one at a time may use a backup.
+ * Threads: only one thread at a time may use a backup.
  */
 #ifndef GODWIT_META_META_BACKUP_H
 #define GODWIT_META_META_BACKUP_H
@@ -74,24 +74,28 @@ struct meta_backup_info {
 };
 
 /* Copies the database at @from, which may be in use, to the new file @to, using
- * SQLite itself. Returns ERR_FULL, ERR_IO, ERR_CORRUPT, or ERR_CLOSED if
- * meta_leave was called on the catalogue that owns @r. @r may be NULL. */
+ * SQLite itself. Fails with ERR_FULL, ERR_IO or ERR_CORRUPT. @r is an open
+ * catalogue's pool of read connections, or NULL. If meta_leave is called on
+ * that catalogue, the copy stops with ERR_CLOSED. */
 int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
                      struct err *err);
-/* Gets the applied index of the database file at @path. */
+/* Gets the index of the last Raft log entry that was applied to the database
+ * file at @path. */
 int meta_backup_applied(const char *path, uint64_t *out, struct err *err);
 
-/* Opens a backup of @db for reading. @db may be in a read transaction. It is
- * copied to @temp_path, which is unlinked before this returns. Only the
- * cluster, server and partitions of @who are used. @root is the key of ROOT_KEY
- * bytes that seals the backup, or NULL. @r is as in meta_backup_copy. */
+/* Makes a backup of @db, whose bytes meta_backup_read then returns. @db may be
+ * in a read transaction. The database is copied to @temp_path, which is
+ * unlinked before this returns. @who supplies only the cluster, server and
+ * partition fields of the header. @root is the root key (ROOT_KEY bytes) that
+ * encrypts the backup, or NULL for no encryption. @r is as in
+ * meta_backup_copy. */
 int meta_backup_open(struct meta_db *db, const char *temp_path,
                      const struct meta_backup_info *who, const uint8_t *root,
                      struct meta_readers *r, struct meta_backup **out,
                      struct err *err);
-/* The same for an open catalogue; the backup includes every acknowledged write.
- * Returns ERR_BUSY if another backup is being made, ERR_FULL if the disk has no
- * space for a copy, or ERR_UNAVAILABLE. */
+/* Like meta_backup_open, but backs up a running catalogue. The backup includes
+ * every acknowledged write. Returns ERR_BUSY if another backup is being made,
+ * ERR_FULL if the disk has no space for a copy, or ERR_UNAVAILABLE. */
 int meta_backup_now(struct meta *m, const uint8_t cluster[16],
                     const uint8_t *root, struct meta_backup **out,
                     struct err *err);
@@ -113,14 +117,16 @@ int meta_backup_save(struct meta_backup *b, const char *path, struct err *err);
  * @path exists. */
 int meta_backup_name(const char *part, const char *path, struct err *err);
 
-/* Checks that the file at @path is intact. ERR_CORRUPT says whether it is not a
- * backup, incomplete or damaged. ERR_VERSION means that a newer Godwit wrote
- * it. It can also fail with ERR_IO or ERR_NOT_FOUND. @out may be NULL. */
+/* Checks that the backup file at @path is intact. If it is not, this returns
+ * ERR_CORRUPT, with a message that says whether the file is incomplete, damaged
+ * or no backup at all. Returns ERR_VERSION if a newer Godwit wrote the file. It
+ * can also fail with ERR_IO or ERR_NOT_FOUND. @out may be NULL. */
 int meta_backup_check(const char *path, struct meta_backup_info *out,
                       struct err *err);
-/* Writes the database of @partition durably to the new file @db_path, if the
- * backup is intact. @roots may be NULL. Returns ERR_DENIED if none of the keys
- * in @roots opens a sealed backup, but still fills @out. */
+/* Checks that the backup at @path is intact, and writes the database of
+ * @partition durably to the new file @db_path. @roots holds the keys to try on
+ * an encrypted backup, and may be NULL. If none of them decrypts the backup,
+ * this returns ERR_DENIED but still fills @out. */
 int meta_backup_extract(const char *path, unsigned partition,
                         const char *db_path, const struct root_keys *roots,
                         struct meta_backup_info *out, struct err *err);

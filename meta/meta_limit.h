@@ -3,13 +3,15 @@
  * Each partition enforces its own share of a limit, called its allowance. Any
  * server may redistribute a limit, in a *turn* of two steps:
  *
- *     1. Every partition lowers its allowance, answers how much it may now
- *        hold, and refuses older turns from then on.
- *     2. When all have answered, the rest of the limit is distributed.
+ *     1. Every partition lowers its allowance, reports the new allowance (or
+ *        its usage, if that is higher), and refuses older turns from then on.
+ *     2. When all have answered, the unallocated rest of the limit is
+ *        distributed among them.
  *
  * INVARIANT: the sum of the allowances never exceeds the limit. An interrupted
- * turn only leaves the allowances lower. If a later turn overtakes it, step 1
- * of that turn either sees a raised allowance or prevents the raise.
+ * turn only leaves the allowances lower. If two turns overlap, step 1 of the
+ * later turn either sees the allowance that the earlier turn raised, or makes
+ * the partition refuse that raise.
  *
  * Threads: any except event loops and apply threads, unless noted otherwise.
  */
@@ -27,33 +29,39 @@ struct meta;
 struct meta_limit;
 struct meta_proposal;
 
-/* Counts up to @rows more rows in each partition, and sets *@all when none are
- * left. Returns ERR_UNSUPPORTED if a server runs a version too old to count. */
+/* Continues the initial count of the buckets' usage, by counting up to @rows
+ * more existing rows in each partition. Sets *@all once every row is counted.
+ * Returns ERR_UNSUPPORTED if a server runs a version that does not count
+ * usage. */
 int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
 
-/* Makes the allowances of @subject match its limit; call it after LIMIT_SET. It
- * does nothing until all rows are counted. Returns ERR_BUSY if other turns
- * interrupted it repeatedly. */
+/* Divides the quota of @subject (a bucket or an account) among the partitions.
+ * Call it after LIMIT_SET. It does nothing until meta_count_usage has counted
+ * all rows. Returns ERR_BUSY if concurrent redistributions interrupted it
+ * repeatedly. */
 int meta_limit_enforce(struct meta *m, const char *subject, struct err *err);
-/* Like meta_limit_enforce, but acts only if this server's copy shows that the
- * allowances are wrong or uneven. */
+/* Calls meta_limit_enforce if the local copy of the catalogue shows that the
+ * partitions' shares of @limit are wrong or unevenly distributed. */
 int meta_limit_tend(struct meta *m, const struct meta_limit *limit,
                     struct err *err);
 
-/* Removes allowances whose limit no longer exists, because their account was
- * removed or a server crashed between removing the limit and running its
- * turn. */
+/* Removes the partitions' shares (allowances) of limits that no longer exist.
+ * Such shares are left behind when an account is removed, or when a server
+ * crashes after removing a limit but before updating the partitions. */
 int meta_limit_sweep(struct meta *m, struct err *err);
 
-/* Returns ERR_QUOTA, with a message for the client, if @bucket or its account
- * has no room for @amount more. With @local it reads the local copy without
- * waiting, so an event loop may call it. */
+/* Checks whether @amount more bytes and objects fit within the quotas of
+ * @bucket and of its account. If not, it returns ERR_QUOTA with a message for
+ * the client. With @local it reads the local copy without waiting, so an event
+ * loop may call it. */
 int meta_limit_judge(struct meta *m, bool local, const char *bucket,
                      const uint64_t amount[META_QUOTAS], struct err *err);
 
-/* Retries @command, a write to @key of @bucket, if its answer in @p is
- * ERR_QUOTA although the overall limits are not reached. It first moves
- * allowance to the key's partition. @p then holds the last answer. */
+/* Retries a write that failed only because one partition had used up its share
+ * of a quota. @command writes to @key of @bucket, and @p holds its result. If
+ * that is ERR_QUOTA although the whole quota is not used up, this function
+ * enlarges the share of the key's partition and proposes @command again. @p
+ * then holds the last result. */
 void meta_limit_retry(struct meta *m, const char *bucket, const char *key,
                       const struct buf *command, struct meta_proposal *p);
 /* Calls meta_propose_wait, then meta_limit_retry if necessary. */

@@ -17,8 +17,9 @@ struct meta;
  * stop recording and forget them. */
 int meta_move_watch(struct meta *m, const char *bucket, bool on,
                     struct err *err);
-/* Sets *@gone to whether the old store's version @which, last modified at
- * @modified_ms, was deleted in this store. */
+/* Sets *@gone to whether a client has deleted a version in this store, so that
+ * the migration must not copy it. @which and @modified_ms are the version's id
+ * and modification time in the old store. */
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err);

@@ -3,8 +3,9 @@
  * The server must be stopped. The source is a backup or, if the majority is
  * permanently lost, the server's own copy. The new folder is built completely
  * beside the old one and then replaces it; the old one is kept as
- * DIR.aside-<milliseconds>. The new catalogue starts a new era (meta_era.h) and
- * its log begins with a snapshot, so every other member must fetch a full copy.
+ * DIR.aside-<milliseconds>. The new catalogue gets a new generation number,
+ * called its era (meta_era.h), and its log begins with a snapshot. So every
+ * other member must fetch a full copy.
  *
  * Threads: one, with exclusive use of the folder.
  */
@@ -22,38 +23,48 @@ struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
     uint32_t server; /* 1 on a single server */
-    /* Set in a cluster. The rebuilt catalogue must then list this server. */
+    /* Set this if the server belongs to a cluster. The rebuilt catalogue must
+     * then list this server. */
     bool member;
-    const char *from; /* a backup, or NULL to use the catalogue in dir */
-    const struct root_keys *roots; /* keys to unseal the backup, or NULL */
-    bool replace;                  /* a catalogue in dir may be set aside */
-    /* The number of partitions in @dir; 0 takes it from the backup. */
+    /* The path of a backup, or NULL to rebuild from the catalogue in @dir. */
+    const char *from;
+    const struct root_keys *roots; /* keys to decrypt the backup, or NULL */
+    /* Allows an existing catalogue in @dir to be renamed and replaced. */
+    bool replace;
+    /* The number of partitions in @dir, or 0 to use the number in the
+     * backup. */
     unsigned partitions;
-    /* Out: log entries that were replayed onto the database. */
+    /* Output: the number of log entries that were replayed onto the
+     * database. */
     uint64_t log_unread;
     uint64_t applied; /* out */
     uint64_t made_ms; /* out: when the backup was made */
     char *aside; /* out: the old folder's path, or NULL; the caller frees it */
 };
 
-/* Returns ERR_EXISTS if dir has a catalogue and @replace is false; ERR_MISMATCH
- * if the backup is from another cluster; ERR_PRECONDITION if the catalogue does
- * not list this server, or no longer does; ERR_NOT_FOUND if there is no
- * catalogue to recover; or an error of meta_backup_extract or meta_open.
- * Nothing is changed before the last step. */
+/* Rebuilds the catalogue as @r describes. The existing folder stays unchanged
+ * until the last step.
+ *
+ * Returns ERR_EXISTS if @dir has a catalogue and @replace is false, and
+ * ERR_MISMATCH if the backup is from another cluster. Returns ERR_PRECONDITION
+ * if this server is missing from the catalogue or was removed, and
+ * ERR_NOT_FOUND if there is no catalogue to recover. It can also return an
+ * error of meta_backup_extract or meta_open. */
 int meta_rebuild(struct meta_rebuild *r, struct err *err);
 
-/* Moves the folder aside, so that this server fetches the catalogue from
- * another server. */
+/* Renames the catalogue folder @dir, so that this server fetches a new copy
+ * from another server. Sets *@aside to the new path. */
 int meta_set_aside(const char *dir, char **aside, struct err *err);
 
-/* Finds any one folder that was set aside, or that a power cut left as DIR.new.
- * Sets *@aside to its path, which the caller must free(), or to NULL. */
+/* Looks for a leftover catalogue folder next to @dir: either one that was set
+ * aside, or a DIR.new from a rebuild that a power cut interrupted. Sets *@aside
+ * to the path of one such folder, or to NULL if there is none. The caller frees
+ * the path. */
 int meta_find_aside(const char *dir, char **aside, struct err *err);
 
-/* Opens a backup of all @partitions of the stopped server's catalogue in @dir.
- * With @log it includes the log entries not yet applied, which is correct if
- * this server is the only voter. @root is as in meta_backup_open. */
+/* Like meta_backup_open, but backs up all @partitions of a stopped server's
+ * catalogue in @dir. With @log, the backup also includes the log entries that
+ * were not yet applied. That is correct if this server is the only voter. */
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
                         unsigned partitions, bool log, const uint8_t *root,
                         struct meta_backup **out, struct err *err);

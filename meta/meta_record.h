@@ -1,6 +1,8 @@
 /* meta_record.h: reads and changes the records of buckets.
  *
- * meta/command/command_record.h says what a record is.
+ * A record is an opaque value that is stored with a bucket, such as the state
+ * of its migration. Several writers may change it, so it is updated by
+ * compare-and-swap (meta/command/command_record.h).
  *
  * Threads: any that may block.
  */
@@ -34,18 +36,20 @@ struct meta_record_change {
     const char *bucket;
     enum meta_record_kind kind;
     /* Computes the new value from the @old one. An empty value, old or new,
-     * means that there is no record. The function is called again whenever
-     * another writer came first. If it returns an error, the change is
-     * abandoned. */
+     * means that there is no record. If another writer changes the record in
+     * the meantime, the function is called again. If it returns an error, the
+     * change is abandoned. */
     int (*change)(void *arg, const struct buf *old, struct buf *out,
                   struct err *err);
     void *arg;
-    /* These two go into the audit log. Set both to NULL to log nothing. */
+    /* @note and @actor are written to the audit log. Set both to NULL to log
+     * nothing. */
     const char *note;
     const struct command_actor *actor;
 };
-/* Changes a record atomically. Returns an error of @change or of a proposal,
- * or ERR_LIMIT if the new value has more than META_CONFIG_MAX bytes. */
+/* Changes a record atomically. Returns ERR_LIMIT if the new value has more than
+ * META_CONFIG_MAX bytes, or any error from the callback @change or from
+ * proposing the command. */
 int meta_record_change(struct meta *m, const struct meta_record_change *c,
                        struct err *err);
 

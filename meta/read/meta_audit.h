@@ -19,7 +19,9 @@ struct meta_audit_state {
     uint64_t base;   /* entries up to this number were removed */
     uint8_t hash[AUDIT_HASH];
     struct audit_settings set;
-    uint64_t checkpoint, checkpoint_ms; /* the latest checkpoint; 0 if none */
+    /* The entry number and the time of the latest checkpoint; 0 if there is
+     * none. */
+    uint64_t checkpoint, checkpoint_ms;
 };
 int meta_audit_state(struct meta *m, struct meta_audit_state *out,
                      struct err *err);
@@ -31,8 +33,8 @@ struct meta_audit_row {
     uint8_t *content; /* read with audit_entry_read */
     size_t len;
 };
-/* Lists up to @max entries after number @after. Free each content, then the
- * array. */
+/* Lists up to @max audit entries after entry number @after. The caller frees
+ * each row's @content, then the array. */
 int meta_audit_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_audit_row **out, size_t *count,
                     struct err *err);

@@ -1,8 +1,8 @@
-/* meta_away.h: reads storage classes, and what is stored at remotes.
+/* meta_away.h: reads storage classes, and the rows that track remote data.
  *
- * Bytes are *away* if they are stored at a remote instead of on the drives.
- * meta/command/command_away.h explains that, and the states of the rows that
- * track such bytes.
+ * Bytes are *away* if they are stored in another S3 store (a *remote*) instead
+ * of on the drives. meta/command/command_away.h gives the details, including
+ * the states of the rows that track such bytes.
  *
  * Threads: any.
  */
@@ -18,19 +18,28 @@
 struct err;
 struct meta;
 
-/* Counts what is stored at remotes under one place, such as a storage class. A
- * run is a body or a part. */
+/* Counts the data that is kept in remote stores for one *place*, which is the
+ * name that the data is accounted under, such as a storage class. A run here is
+ * the content of one object or one part. Sealed runs are those that this store
+ * encrypted and uploaded itself. */
 struct meta_away_count {
-    uint64_t runs, bytes; /* runs that versions and uploads refer to */
-    uint64_t unused; /* sealed runs that are being uploaded or await deletion */
-    uint64_t missing; /* sealed runs that the remote has lost */
+    /* The number and total size of the runs that object versions and multipart
+     * uploads refer to. */
+    uint64_t runs, bytes;
+    /* The number of this store's own uploads to the remote store that are
+     * unfinished or await deletion. */
+    uint64_t unused;
+    /* The number of this store's own uploads that the remote store has lost. */
+    uint64_t missing;
 };
-/* Adds up the counts of @place, or of all places if it is NULL, over all
- * partitions. With @local it reads this server's copy and does not wait. */
+/* Gets the counts of remotely stored data, summed over all partitions. @place
+ * selects one place, such as a storage class, and NULL selects all. With @local
+ * it reads this server's copy and does not wait. */
 int meta_away_count(struct meta *m, const char *place, bool local,
                     struct meta_away_count *out, struct err *err);
 
-/* Sets *@away to whether @body or any of its parts is stored at a remote. */
+/* Sets *@away to whether the object content with the id @body, or any of its
+ * parts, is kept in a remote store. */
 int meta_body_is_away(struct meta *m, uint64_t body, bool *away,
                       struct err *err);
 
@@ -41,8 +50,9 @@ struct meta_away_row {
     uint8_t *manifest; /* without its data key */
     size_t manifest_len;
 };
-/* Lists up to @max rows of @place in partition @one, in the order of their ids
- * and from the id @from on. Free them with meta_away_rows_free. */
+/* Lists up to @max of the rows that track remotely stored data for @place (a
+ * storage class) in the partition @one. They are ordered by id, starting at
+ * @from. Free them with meta_away_rows_free. */
 int meta_away_rows(struct meta *one, const char *place,
                    const uint8_t from[META_AWAY_ID], size_t max,
                    struct meta_away_row **out, size_t *count, struct err *err);

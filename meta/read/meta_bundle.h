@@ -1,4 +1,7 @@
-/* meta_bundle.h: finds shared chunks with dead space, and their live bodies.
+/* meta_bundle.h: finds shared chunks that are worth compacting.
+ *
+/* Several small objects can share one chunk, in which each has a slice. The
+ * slices of deleted objects are dead space until the chunk is rewritten.
  *
  * Threads: any that may wait for the catalogue.
  */
@@ -14,18 +17,20 @@ struct meta_garbage;
 
 struct meta_hollow {
     uint64_t hi, lo; /* the run */
-    /* Percent of the chunk that is deleted data, or META_HOLLOW_ERASED. */
+    /* The percentage of the chunk that is deleted data. It is
+     * META_HOLLOW_ERASED if an erasure request has erased part of the chunk. */
     uint64_t share;
 };
 
-/* Lists up to @max chunks of partition @one (meta_partition) with at least
- * @share percent of dead space, worst first. Free the array with free(). */
+/* Lists up to @max shared chunks of the partition @one (meta_partition) in
+ * which at least @share percent is deleted data, highest percentage first. Free
+ * the array with free(). */
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err);
 
-/* Lists up to @max chunks with any dead space that were written before
- * @before_ms and whose hi is above @after_hi, oldest first. Free the array with
- * free(). */
+/* Lists up to @max shared chunks that contain deleted data and were written
+ * before @before_ms, oldest first. For paging, only chunks whose @hi (the high
+ * half of the id) is above @after_hi are listed. Free the array with free(). */
 int meta_hollow_older(struct meta *one, uint64_t after_hi, uint64_t before_ms,
                       size_t max, struct meta_hollow **out, size_t *count,
                       struct err *err);
@@ -36,14 +41,16 @@ struct meta_bundled {
     size_t manifest_len;
 };
 
-/* Lists the bodies with a slice of the run. Free with meta_bundled_free. */
+/* Lists the object contents (bodies) that are still stored in the shared chunk
+ * with the id @hi, @lo. Free them with meta_bundled_free. */
 int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count,
                       struct err *err);
 void meta_bundled_free(struct meta_bundled *list, size_t count);
 
-/* Like meta_garbage_list, but lists the rewritten chunks that are kept for
- * backups of the catalogue, which that function leaves out. */
+/* Like meta_garbage_list, but lists the old chunks that have been rewritten and
+ * are kept only because backups of the catalogue may refer to them.
+ * meta_garbage_list omits these chunks. */
 int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
                    struct meta_garbage **out, size_t *count, struct err *err);
 

@@ -1,11 +1,11 @@
 /* meta_cluster.h: reads the registry of servers, drives and join tokens.
  *
- * The commands that change it are in meta/command/command.h. Except for
- * meta_registry_local, a read sees every write acknowledged before it began.
+ * The commands that change it are in meta/command/command.h. Except for the
+ * *_local functions, a read sees every write acknowledged before it began.
  * Results include removed servers and drives, in the state REMOVED.
  *
- * Arrays are ordered by id, but tokens by age. The caller frees an array with
- * free(); an empty one may be NULL.
+ * Servers and drives are listed by id, and tokens by age. The caller frees an
+ * array with free(); an empty one may be NULL.
  * Threads: any, as for the reads in meta/meta.h.
  */
 #ifndef GODWIT_META_META_CLUSTER_H
@@ -32,8 +32,9 @@ struct meta_server {
     char address[META_ADDRESS_MAX + 1];
     char endpoint[META_ADDRESS_MAX + 1];
     char zone[META_ZONE_MAX + 1];
-    uint16_t zone_id; /* from 1; a zone name keeps its id for ever */
-    uint32_t roles;   /* of enum meta_server_role */
+    /* The zone's id, from 1. A zone name always keeps the same id. */
+    uint16_t zone_id;
+    uint32_t roles; /* of enum meta_server_role */
     enum meta_server_state state;
     uint64_t joined_ms;
     uint8_t fingerprint[META_FINGERPRINT];
@@ -59,7 +60,8 @@ struct meta_token {
     char note[META_NOTE_MAX + 1];
 };
 
-/* Returns ERR_NOT_FOUND if no cluster has been created. */
+/* Gets the cluster's id, creation time and revision. Returns ERR_NOT_FOUND if
+ * no cluster has been created. */
 int meta_cluster_get(struct meta *m, struct meta_cluster *out, struct err *err);
 /* Returns ERR_NOT_FOUND if there is no such server. */
 int meta_server_get(struct meta *m, uint32_t id, struct meta_server *out,
@@ -81,11 +83,13 @@ struct meta_registry {
     uint32_t epoch; /* the layout's epoch; 0 if there is no layout */
     struct buf layout;
 };
-/* Returns ERR_NOT_FOUND if no cluster has been created. */
+/* Reads the servers, drives and layout in one snapshot. Returns ERR_NOT_FOUND
+ * if no cluster has been created. */
 int meta_registry_get(struct meta *m, struct meta_registry *out,
                       struct err *err);
-/* Reads the local, possibly stale copy without asking other servers. A starting
- * server uses it to find their addresses. */
+/* Like meta_registry_get, but reads the local, possibly stale copy without
+ * asking other servers. A starting server uses it to find the other servers'
+ * addresses. */
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
 /* Like meta_layout (meta/meta.h), but reads the local, possibly stale copy. It
@@ -95,10 +99,10 @@ int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
 /* @r may be zeroed or already freed. */
 void meta_registry_free(struct meta_registry *r);
 
-/* Registers @fn, which is called on the apply thread when a new layout is
- * applied here, and must be quick. It is not called for a layout that arrives
- * in a snapshot of the whole database. After a call with NULL has returned, the
- * previous @fn is no longer called. */
+/* Registers @fn to be called whenever this server applies a new layout. @fn
+ * runs on the apply thread and must be quick. It is not called for a layout
+ * that arrives in a snapshot of the whole database. Pass NULL to unregister;
+ * once that call returns, the previous @fn is no longer called. */
 void meta_on_layout(struct meta *m, void (*fn)(void *arg), void *arg);
 
 #endif

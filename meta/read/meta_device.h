@@ -30,7 +30,8 @@ struct meta_device {
     char *report; /* NULL until the device first reports */
     size_t report_len;
     uint64_t seen_ms; /* time of the last report, or 0 */
-    /* Every lower sequence number was delivered, or will never be sent. */
+    /* A device numbers the objects that it sends. Every object with a sequence
+     * number below @floor has been delivered, or will never be sent. */
     uint64_t floor;
 };
 
@@ -53,7 +54,7 @@ int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
 int meta_devices(struct meta *m, const char *after, size_t max,
                  struct meta_device **out, size_t *count, struct err *err);
 
-/* Like the function above, but reads the local, possibly stale copy. */
+/* Like meta_devices, but reads the local, possibly stale copy. */
 int meta_devices_local(struct meta *m, const char *after, size_t max,
                        struct meta_device **out, size_t *count,
                        struct err *err);
@@ -61,9 +62,10 @@ int meta_devices_local(struct meta *m, const char *after, size_t max,
 /* A group of devices (meta/command/command_device.h). */
 struct meta_device_group {
     char name[META_DEVICE_MAX + 1];
-    char *defaults, *policy;  /* JSON; the policy is "" until one is set */
-    uint64_t code_expires_ms; /* 0 if it never had a code */
-    uint64_t code_uses;       /* how many more devices the code may enrol */
+    char *defaults, *policy; /* JSON; the policy is "" until one is set */
+    /* When the enrolment code expires; 0 if the group never had one. */
+    uint64_t code_expires_ms;
+    uint64_t code_uses; /* how many more devices the code may enrol */
 };
 /* These return ERR_NOT_FOUND if there is no such group. */
 int meta_device_group_get(struct meta *m, const char *name,
@@ -80,8 +82,9 @@ void meta_device_group_free(struct meta_device_group *g);
  * of delivered objects. */
 bool meta_knows_fleets(const struct meta *m);
 
-/* Returns true if the cluster's format supports conditional changes of devices
- * and groups. A group needs those to offer updates to its devices. */
+/* Returns true if the cluster's format (meta/format.h) supports conditional
+ * changes of devices and groups. Offering agent updates to a group's devices
+ * requires that support. */
 bool meta_knows_updates(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
@@ -94,15 +97,18 @@ struct meta_fleet {
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err);
 
-/* Returns the device's floor: the maximum of @told and the floors in the local
- * copies of all partitions. A command reports the floor only to the partition
- * of its key, so one partition may lag. With one partition it returns @told. */
+/* Returns the floor of device @number, which is the lowest sequence number that
+ * the device may still send. A delivery updates the floor only in the partition
+ * of its key, so the partitions can disagree. The result is therefore the
+ * maximum of @told, the floor that the caller knows, and the floors in the
+ * local copies of all partitions. With only one partition, it is @told. */
 uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
-/* Sets *@yes if @delivery to this key was already applied. Use it when the
- * command cannot be proposed again, such as for an upload that no longer exists
- * because it was completed. Returns ERR_MISMATCH if the earlier delivery had
- * another fingerprint (@delivery->mark). */
+/* Sets *@yes to whether a device's @delivery to this key was already applied.
+ * Use it to detect a retry whose command cannot be proposed again, for example
+ * because the multipart upload was completed and no longer exists. Returns
+ * ERR_MISMATCH if the earlier delivery had a different fingerprint
+ * (@delivery->mark). */
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);

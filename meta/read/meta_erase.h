@@ -1,13 +1,14 @@
 /* meta_erase.h: reads erasure requests and their results.
  *
- * A request scans its bucket in passes (command_erase_some), a thousand
- * versions at a time, so that no command blocks the catalogue for long. A
- * version under legal hold or retention blocks the request, and the next pass
- * checks it again. After a pass, each server removes all traces of the erased
- * versions from its log, its database and their spare files. It then reports
- * the log index up to which it is clean (table erase_clean).
+ * An erasure request makes selected object versions permanently unrecoverable.
+ * It scans its bucket in passes (command_erase_some), a thousand versions at a
+ * time, so that no command blocks the catalogue for long. A version under legal
+ * hold or retention blocks the request, and the next pass checks it again.
+ * After a pass, each server removes all traces of the erased versions from its
+ * log, its database and their spare files. It then reports the log index up to
+ * which it is clean (table erase_clean).
  *
- * In a partitioned catalogue each partition does its share of a request. These
+ * In a partitioned catalogue each partition erases its own keys. These
  * functions return the combined result.
  *
  * Threads: any.
@@ -33,31 +34,42 @@ struct meta_erase {
     char *field, *value, *reason, *by;
     uint64_t created_ms;
     enum meta_erase_state state;
-    uint64_t versions, keys; /* versions erased, encryption keys destroyed */
+    /* The numbers of versions erased and of encryption keys destroyed. */
+    uint64_t versions, keys;
     uint64_t bytes;
-    uint64_t held, retained; /* versions that the last pass had to keep */
-    uint64_t until_ms;       /* earliest end of those retentions, or 0 */
-    /* A hash chain with one link for each erased version, in order. A link is
-     * the SHA-256 of the previous digest (zeros at first), u16 length and bytes
-     * of the key, u64 version, u64 size, u16 length and bytes of the ETag, and
-     * u8 how, all little-endian. If several partitions erased more versions
-     * than are listed, this is a digest of the partitions' digests. */
+    /* The numbers of versions that the last pass had to keep because of a legal
+     * hold, and because of a retention period. */
+    uint64_t held, retained;
+    /* The earliest time at which the retention of a kept version ends, or 0. */
+    uint64_t until_ms;
+    /* The last digest of a hash chain over the erased versions, in order. Each
+     * step computes the SHA-256 of these fields, with integers in
+     * little-endian: the previous digest (zeros at first), the key (u16 length
+     * and bytes), u64 version, u64 size, the ETag (u16 length and bytes), and
+     * u8 enum meta_erased_how. If the catalogue has several partitions and more
+     * than META_ERASE_LISTED_MAX versions were erased, this is instead a digest
+     * of the partitions' digests. */
     uint8_t digest[META_ERASE_DIGEST];
-    uint64_t done_ms; /* in cluster time, or 0 */
-    uint64_t entry;   /* last log index that contains erased data, or 0 */
-    /* Like @entry, for each partition after the first; NULL if there is only
-     * one partition. */
+    uint64_t done_ms; /* when the request finished, in cluster time, or 0 */
+    /* The index of the last Raft log entry that contains erased data, or 0. */
+    uint64_t entry;
+    /* @entry applies to the first partition. This array holds the same value
+     * for each further partition, and is NULL if there are none. */
     uint64_t *shares;
-    uint64_t *places; /* like @version, for each partition after the first */
-    /* A partition has not yet recorded which versions existed at the time of
-     * the request. command_erase_place makes it do so. */
+    /* The log position at which each partition after the first recorded the
+     * request. The first partition's position is in @version. */
+    uint64_t *places;
+    /* True if some partition has not yet recorded its log position for this
+     * request. That position determines which versions the request covers.
+     * Propose command_erase_place to record it. */
     bool unplaced;
 };
 void meta_erase_free(struct meta_erase *e);
 
-/* Returns the log position at which @e was requested, in the partition of @key.
- * The erasure covers versions with a lower order. If the position is 0, compare
- * times instead. */
+/* Returns the log position that the partition of @key had when the erasure @e
+ * was requested. The erasure covers the versions whose @order (struct
+ * meta_list_entry) is lower. If the result is 0, the caller must instead
+ * compare each version's time with the time of the request. */
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 
@@ -69,8 +81,8 @@ int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
 int meta_erase_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_erase **out, size_t *count, struct err *err);
 
-/* The same, but only for running or blocked requests. In a partitioned
- * catalogue their digests are not filled in. */
+/* Like meta_erase_list, but lists only running or blocked requests. If the
+ * catalogue has several partitions, the field @digest is not valid. */
 int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
                        struct meta_erase **out, size_t *count, struct err *err);
 
@@ -89,16 +101,18 @@ void meta_erased_free(struct meta_erased *list, size_t count);
 struct meta_erase_clean {
     uint32_t server;
     unsigned partition;
-    uint64_t upto; /* the server has wiped all traces up to this log index */
+    /* The server has removed all traces of erased data up to this log index. */
+    uint64_t upto;
 };
-/* Lists the servers' reports; free() the array. A server that is not listed has
- * never reported. */
+/* Lists how far each server has removed the traces of erased data from its
+ * files. A server that has never reported its progress is not listed. Free the
+ * array with free(). */
 int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,
                        size_t *count, struct err *err);
 
-/* Sets *@clean to the log index up to which this member has removed all traces
- * (0 before the first erasure), and *@wanted to the index that it must
- * reach. */
+/* Reports this server's progress in removing the traces of erased data from its
+ * files. *@clean is the log index up to which it has done so, or 0 before the
+ * first erasure. *@wanted is the index that it must reach. */
 void meta_erase_own(struct meta *m, uint64_t *clean, uint64_t *wanted);
 
 #endif

@@ -25,8 +25,9 @@ struct meta_event_target {
     char *trouble;       /* why the last attempt failed; "" if it succeeded */
     uint64_t trouble_ms; /* when the failures began */
 };
-/* Lists all targets in name order. The counts cover all partitions, or only @m
- * if that is a single partition. Free them with meta_event_targets_free. */
+/* Lists all event targets in name order. If @m is the whole catalogue, the
+ * counts are summed over all partitions. If @m is one partition, they cover
+ * only that partition. Free the targets with meta_event_targets_free. */
 int meta_event_targets(struct meta *m, struct meta_event_target **out,
                        size_t *count, struct err *err);
 void meta_event_targets_free(struct meta_event_target *list, size_t count);
@@ -38,14 +39,15 @@ struct meta_event {
     size_t len; /* the length of @content, which event_read decodes */
 };
 /* Lists the first @max events queued for @target, in order. @m must be a single
- * partition, as for EVENT_SENT. Free them with meta_events_free. */
+ * partition (meta_partition), as it must for the command EVENT_SENT. Free the
+ * events with meta_events_free. */
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);
 
-/* Registers @fn, which is called on the apply thread when events are recorded
- * here or a target changes, and must be quick. Register it before the first
- * proposal, and pass NULL after the last. */
+/* Registers @fn to be called whenever this server records events or a target
+ * changes. @fn runs on the apply thread and must be quick. Register it before
+ * the first proposal, and unregister it with NULL after the last. */
 void meta_on_events(struct meta *m, void (*fn)(void *arg), void *arg);
 
 #endif

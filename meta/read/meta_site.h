@@ -1,7 +1,8 @@
-/* meta_site.h: reads what the clusters of a site group keep in sync.
+/* meta_site.h: reads the users, buckets and settings that sites keep in sync.
  *
- * Both functions fill an empty list in name order. Free the list even after a
- * failure.
+ * Each of these is described by an *item*, which is a name and a value. Both
+ * functions fill an empty list with items in name order. Free the list even
+ * after a failure.
  *
  * Threads: any.
  */
@@ -13,12 +14,14 @@
 struct err;
 struct meta;
 
-/* Reads the stored items (command_site.h). */
+/* Reads the items that the catalogue stores for synchronizing users, buckets
+ * and settings with other sites (command_site.h). */
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
 
-/* Reads this cluster's actual buckets, users and so on as items, from one
- * snapshot. The fields of names and values are separated by line feeds, and
- * each value begins with '+':
+/* Builds a list of items (name and value pairs) that describes the buckets,
+ * users, groups and keys that now exist in this cluster. All are read from one
+ * snapshot. Within a name or a value, line feeds separate the fields. Each
+ * value begins with '+':
  *
  *     name                       value
  *     bucket BUCKET              + OWNER

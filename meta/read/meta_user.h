@@ -34,9 +34,10 @@ struct meta_key {
     char secret_key[META_SECRET_KEY_MAX + 1];
     char user[META_USER_MAX + 1]; /* or META_ROOT_USER */
     uint64_t created_ms;
-    char *terms;                        /* NULL: none */
-    uint64_t used_ms;                   /* 0: no use is recorded */
-    char service[META_SERVICE_MAX + 1]; /* the service of the last use */
+    char *terms;      /* NULL: none */
+    uint64_t used_ms; /* 0: no use is recorded */
+    /* The service for which the key was last used. */
+    char service[META_SERVICE_MAX + 1];
 };
 
 /* Lists all users in name order. Free each element, then the array. */
@@ -57,8 +58,9 @@ void meta_key_free(struct meta_key *k); /* wipes it */
 /* Like meta_user_get, but reads the local copy. */
 int meta_user_local(struct meta *m, const char *name, struct meta_user *out,
                     struct err *err);
-/* Gets a key and its user, or returns ERR_NOT_FOUND. For a key of root, @user
- * is left untouched. */
+/* Gets an access key and its user from the local copy, or returns
+ * ERR_NOT_FOUND. If the key belongs to the root account, @user is left
+ * unchanged. */
 int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
                    struct meta_user *user, struct err *err);
 /* Gets the name of the root account, or ERR_NOT_FOUND if it has none yet. */
@@ -73,9 +75,10 @@ int meta_bucket_local(struct meta *m, const char *bucket,
 int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
                      size_t *count, struct err *err);
 
-/* Describes the root key that wraps the master keys, and when it replaced the
- * previous one; @entry is the log index of that change. meta_root_key returns
- * ERR_NOT_FOUND if the root key was never replaced. */
+/* Describes the current root key, which encrypts the master keys. @changed_ms
+ * is when it replaced the previous root key, and @entry is the log index of
+ * that change. meta_root_key returns ERR_NOT_FOUND if the root key was never
+ * replaced. */
 struct meta_root_key {
     uint8_t mark[META_ROOT_MARK];
     uint64_t changed_ms, entry;
