@@ -2,9 +2,10 @@
  *
  * Without a free descriptor, accept fails while the socket stays ready, so an
  * event loop either spins or stops listening for ever. The acceptor therefore
- * keeps one descriptor in reserve. When all others are in use, it releases that
- * one to accept a connection and close it, so that the client learns at once.
- * If even that fails, it pauses and tries again.
+ * keeps one descriptor in reserve. When all others are in use, it closes the
+ * reserve, accepts a connection in its place and closes that connection, so
+ * that the client is refused at once instead of waiting. If even that fails,
+ * the acceptor pauses and tries again.
  *
  * Threads: the loop's thread only.
  */
@@ -25,11 +26,12 @@ struct accepted {
 };
 
 struct acceptor {
-    /* Takes ownership of @c->fd. If @full is true, descriptors have run out:
-     * the callback may only write a short response, and the acceptor closes the
-     * connection. */
+    /* Called for each accepted connection. Normally the callback takes
+     * ownership of @c->fd. If @full is true, the process has run out of
+     * descriptors: the callback may only write a short response, and the
+     * acceptor then closes the connection. */
     void (*fn)(struct acceptor *a, const struct accepted *c, bool full);
-    /* private */
+    /* The remaining fields are private to the acceptor. */
     struct loop *loop;
     struct loop_fd fd;
     struct loop_timer rest;
@@ -41,8 +43,9 @@ struct acceptor {
 void acceptor_start(struct acceptor *a, struct loop *loop, int fd,
                     void (*fn)(struct acceptor *a, const struct accepted *c,
                                bool full));
-/* Passes on the connections that are waiting, then closes the socket. Does
- * nothing if the acceptor is already stopped. */
+/* Accepts the connections that are still pending and passes them to the
+ * callback, then closes the listening socket. Does nothing if the acceptor is
+ * already stopped. */
 void acceptor_stop(struct acceptor *a);
 
 #endif

@@ -1,9 +1,10 @@
 /* buf.h: a growable byte buffer.
  *
- * struct buf b = {0};  is an empty one; buf_free() releases it. After any
- * append data[len] is NUL, so text may be read as a C string.
+ * Create an empty buffer with "struct buf b = {0};", and release it with
+ * buf_free(). After any append, data[len] is NUL, so text may be read as a C
+ * string.
  *
- * Threads: a buf belongs to its caller.
+ * Threads: only one thread at a time may use a buf.
  */
 #ifndef GODWIT_BASE_BUF_H
 #define GODWIT_BASE_BUF_H
@@ -19,9 +20,9 @@ struct buf {
 };
 
 void buf_free(struct buf *b);  /* release and make empty */
-void buf_clear(struct buf *b); /* make empty, keep the memory */
+void buf_clear(struct buf *b); /* empties @b but keeps its memory */
 void buf_wipe(struct buf *b);  /* overwrite, then release */
-/* Ensures space for @more bytes. */
+/* Grows the buffer, if necessary, so that @more further bytes fit. */
 void buf_reserve(struct buf *b, size_t more);
 void buf_append(struct buf *b, const void *p, size_t len);
 void buf_str(struct buf *b, const char *s);

@@ -1,10 +1,10 @@
-/* check.h: assertions that stay on in release.
+/* check.h: assertions that stay enabled in release builds.
  *
  * CHECK asserts the programmer's assumptions about arguments and state. It is
- * never used on bytes that come from disk, network or a user; those are
- * ERR_CORRUPT or ERR_BAD_INPUT. A failed CHECK prints the condition and its
- * place on stderr and aborts: a store with inconsistent state must not
- * acknowledge any more writes.
+ * never used on bytes that come from disk, network or a user; invalid data of
+ * that kind is reported as ERR_CORRUPT or ERR_BAD_INPUT. A failed CHECK prints
+ * the condition, file and line on stderr and aborts, because a store with
+ * inconsistent state must not acknowledge any more writes.
  *
  * Threads: any.
  */

@@ -1,17 +1,19 @@
-/* clock.h: all access to time, so that tests can replace it.
+/* clock.h: the only interface to clocks, so that tests can replace them.
  *
- * No other file reads a clock or sleeps. A test installs a fake with
+ * No other file reads a clock or sleeps. A test installs a fake clock with
  * clock_use() before other threads start.
  *
  * clock_real_ms is the wall clock in milliseconds since 1970, and may jump. The
  * other clocks never go back, and count from an arbitrary moment.
  *
  * clock_mono_ms stops while the machine is suspended. Use it for deadlines,
- * pauses, rates and failure detection: a machine that wakes up must not declare
- * all others dead. Condition variables and epoll use this clock too.
+ * pauses, rates and failure detection, so that a server that resumes does not
+ * conclude that all other servers have failed. Condition variables and epoll
+ * use this clock too.
  *
- * clock_elapsed_ms keeps running during a suspend. Use it to compute the time
- * from an earlier known time, and for the age of data that others may change.
+ * clock_elapsed_ms keeps running during a suspend. Use it to compute the
+ * current time from a time that was known earlier, and to measure the age of
+ * cached data that may have changed at its source.
  *
  * Threads: any.
  */
@@ -42,15 +44,17 @@ uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
-/* Returns the wall-clock time, but ignores forward jumps: the result never
- * exceeds the time at the first call, plus the elapsed time, plus
- * CLOCK_VOUCH_SLACK_MS. The first correction by a time server is accepted,
- * because a machine without a battery-backed clock starts in the past. */
+/* clock_vouch_ms returns the wall-clock time, but ignores forward jumps of the
+ * clock. Its result never exceeds the wall-clock time at the first call, plus
+ * the time elapsed since then, plus CLOCK_VOUCH_SLACK_MS. The one exception is
+ * the first correction by a time server, which is accepted because a machine
+ * without a battery-backed clock starts in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 
-/* Returns the absolute CLOCK_MONOTONIC time @ms from now, for
- * pthread_cond_timedwait on a condition made by latch_cond_init. */
+/* Returns the absolute CLOCK_MONOTONIC time @ms from now, for use with
+ * pthread_cond_timedwait on a condition variable initialized by
+ * latch_cond_init. */
 struct timespec clock_deadline(uint64_t ms);
 
 #endif

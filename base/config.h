@@ -1,11 +1,12 @@
-/* config.h: one table for every setting.
+/* config.h: parses settings, which are all described in one table.
  *
- * A row gives a setting's key, type, place in the struct, default, bounds, unit
- * and help. The table drives the parsing of flags and of files with "key =
+ * The values are stored in a struct that the caller defines. Each row of the
+ * table gives one setting's key, type, offset in that struct, default, bounds
+ * and help text. The table drives the parsing of flags and of files with "key =
  * value" lines, the range checks, --help and the man page. In a file, '#' at
  * the start of a line or after a space starts a comment, except inside double
- * quotes. A later value replaces an earlier one, but is appended to a
- * CONFIG_LIST.
+ * quotes. If a setting is given twice, the later value replaces the earlier
+ * one, except that a CONFIG_LIST collects all values.
  *
  * The struct owns its strings, and config_free frees them.
  * Threads: call these functions only at startup.
@@ -21,7 +22,7 @@ struct buf;
 struct err;
 
 enum config_type {
-    CONFIG_BOOL,     /* bool; a bare flag is true */
+    CONFIG_BOOL,     /* bool; a flag without a value means true */
     CONFIG_UINT,     /* uint64_t */
     CONFIG_SIZE,     /* uint64_t, in bytes; parsed by text_size */
     CONFIG_DURATION, /* uint64_t, in ms; parsed by text_duration_ms */
@@ -47,7 +48,7 @@ struct config_row {
     const char *help; /* one sentence */
 };
 
-/* Set defaults in @config. */
+/* Sets every setting in @config to its default. */
 void config_init(const struct config_row *table, void *config);
 void config_free(const struct config_row *table, void *config);
 
@@ -59,17 +60,19 @@ int config_set(const struct config_row *table, void *config, const char *key,
 
 /* Parses "--key value", "--key=value" and, for CONFIG_BOOL, "--key" and
  * "--no-key". @argv must not include the program's name. All other arguments,
- * including -h, --help and those after "--", are moved to the front of @argv
- * and counted in *@rest. On failure @argv is untouched, but earlier flags have
- * been set. */
+ * including -h, --help and those after "--", are moved to the front of @argv,
+ * and *@rest is set to their number. On failure @argv is unchanged, but the
+ * flags before the invalid one have already been stored in @config. */
 int config_args(const struct config_row *table, void *config, int argc,
                 char **argv, int *rest, struct err *err);
 
-/* Read a file; an error names the file and line. */
+/* Reads settings from the file @path. An error message names the file and
+ * line. */
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
 
-/* Append the options as text for --help, or as roff for a man page. */
+/* These append a description of the settings to @out: config_help as text for
+ * --help, and config_man as roff for a man page. */
 void config_help(const struct config_row *table, struct buf *out);
 void config_man(const struct config_row *table, struct buf *out);
 

@@ -1,16 +1,16 @@
 /* err.h: error codes, and messages that gain context as they are returned.
  *
- * A function that can fail returns an int: 0 or one of ERR_* below (positive,
- * stable: they travel in logs and on the wire). Its last argument is a `struct
- * err *`, which may be NULL and receives one sentence. Each caller adds its own
- * context in front:
+ * A function that can fail returns 0 or one of the positive ERR_* codes below.
+ * The numeric values are stable, because they appear in logs and in network
+ * messages. The function's last argument is a `struct err *`, which may be NULL
+ * and receives one sentence. Each caller adds its own context in front:
  *
- *     "put photos/cat.jpg: shard 3 on drive 2: fdatasync: No space left on
- * device"
+ *     "put cat.jpg: shard 3 on drive 2: fdatasync: No space left on device"
  *
- * On failure outputs are untouched and nothing has changed owner.
+ * When a function fails, it leaves its outputs unchanged and does not take
+ * ownership of any argument.
  *
- * Threads: any; a struct err belongs to its caller.
+ * Threads: any, but only one at a time may use a given struct err.
  */
 #ifndef GODWIT_BASE_ERR_H
 #define GODWIT_BASE_ERR_H
@@ -68,7 +68,7 @@ struct err {
     char text[ERR_TEXT_SIZE]; /* NUL-terminated; truncated if too long */
 };
 
-/* Write a sentence into @e (may be NULL) and return @code. */
+/* Formats an error message into @e, which may be NULL, and returns @code. */
 int err_set(struct err *e, int code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -77,13 +77,14 @@ int err_set(struct err *e, int code, const char *fmt, ...)
 int err_wrap(struct err *e, int code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* As err_set, with ": <strerror(errno)>" at the end. ENOSPC and EDQUOT give
- * ERR_FULL, EROFS gives ERR_READ_ONLY, ENOENT gives ERR_NOT_FOUND, ENOMEM
- * gives ERR_NOMEM, all others ERR_IO. */
+/* Like err_set, but appends ": <strerror(errno)>" and chooses the code from
+ * errno. It returns ERR_FULL for ENOSPC and EDQUOT, ERR_READ_ONLY for EROFS,
+ * ERR_NOT_FOUND for ENOENT, ERR_NOMEM for ENOMEM, and ERR_IO for all others. */
 int err_errno(struct err *e, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Returns true if @code means that a disk is readable but accepts no writes. */
+/* Returns true if @code is ERR_FULL or ERR_READ_ONLY, which both mean that a
+ * disk is readable but accepts no writes. */
 bool err_is_no_room(int code);
 
 /* Returns a code's name, such as "NOMEM" for ERR_NOMEM, "OK" for 0, or "?" if

@@ -28,21 +28,22 @@ int fs_read(const char *path, size_t size_max, struct buf *out,
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
              struct err *err);
 
-/* Rewrites a file with its own contents and syncs it. This is needed after an
- * earlier process failed to sync: Linux still returns the data but marks it
- * clean, so no later sync would write it. Returns ERR_NOT_FOUND if the file is
+/* Rewrites a file with its own contents and syncs it. This is needed if an
+ * fsync of the file failed in an earlier process. After such a failure, Linux
+ * still serves the data from the page cache but marks the pages clean, so no
+ * later fsync would write them. Returns ERR_NOT_FOUND if the file is
  * missing. */
 int fs_rewrite(const char *path, struct err *err);
 
-/* Durably overwrites the file with zeros, then removes it even if that failed.
- * A missing file is not an error. */
+/* Overwrites the file with zeros, syncs it, and removes it. The file is removed
+ * even if overwriting it failed. A missing file is not an error. */
 int fs_wipe(const char *path, struct err *err);
 
 /* Atomically swaps two paths on one file system. Returns 0, or -1 with errno
  * set; EINVAL or ENOSYS means that the system cannot do it. */
 int fs_exchange(const char *a, const char *b);
 
-/* Makes the entries of a folder durable. */
+/* Syncs the folder @path, so that its directory entries are durable. */
 int fs_sync_dir(const char *path, struct err *err);
 
 /* Takes an exclusive lock on @path, creating the file if needed, and returns
@@ -56,7 +57,8 @@ int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
              struct err *err);
 
 /* Returns the mount point that contains the folder @path, as an absolute path
- * without links, or NULL if the folder does not exist. The caller frees it. */
+ * without symbolic links, or NULL if the folder does not exist. The caller
+ * frees it. */
 char *fs_mount_point(const char *path);
 
 #endif

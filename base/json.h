@@ -1,4 +1,4 @@
-/* json.h: finds values in a JSON document by their path, and writes members.
+/* json.h: looks up JSON values by their path, and helps to write JSON.
  *
  * It is meant for small documents, such as those of the admin API. A path is a
  * list of names and indexes separated by dots: "drives.0.path". No tree is
@@ -27,10 +27,11 @@ uint64_t json_u64(const char *json, const char *path);
 /* Returns the unescaped string at @path, or "" if there is none. The caller
  * frees it. */
 char *json_text(const char *json, const char *path);
-/* Copies the same string to @out, which has @size bytes, and truncates it if
- * necessary. */
+/* Like json_text, but copies the string to @out, which has @size bytes, and
+ * truncates it if necessary. */
 void json_copy(const char *json, const char *path, char *out, size_t size);
-/* Returns true if json_text would return @text. A NULL @json counts as "{}". */
+/* Returns true if the string at @path equals @text. A missing string counts as
+ * "", and a NULL @json counts as "{}". */
 bool json_is(const char *json, const char *path, const char *text);
 /* Returns true if the value at @path exists and is true. */
 bool json_true(const char *json, const char *path);
@@ -46,8 +47,8 @@ const char *json_next(const char *item);
 
 /* Appends @s as a quoted and escaped JSON string. */
 void put_json_text(struct buf *out, const char *s);
-/* Append one member, such as "name":"text", followed by a comma unless @last.
- */
+/* Each of these appends one member of a JSON object, such as "name":"text". A
+ * comma follows the member unless @last is true. */
 void put_json_member(struct buf *b, const char *name, const char *text,
                      bool last);
 void put_json_u64(struct buf *b, const char *name, uint64_t v, bool last);

@@ -1,12 +1,15 @@
 /* lane.h: per-thread copies of state that every request uses.
  *
- * A lock or counter that every request touches is slow on many cores even
- * without waiting, because its cache line moves between them. Such state
- * therefore has LANES copies, and a thread's lane is the index of the copy that
- * it uses. Each HTTP I/O loop has its own lane; all other threads share lane 0.
- * Users, bucket policies, signing keys and catalogue connections are kept this
- * way, so each loop reads them again after a change. A lane's state still has a
- * lock, which is cheap while only one thread takes it.
+ * A lock or counter that every request touches is slow on a machine with many
+ * cores, even if no thread has to wait, because its cache line moves between
+ * the cores. Such state is therefore kept in LANES copies. A thread's "lane" is
+ * the index of the copy that it uses. Each HTTP I/O loop has its own lane; all
+ * other threads share lane 0.
+ *
+ * Cached users, bucket policies and signing keys are kept per lane, as are the
+ * connections to the catalogue. After a change, each loop therefore reloads its
+ * own copy. Each copy still has a lock, which is cheap as long as only one
+ * thread takes it.
  *
  * Threads: any.
  */

@@ -1,9 +1,12 @@
-/* latch.h: wait for a count of completions, with a deadline.
+/* latch.h: waits, with a timeout, until a number of operations have completed.
  *
- * Apart from clock_sleep_ms, this is the only place where request code blocks.
- * Any thread may signal a latch; one thread waits. Call latch_close only when
- * no more signals can arrive. A waiter that may time out must therefore keep
- * the latch in memory that the last completion frees.
+ * Each operation signals the latch when it completes. Any thread may signal a
+ * latch, and one thread waits on it. Apart from clock_sleep_ms, this is the
+ * only place where code that handles a request blocks.
+ *
+ * Call latch_close only when no more signals can arrive. If the waiter may time
+ * out, operations can still signal after it has returned. In that case, keep
+ * the latch in memory that is freed only when the last operation completes.
  *
  * Threads: any.
  */
@@ -27,7 +30,7 @@ void latch_signal(struct latch *l); /* one more completion */
 /* Waits for @count completions. Returns false if @timeout_ms passes first. */
 bool latch_wait(struct latch *l, uint64_t count, uint64_t timeout_ms);
 
-/* Make a condition that waits on CLOCK_MONOTONIC. */
+/* Initializes a condition variable whose timed waits use CLOCK_MONOTONIC. */
 void latch_cond_init(pthread_cond_t *cond);
 
 /* Like pthread_cond_timedwait, but waits for at most @timeout_ms. Returns false

@@ -1,9 +1,9 @@
 /* linger.h: closes connections so that the peer can read the last response.
  *
  * Closing a TCP socket that has unread input resets the connection, and the
- * peer may lose a response that it has not read yet. So this sends the rest of
- * the response, shuts down the write side, and discards input until the peer
- * closes or one of the limits below is reached.
+ * peer may lose a response that it has not read yet. To avoid that, linger()
+ * sends the rest of the response, shuts down the write side, and discards input
+ * until the peer closes or one of the limits below is reached.
  *
  * Source: RFC 9112 section 9.6.
  * Threads: the loop's thread only.
@@ -19,8 +19,9 @@
 
 #define LINGER_MS 30000     /* time limit per connection */
 #define LINGER_IDLE_MS 5000 /* time limit without input */
-/* The most input to discard. It is large because many clients read the response
- * only after they have sent the whole body. */
+/* The maximum number of input bytes to discard on one connection. It is large
+ * because many clients read the response only after they have sent the whole
+ * body. */
 #define LINGER_BYTES_MAX ((uint64_t)1 << 30)
 #define LINGER_MAX 256 /* connections per struct lingers */
 
@@ -28,8 +29,9 @@ struct lingers {
     struct loop *loop;
     struct list_node all; /* oldest first */
     unsigned count;
-    /* At this many connections the oldest is closed. The value is LINGER_MAX,
-     * or less if the owner has fewer descriptors to spare. */
+    /* The maximum number of lingering connections; the oldest is closed to make
+     * room for a new one. It is LINGER_MAX by default, and the caller may lower
+     * it if descriptors are scarce. */
     unsigned max;
     struct loop_timer tick;
 };
@@ -37,8 +39,9 @@ struct lingers {
 void lingers_init(struct lingers *s, struct loop *loop);
 void lingers_close(struct lingers *s); /* closes all connections now */
 
-/* Sends @last, then closes the non-blocking connection @fd. Takes ownership of
- * @fd. */
+/* Sends the final @len bytes at @last on the non-blocking connection @fd, then
+ * discards input until the peer closes or a limit is reached, and closes the
+ * connection. Takes ownership of @fd. */
 void linger(struct lingers *s, int fd, const void *last, size_t len);
 
 #endif

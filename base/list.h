@@ -39,7 +39,7 @@ static inline bool list_empty(const struct list_node *head)
     return head->next == head;
 }
 
-/* Append at the end. */
+/* Appends @node to the end of the list. */
 static inline void list_push(struct list_node *head, struct list_node *node)
 {
     node->prev = head->prev;
@@ -55,7 +55,7 @@ static inline void list_remove(struct list_node *node)
     list_init(node);
 }
 
-/* Remove and return the first node; NULL when empty. */
+/* Removes and returns the first node, or returns NULL if the list is empty. */
 static inline struct list_node *list_pop(struct list_node *head)
 {
     struct list_node *node = head->next;
@@ -66,7 +66,7 @@ static inline struct list_node *list_pop(struct list_node *head)
     return node;
 }
 
-/* Move all of @from, which becomes empty, to the end of @to. */
+/* Moves all nodes of @from to the end of @to, and leaves @from empty. */
 static inline void list_move(struct list_node *to, struct list_node *from)
 {
     if (list_empty(from)) {

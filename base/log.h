@@ -1,13 +1,14 @@
-/* log.h: logfmt lines on stderr.
+/* log.h: writes log lines to stderr, in the logfmt format.
  *
  *     time=2026-11-23T01:02:03.456Z level=info msg="serving"
  * listen=127.0.0.1:9000
  *
  * Each line is one write(2), so lines of different threads do not mix. Values
  * with spaces, quotes, '=' or control bytes are quoted and escaped. Lower
- * layers return errors; only the layer that handles an error logs it. Use error
- * when a person must act, warn when the server has recovered by itself, info
- * for starts and stops, and debug for the rest. Never log keys or object data.
+ * layers return errors; only the layer that handles an error logs it. Use the
+ * level "error" when a person must act, "warn" when the server has recovered by
+ * itself, "info" for starts and stops, and "debug" for the rest. Never log keys
+ * or object data.
  *
  * log_line(LOG_INFO, "serving", "listen", addr, "drives", "6", NULL);
  *
@@ -24,8 +25,8 @@ void log_set_level(enum log_level level); /* LOG_INFO at start */
 bool log_level_parse(const char *name, enum log_level *out);
 bool log_enabled(enum log_level level);
 
-/* Logs @msg and the pairs of key and value strings that follow, up to a NULL.
- */
+/* Logs @msg with extra fields. The arguments after @msg are pairs of strings, a
+ * key and its value, and end with NULL. */
 void log_line(enum log_level level, const char *msg, ...)
     __attribute__((sentinel));
 

@@ -1,12 +1,12 @@
 /* loop.h: an epoll loop that one thread owns.
  *
  * The loop runs handlers of file descriptors, calls posted by other threads,
- * and timers. It blocks only in epoll_wait. Its owner is the thread inside
- * loop_run; functions for the owner may also be called before the loop starts.
- * CHECK_ON_LOOP asserts this.
+ * and timers. It blocks only in epoll_wait. The loop's owner is the thread that
+ * is running loop_run. Before the loop starts, any thread counts as the owner.
+ * CHECK_ON_LOOP asserts that the calling thread is the owner.
  *
- * Threads: any may call loop_post, loop_post_once and loop_stop; only the owner
- * may call the rest.
+ * Threads: any thread may call loop_post, loop_post_once and loop_stop; only
+ * the owner may call the rest.
  */
 #ifndef GODWIT_BASE_LOOP_H
 #define GODWIT_BASE_LOOP_H
@@ -35,12 +35,13 @@ struct loop_fd {
 
 struct loop_timer {
     void (*fn)(struct loop_timer *t);
-    uint64_t due_ms; /* by clock_mono_ms; set by loop_timer_set */
+    /* When the timer fires, as a clock_mono_ms time. loop_timer_set sets it. */
+    uint64_t due_ms;
     struct list_node node;
 };
 
 struct loop *loop_new(void);
-void loop_free(struct loop *l); /* no thread may be in loop_run */
+void loop_free(struct loop *l); /* the loop must not be running */
 
 /* Runs the loop until loop_stop. @before_wait, which may be NULL, is called
  * before each wait. It may lower *@timeout_ms (-1 means no timeout) to be
@@ -50,16 +51,18 @@ void loop_run(struct loop *l, void (*before_wait)(void *arg, int *timeout_ms),
 void loop_stop(struct loop *l);
 bool loop_is_owner(const struct loop *l);
 
-/* Run @call->fn on the loop's thread, in the order posted. */
+/* Queues @call->fn to run on the loop's thread. Calls run in the order in which
+ * they were posted. */
 void loop_post(struct loop *l, struct loop_call *call);
 /* Like loop_post, but does nothing if @call is already queued and has not
- * started. @fn sees everything done before this call. @call must start zeroed.
- */
+ * started. In either case, @call->fn sees all memory writes that the caller
+ * made before posting. @call must be zero-initialized before its first use. */
 void loop_post_once(struct loop *l, struct loop_call *call);
 
-/* Between these two calls, posts from this thread wake no loop; loop_uncork
- * wakes each affected loop once. Use them around a batch of completions. They
- * do not nest. Any thread may call them. */
+/* These two functions save wake-ups when a thread posts many calls in a row.
+ * After loop_cork, calls that this thread posts are queued without waking their
+ * loops. loop_uncork then wakes each affected loop once. They cannot be nested.
+ * Any thread may call them. */
 void loop_cork(void);
 void loop_uncork(void);
 

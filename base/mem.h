@@ -1,9 +1,10 @@
-/* mem.h: allocation, pages, wiping.
+/* mem.h: allocates memory and whole pages, and wipes secrets from memory.
  *
  * mem_alloc and its relatives are for small control structures and never return
  * NULL: if memory runs out, the process stops. Handling NULL would add hundreds
- * of paths that no test can reach on a system that overcommits memory. Object
- * data comes from base/pool.h instead, which has a budget and can refuse.
+ * of paths that no test can reach on a system that overcommits memory. Buffers
+ * for object data come from base/pool.h instead, which has a memory budget and
+ * can refuse an allocation.
  *
  * Threads: any.
  */
@@ -23,8 +24,9 @@ char *mem_strndup(const char *s, size_t len);
 void *mem_dup(const void *p, size_t len);
 char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
-/* Returns @size_bytes, rounded up to MEM_PAGE, of page-aligned memory that is
- * not zeroed, or NULL if none is available. Free it with mem_pages_free. */
+/* Allocates @size_bytes, rounded up to a multiple of MEM_PAGE. The memory is
+ * page-aligned and not zeroed. Returns NULL if none is available. Free it with
+ * mem_pages_free. */
 void *mem_pages(size_t size_bytes);
 /* Like mem_pages, for memory that will be filled at once. One system call maps
  * all pages, which avoids a page fault for each. */
@@ -37,7 +39,7 @@ void mem_wipe(void *ptr, size_t size_bytes);
 /* Compares in constant time. Returns 0 if the bytes are equal. */
 int mem_diff(const void *a, const void *b, size_t len);
 
-/* Round @n up to a multiple of @unit, a power of two. */
+/* Rounds @n up to a multiple of @unit, which must be a power of two. */
 static inline size_t mem_round_up(size_t n, size_t unit)
 {
     return (n + unit - 1) & ~(unit - 1);

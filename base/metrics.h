@@ -26,9 +26,10 @@ struct metric *metric_gauge(const char *name, const char *labels,
 /* Registers a histogram of seconds, with buckets from 100 us to 30 s. */
 struct metric_histogram *metric_histogram(const char *name, const char *labels,
                                           const char *help);
-/* Registers a gauge whose value @fn computes at each scrape. Registering it
- * again replaces @fn and @arg; after a NULL @fn, the old @arg may be freed. @fn
- * runs with the registry locked, so it must not register metrics. */
+/* Registers a gauge whose value @fn computes at each scrape. Registering the
+ * gauge again replaces @fn and @arg. To free @arg safely, first register the
+ * gauge again with a NULL @fn. @fn runs with the registry locked, so it must
+ * not register metrics. */
 void metric_gauge_fn(const char *name, const char *labels, const char *help,
                      double (*fn)(void *arg), void *arg);
 /* Like metric_gauge_fn, for a counter. */
@@ -40,7 +41,7 @@ void metric_set(struct metric *m, int64_t v);
 void metric_observe_us(struct metric_histogram *h, uint64_t us);
 uint64_t metric_value(const struct metric *m);
 #define METRIC_BUCKETS 18
-/* Adds the count of each bucket of @h to the same element of @counts. */
+/* For each bucket i of @h, adds the bucket's count to @counts[i]. */
 void metric_histogram_add(const struct metric_histogram *h,
                           uint64_t counts[METRIC_BUCKETS]);
 /* Returns the upper bound of bucket @i, or UINT64_MAX for the last bucket. */

@@ -5,8 +5,8 @@
  * When the budget is used up, pool_get_wait queues a callback; waiters are
  * served in FIFO order. Free buffers are cached by size class within the
  * budget, so that the data path does not page-fault. pool_trim releases the
- * memory of an idle pool. With many uploads at once, the gateway asks for
- * smaller chunks, so that all of them make progress.
+ * memory of an idle pool. When many uploads run at once, the gateway asks for
+ * smaller buffers, so that every upload makes progress.
  *
  * Threads: any.
  */
@@ -24,8 +24,9 @@ struct pool;
 /* An entry of the wait queue. The caller owns it and must keep it valid until
  * @fn has been called or pool_cancel has returned true. */
 struct pool_waiter {
-    /* Receives the buffer @ptr, which the waiter owns until pool_put. @fn runs
-     * on the thread that returned memory to the pool, so it must only hand the
+    /* Called when a buffer is available. The waiter owns the buffer @ptr and
+     * must release it with pool_put. The callback runs on whichever thread has
+     * just returned memory to the pool, so it must do no more than hand the
      * work to another thread. */
     void (*fn)(struct pool_waiter *w, void *ptr);
     size_t size_bytes;
@@ -36,12 +37,13 @@ struct pool *pool_new(size_t budget_bytes);
 void pool_free(struct pool *p); /* aborts if a buffer is still in use */
 
 /* Returns a buffer of @size_bytes (page-aligned, not zeroed), or NULL if the
- * budget is used up or others are waiting. Release it with pool_put and the
- * same size. */
+ * budget is used up or other callers are already waiting. Release it with
+ * pool_put and the same size. */
 void *pool_get(struct pool *p, size_t size_bytes);
 void pool_put(struct pool *p, void *ptr, size_t size_bytes);
 
-/* Like pool_get, but also queues @w if it returns NULL. */
+/* Like pool_get, but if no buffer is available, it queues @w and returns NULL.
+ * @w->fn then receives the buffer later. */
 void *pool_get_wait(struct pool *p, size_t size_bytes, struct pool_waiter *w);
 /* Removes @w from the queue. Returns false if @w->fn has been or is being
  * called. */

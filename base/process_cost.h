@@ -9,10 +9,11 @@
 #include <stdint.h>
 
 struct process_cost {
-    double cpu_s;       /* CPU time of all threads, including ended ones */
+    double cpu_s;       /* CPU time of all threads, even exited ones */
     uint64_t rss_bytes; /* current resident memory */
-    /* Whether the bytes written to disks are known. Only the process itself,
-     * its user and root may read them. Writes to tmpfs do not count. */
+    /* True if @written_bytes, the number of bytes that the process wrote to
+     * disks, is known. Linux shows that number only to the process itself, its
+     * user and root. Writes to tmpfs do not count. */
     bool written_known;
     uint64_t written_bytes;
 };

@@ -1,6 +1,6 @@
-/* rng.h: all access to randomness, so that tests can replace it.
+/* rng.h: the only source of randomness, so that tests can replace it.
  *
- * rng_bytes is getrandom(2) unless a test puts a seeded generator in place with
+ * rng_bytes uses getrandom(2), unless a test installs a seeded generator with
  * rng_use() before other threads run. Keys, nonces, ids and credentials all
  * come from here.
  *
@@ -17,14 +17,16 @@ struct rng_ops {
     void *data;
 };
 
-/* @ops must stay valid; NULL restores getrandom. */
+/* Replaces the system's random generator by @ops, which must stay valid. NULL
+ * restores getrandom. */
 void rng_use(const struct rng_ops *ops);
-void rng_bytes(void *out, size_t len); /* aborts if the system fails */
+void rng_bytes(void *out, size_t len); /* aborts if getrandom fails */
 uint64_t rng_u64(void);
 
 /* Returns the delay before a retry, with exponential backoff: @first_ms,
- * doubled for each of @fails earlier failures, up to @most_ms. Jitter takes off
- * up to half, so that clients do not all retry at once. */
+ * doubled for each of @fails earlier failures, up to @most_ms. Random jitter
+ * then shortens the delay by up to half, so that clients do not all retry at
+ * once. */
 uint64_t rng_pause_ms(unsigned fails, uint64_t first_ms, uint64_t most_ms);
 
 #endif

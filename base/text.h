@@ -1,7 +1,7 @@
-/* text.h: numbers, sizes, hex, base64, URI escapes and dates, as text.
+/* text.h: parses and formats numbers, sizes, hex, base64, URIs and dates.
  *
- * Parsers must consume the whole string. On failure they return false and leave
- * the output untouched.
+ * A parser succeeds only if the whole string is valid. On failure the parsers
+ * return false and leave the output untouched.
  *
  * Threads: any.
  */
@@ -18,13 +18,14 @@ struct buf;
 bool text_u64(const char *s, uint64_t *out);
 bool text_u64_n(const char *s, size_t len, uint64_t *out);
 
-/* Parses a size such as "4096", "64KiB" or "2TiB". K, M, G and T are binary
- * units too. */
+/* Parses a size such as "4096", "64KiB" or "2TiB". The suffixes K, M, G and T
+ * mean the same as KiB, MiB, GiB and TiB. */
 bool text_size(const char *s, uint64_t *out);
 /* Parses a time such as "250ms", "30s", "10m", "24h" or "7d". A bare number
  * means seconds. */
 bool text_duration_ms(const char *s, uint64_t *out);
-/* Formats a size as "1.5 GiB". @out needs TEXT_SIZE_MAX bytes. */
+/* text_size_human formats a size for people to read, such as "1.5 GiB". @out
+ * needs TEXT_SIZE_MAX bytes. */
 #define TEXT_SIZE_MAX 24
 char *text_size_human(uint64_t bytes, char *out);
 
@@ -43,17 +44,17 @@ char *text_hex(const void *p, size_t len, char *out);
 /* Decodes 2 * @len hex digits, of either case, into exactly @len bytes. */
 bool text_unhex(const char *s, size_t s_len, void *out, size_t len);
 
-/* Writes standard base64 with padding. @out needs TEXT_BASE64_MAX(len)
- * bytes. */
+/* text_base64 writes standard base64 with padding. @out needs
+ * TEXT_BASE64_MAX(len) bytes. */
 #define TEXT_BASE64_MAX(len) (((len) + 2) / 3 * 4 + 1)
 char *text_base64(const void *p, size_t len, char *out);
 /* Decodes base64 strictly: padding is required, and spaces are refused. @out
  * needs 3 * (s_len / 4) bytes. */
 bool text_unbase64(const char *s, size_t s_len, void *out, size_t *out_len);
 
-/* Appends @s percent-encoded for SigV4. Everything is encoded except A-Z a-z
- * 0-9 - _ . ~ and, with @keep_slash, '/'. Source: AWS "Create a signed AWS API
- * request", UriEncode. */
+/* Appends @s percent-encoded for SigV4. Every byte is encoded except letters,
+ * digits, '-', '_', '.' and '~'. If @keep_slash is true, '/' is not encoded
+ * either. Source: AWS "Create a signed AWS API request", UriEncode. */
 void text_uri_encode(struct buf *b, const void *s, size_t len, bool keep_slash);
 /* Appends @s with each %XX decoded; '+' stays '+'. Returns false for an invalid
  * escape. */
@@ -67,16 +68,19 @@ bool text_utf8(const void *p, size_t len);
 /* Returns true if @s contains DEL or a control character other than tab. */
 bool text_has_control(const char *s, size_t len);
 
-/* Times are milliseconds since 1970-01-01T00:00:00Z. */
+/* The functions below take times in milliseconds since 1970-01-01T00:00:00Z. An
+ * output buffer of TEXT_TIME_MAX bytes holds any formatted time. */
 #define TEXT_TIME_MAX 40
 char *text_iso8601(uint64_t time_ms, char *out); /* 2026-11-23T01:02:03.000Z */
 char *text_basic8601(uint64_t time_ms, char *out); /* 20261123T010203Z */
-char *text_http_date(uint64_t time_ms, char *out); /* Mon, 23 Nov 2026 ... */
+/* Formats a time for HTTP, such as "Mon, 23 Nov 2026 01:02:03 GMT". */
+char *text_http_date(uint64_t time_ms, char *out);
 bool text_parse_basic8601(const char *s, uint64_t *time_ms);
 /* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. */
 bool text_parse_iso8601(const char *s, uint64_t *time_ms);
-/* Parses the three date forms of RFC 9110 section 5.6.7. The IMF-fixdate form
- * may also have the time zones of RFC 5322. */
+/* Parses an HTTP date in any of the three forms of RFC 9110 section 5.6.7. In
+ * the usual form (IMF-fixdate), the time zones of RFC 5322 are accepted as well
+ * as GMT. */
 bool text_parse_http_date(const char *s, uint64_t *time_ms);
 
 #endif

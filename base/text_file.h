@@ -1,9 +1,9 @@
-/* text_file.h: text files that people write, as their editors save them.
+/* text_file.h: reads hand-written text files, whichever editor saved them.
  *
  * Windows editors and shells add a byte-order mark or write UTF-16, and text
  * copied from a web page may end in a no-break space. Every file that a person
- * writes for Godwit is read here and converted to UTF-8 without a mark. Valid
- * UTF-8, including its line ends, is not changed.
+ * writes for Godwit is read here and converted to UTF-8 without a byte-order
+ * mark. Valid UTF-8, including its line ends, is not changed.
  *
  * Source: RFC 3629 (UTF-8), RFC 2781 (UTF-16).
  * Threads: any.
@@ -16,17 +16,20 @@
 struct buf;
 struct err;
 
-/* The parameter @comments lists the characters that start a comment, at the
- * beginning of a line or after a space. Comments may contain invalid UTF-8. */
+/* Pass this for @comments if the file format has no comments. Otherwise, the
+ * @comments parameter of the functions below lists the characters that start a
+ * comment at the beginning of a line or after a space. Invalid UTF-8 is
+ * tolerated inside comments. */
 #define TEXT_FILE_NO_COMMENTS ""
 /* Pass this for @comments to allow invalid UTF-8 anywhere, as in certificate
  * files and lists of file names. Byte-order marks and UTF-16 are still
  * converted. */
 #define TEXT_FILE_ANY_BYTES NULL
 
-/* Converts @text, a whole file, to UTF-8 without a byte order mark, and wipes
- * the old bytes. Returns ERR_BAD_INPUT with the line number, and leaves @text
- * unchanged, if it is neither UTF-8 nor UTF-16 or contains a NUL. */
+/* Converts @text, the contents of a whole file, to UTF-8 without a byte-order
+ * mark, and wipes the old bytes. If the text contains a NUL or is neither UTF-8
+ * nor UTF-16, it is left unchanged, and the function returns ERR_BAD_INPUT with
+ * a message that names the line. */
 int text_file_decode(struct buf *text, const char *comments, struct err *err);
 
 /* Removes a UTF-8 byte-order mark, if there is one. */

@@ -1,11 +1,11 @@
-/* wire.h: little-endian encoding to a buf and bounded decoding from bytes.
+/* wire.h: encodes and decodes little-endian binary formats, with bounds checks.
  *
  * Formats on disk and on the wire are written with put_* and read with get_*.
  * Every get_* checks how many bytes are left. After the first failure, all
  * later calls return zero or NULL, so a decoder reads all its fields and calls
  * wire_ok() once at the end.
  *
- * Threads: any; readers and bufs belong to their caller.
+ * Threads: any, but only one at a time may use a given reader or buf.
  */
 #ifndef GODWIT_BASE_WIRE_H
 #define GODWIT_BASE_WIRE_H
@@ -43,16 +43,17 @@ const uint8_t *get_bytes(struct wire_reader *r, size_t len);
 /* Returns a pointer to the next blob in the input, which may have at most @max
  * bytes. */
 const uint8_t *get_blob(struct wire_reader *r, size_t max, size_t *len);
-/* Returns a copy of a string of at most @max bytes without NULs; the caller
- * frees it. Returns NULL both for a stored NULL and on failure; wire_ok tells
- * which. */
+/* Reads a string that put_text wrote, and returns a copy that the caller frees.
+ * Fails if the string is longer than @max bytes or contains a NUL. The result
+ * is NULL both on failure and if NULL was stored; use wire_ok to tell these
+ * apart. */
 char *get_text(struct wire_reader *r, size_t max);
 void wire_fail(struct wire_reader *r);
 bool wire_ok(const struct wire_reader *r);
 /* Returns true if no read has failed and no bytes are left. */
 bool wire_done(const struct wire_reader *r);
 
-/* Store and load integers at addresses that may be unaligned. */
+/* These store and load integers at addresses that may be unaligned. */
 static inline void store_u16(void *p, uint16_t v)
 {
     __builtin_memcpy(p, &v, sizeof v);

@@ -1,8 +1,8 @@
-/* workers.h: a pool of threads for request code that blocks.
+/* workers.h: a pool of threads for the blocking work of requests.
  *
- * A fixed number of threads run jobs in order. A job may block, but only with a
- * deadline. When the queue is full, workers_run refuses the job and the caller
- * answers 503.
+ * A fixed number of threads run jobs in order. A job may block, but every wait
+ * must have a timeout. When the queue is full, workers_run refuses the job and
+ * the caller answers 503.
  *
  * Threads: any thread may call workers_run.
  */
@@ -25,7 +25,8 @@ struct work {
 /* Starts a pool. @name, of up to 15 bytes, names its threads in ps and top. */
 struct workers *workers_new(const char *name, unsigned threads,
                             size_t queue_max);
-/* Finish what is queued, then end the threads. */
+/* Runs the jobs that are still queued, then stops the threads and frees the
+ * pool. */
 void workers_free(struct workers *w);
 
 /* Queues @work. Returns false if the queue is full. */
