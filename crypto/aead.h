@@ -1,14 +1,14 @@
-/* aead.h: AES-256-GCM over segments.
+/* aead.h: encrypts with AES-256-GCM, in one piece or in segments.
  *
  * A long plaintext is encrypted in segments of a fixed size, each with its own
  * nonce and tag. So a range can be decrypted on its own, and truncation and
  * reordering are detected. The nonce is 7 bytes of prefix, the u32 big-endian
  * segment number, and 1 byte that is 1 for the last segment, as in Tink's
- * AES-GCM-HKDF streaming. Servers use libcrypto (measured at 15 times the speed
- * of mbedtls).
+ * AES-GCM-HKDF streaming. Servers use libcrypto for this, which was measured to
+ * be 15 times as fast as mbedtls.
  *
  * Source: NIST SP 800-38D; Tink "AES-GCM-HKDF streaming AEAD".
- * Threads: a context belongs to its caller.
+ * Threads: only one thread at a time may use a given aead_stream.
  */
 #ifndef GODWIT_CRYPTO_AEAD_H
 #define GODWIT_CRYPTO_AEAD_H

@@ -4,23 +4,25 @@
  *     [name:value\r\n]... [x-amz-trailer-signature:64 hex\r\n] \r\n
  *
  * The input may be split anywhere. Framing is checked strictly: lines end in
- * CRLF and have at most AWS_CHUNKED_LINE_MAX bytes, and a size has at most 16
- * hex digits and is at most AWS_CHUNKED_CHUNK_MAX. A chunk's data is returned
- * before its signature is checked, so the caller must commit nothing until the
- * body is complete. Only declared trailers are accepted, each once. The caller
- * checks that the trailers it needs have arrived.
+ * CRLF and have at most AWS_CHUNKED_LINE_MAX bytes, and a chunk's size has at
+ * most 16 hex digits and does not exceed AWS_CHUNKED_CHUNK_MAX. A chunk's data
+ * is returned before its signature is checked, so the caller must commit
+ * nothing until the body is complete. A trailer is accepted only if
+ * x-amz-trailer declared it, and only once. The caller checks that the trailers
+ * it needs have arrived.
  *
- * Trailers are the one exception to CRLF. AWS's own example and minio-go (mc)
- * end them with a bare LF:
+ * Only trailer lines may end in something other than CRLF. AWS's own example
+ * and minio-go (mc) end them with a bare LF:
  *
  *     name:value\n ... \r\n x-amz-trailer-signature:64 hex\r\n \r\n
  *     name:value\n ... \r\n \r\n                                  (unsigned)
  *
- * This is accepted if an extra CRLF follows the last such line. The final empty
- * line is always required; awscli, boto3, the SDKs, rclone and mc all send it.
+ * The decoder accepts this form if an extra CRLF follows the last such line.
+ * The final empty line is always required; awscli, boto3, the SDKs, rclone and
+ * mc all send it.
  *
  * Source: as crypto/sigv4.h; AWS "Signature calculations for trailing headers".
- * Threads: a decoder belongs to its caller.
+ * Threads: only one thread at a time may use a given decoder.
  */
 #ifndef GODWIT_CRYPTO_AWS_CHUNKED_H
 #define GODWIT_CRYPTO_AWS_CHUNKED_H
@@ -38,19 +40,21 @@ struct err;
 #define AWS_CHUNKED_TRAILERS_MAX 8
 #define AWS_CHUNKED_CHUNK_MAX ((uint64_t)5 << 30)
 
-/* Creates a decoder for one of the three streaming kinds of @auth->payload. It
- * copies @auth and @signing_key, which is NULL for an unsigned body. @trailers
- * is the value of x-amz-trailer, or NULL. */
+/* Creates a decoder for a request whose body is aws-chunked, that is,
+ * sigv4_is_streaming(@auth) must be true. @auth and @signing_key are copied.
+ * @signing_key is NULL for an unsigned body. @trailers is the value of the
+ * x-amz-trailer header, or NULL. */
 struct aws_chunked *aws_chunked_new(const struct sigv4_auth *auth,
                                     const uint8_t signing_key[32],
                                     const char *trailers);
 void aws_chunked_free(struct aws_chunked *c);
 
 /* Decodes the *@len bytes at @in. Writes up to @out_max bytes of payload to
- * @out, and their count to *@out_len. Sets *@len to the bytes consumed, which
- * is less than given only if @out is full. Returns ERR_BAD_INPUT, with the
- * reason, for bad framing or bytes after the end, and ERR_MISMATCH for a wrong
- * chunk or trailer signature. After an error every later call fails too. */
+ * @out, and their count to *@out_len. Sets *@len to the number of input bytes
+ * consumed; all are consumed unless @out fills up. Returns ERR_BAD_INPUT, with
+ * the reason, for bad framing or bytes after the end, and ERR_MISMATCH for a
+ * wrong chunk or trailer signature. After an error every later call fails
+ * too. */
 int aws_chunked_decode(struct aws_chunked *c, const void *in, size_t *len,
                        void *out, size_t out_max, size_t *out_len,
                        struct err *err);

@@ -1,17 +1,17 @@
-/* canonical.h: the canonical request of SigV4, hashed as it is written.
+/* canonical.h: builds and hashes the canonical request of SigV4.
  *
  *     METHOD \n path \n sorted query \n name:value \n ... \n names \n payload
  *
  * Nothing is allocated for a usual request: the text goes through a small
  * buffer into SHA-256 and is never held whole.
  *
- * The rules for S3 are these. The path is decoded once and encoded once; a part
- * with an invalid escape is left unchanged. A '+' means a space in the query,
- * but not in the path. Parameters are sorted by encoded name, then by encoded
- * value. X-Amz-Signature and empty parameters ("&&") are skipped, and a
- * parameter without '=' has an empty value. Header values are trimmed, and runs
- * of spaces become one. Headers of the same name are joined by commas, in the
- * order sent.
+ * The rules for S3 are these. The path is decoded once and encoded once; text
+ * that contains an invalid percent escape is left unchanged. A '+' means a
+ * space in the query, but not in the path. Parameters are sorted by encoded
+ * name, then by encoded value. X-Amz-Signature and empty parameters ("&&") are
+ * skipped, and a parameter without '=' has an empty value. Header values are
+ * trimmed, and runs of spaces become one. Headers of the same name are joined
+ * by commas, in the order sent.
  *
  * Source: AWS "Create a signed AWS API request", step 1.
  * Threads: any.
@@ -24,7 +24,8 @@
 
 struct sigv4_request;
 
-/* A query parameter as sent; borrowed from the query. */
+/* One query parameter, not yet decoded. The pointers point into the query
+ * string. */
 struct canonical_param {
     const char *name;
     size_t name_len;
@@ -36,12 +37,13 @@ struct canonical_param {
  * end of the query. */
 bool canonical_next_param(const char **p, struct canonical_param *out);
 
-/* Returns true if @name equals @other, ignoring case. A mismatch is found
+/* Returns true if the string @name equals the @len bytes at @other, ignoring
+ * case. The first letter is compared first, so most mismatches are found
  * quickly. */
 bool canonical_same_name(const char *name, const char *other, size_t len);
 
-/* Hashes the canonical request. @names are the signed headers, joined by ';'.
- */
+/* Hashes the canonical request. @names holds the names of the signed headers,
+ * joined by ';'. */
 void canonical_hash(const struct sigv4_request *r, const char *names,
                     const char *payload, char hex[65]);
 

@@ -1,15 +1,16 @@
 /* chunks.h: streaming encryption of a long plaintext in chunks.
  *
- * Each chunk has CHUNK bytes and a tag; the last is empty only if the plaintext
- * is. The nonce is a 7-byte prefix, the big-endian u32 chunk number, and a byte
+ * Each chunk holds CHUNK bytes of plaintext and an authentication tag. The last
+ * chunk may be shorter, but it is empty only if the whole plaintext is empty.
+ * The nonce is a 7-byte prefix, the big-endian u32 chunk number, and a byte
  * that is 1 for the last chunk. With a zero prefix this is age's payload format
  * (crypto/age.c); otherwise it is Tink's streaming format (crypto/seal.c).
  *
  * Writer and reader both buffer the latest chunk until they know whether it is
- * the last. They allocate no memory per chunk. In all functions @out does not
+ * the last. They allocate no memory per chunk. In all functions @out must not
  * overlap @in.
  *
- * Threads: a writer and a reader belong to their caller.
+ * Threads: only one thread at a time may use a given writer or reader.
  */
 #ifndef GODWIT_CRYPTO_CHUNKS_H
 #define GODWIT_CRYPTO_CHUNKS_H
@@ -34,10 +35,10 @@ struct chunk_key {
     uint8_t prefix[CHUNK_PREFIX];
 };
 
-/* For @size bytes of plaintext, chunks_count returns the number of chunks, and
- * chunks_sealed_size the encrypted size. chunks_text_size converts an encrypted
- * size back, and returns ERR_CORRUPT if no plaintext has this encrypted
- * size. */
+/* chunks_count returns the number of chunks for @size bytes of plaintext, and
+ * chunks_sealed_size returns their total encrypted size. chunks_text_size
+ * computes the plaintext size from an encrypted size, and returns ERR_CORRUPT
+ * if no plaintext encrypts to that size. */
 uint64_t chunks_count(uint64_t size);
 uint64_t chunks_sealed_size(uint64_t size);
 int chunks_text_size(uint64_t sealed_size, uint64_t *out, struct err *err);
@@ -63,19 +64,21 @@ struct chunk_reader;
 struct chunk_reader *chunk_reader_new(void);
 void chunk_reader_free(struct chunk_reader *r); /* wipes; accepts NULL */
 void chunk_reader_init(struct chunk_reader *r, const struct chunk_key *key);
-/* Restricts the reader to @len > 0 bytes of plaintext at @offset. The caller
- * must then feed it the encrypted bytes [*@from, *@to). Call it right after
- * init. Returns ERR_RANGE if the range is outside the plaintext, and
- * ERR_CORRUPT if @sealed_size is impossible. */
+/* Prepares the reader to decrypt only the @len bytes of plaintext at @offset;
+ * @len must not be 0. Call it right after chunk_reader_init, then feed the
+ * reader the encrypted bytes [*@from, *@to). Returns ERR_RANGE if the range is
+ * outside the plaintext, and ERR_CORRUPT if no plaintext encrypts to
+ * @sealed_size bytes. */
 int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
                        uint64_t offset, uint64_t len, uint64_t *from,
                        uint64_t *to, struct err *err);
 #define CHUNK_OPEN_UPDATE_MAX(len) (((len) / CHUNK_SEALED + 1) * CHUNK)
-/* Decrypts more bytes. Returns ERR_MISMATCH if they were changed, reordered,
- * truncated or extended; all later calls then fail too. */
+/* Decrypts more bytes. Returns ERR_MISMATCH if they were changed, reordered or
+ * extended; all later calls then fail too. A truncated stream is not detected
+ * until chunk_reader_final. */
 int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
                         uint8_t *out, size_t *out_len, struct err *err);
-/* Writes the last plaintext, up to CHUNK bytes, and wipes the key. */
+/* Decrypts the last chunk into @out, up to CHUNK bytes, and wipes the key. */
 int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
                        struct err *err);
 

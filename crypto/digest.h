@@ -7,7 +7,7 @@
  *
  * Source: RFC 1321, FIPS 180-4, RFC 3720 (CRC32C), "NVM Express NVM Command Set
  * Specification" (CRC64), AWS "Checking object integrity".
- * Threads: a digest belongs to its caller.
+ * Threads: only one thread at a time may use a given digest.
  */
 #ifndef GODWIT_CRYPTO_DIGEST_H
 #define GODWIT_CRYPTO_DIGEST_H
@@ -33,8 +33,8 @@ enum digest_kind {
 
 struct digest {
     enum digest_kind kind;
-    /* The state of a hash; CRCs do not use it. libcrypto's contexts are reused,
-     * except for MD5. */
+    /* The running state of a hash, or NULL for a CRC. For the SHA hashes this
+     * is a libcrypto context, which is reused by later digests. */
     void *context;
     uint64_t crc;
 };
@@ -54,28 +54,32 @@ size_t digest_size(enum digest_kind kind);
 bool digest_is_crc(enum digest_kind kind);
 /* Returns the name that S3 uses, such as "CRC32C". */
 const char *digest_name(enum digest_kind kind);
-/* Parses an S3 name, ignoring case. Returns false if it is unknown. */
+/* Parses S3's name for an algorithm, such as "CRC32C", ignoring case. Returns
+ * false if it is unknown. */
 bool digest_kind_parse(const char *name, enum digest_kind *out);
 
 /* Hashes @p in one call. Writes digest_size() bytes and returns the size. */
 size_t digest_of(enum digest_kind kind, const void *p, size_t len,
                  uint8_t *out);
 
-/* These let md5_queue.c work on a DIGEST_MD5 digest. digest_md5_gap returns the
- * number of bytes up to the next block boundary. digest_md5_skip counts @len
- * bytes as hashed and returns the MD5 state, which the caller must update with
- * those bytes. They must be whole blocks that start at a block boundary. */
+/* These let md5_queue.c hash whole blocks of a DIGEST_MD5 digest with its own
+ * SIMD code. digest_md5_gap returns the number of bytes up to the next block
+ * boundary. digest_md5_skip adds @len to the digest's byte count without
+ * hashing anything, and returns the MD5 state; the caller must then hash those
+ * bytes into that state. The bytes must be whole blocks that start at a block
+ * boundary. */
 size_t digest_md5_gap(const struct digest *d);
 uint32_t *digest_md5_skip(struct digest *d, size_t len);
 
-/* These continue the CRC @crc (0 to start) and return it as an integer.
- * Godwit's own formats use them. */
+/* These update the running CRC @crc with @len more bytes and return the new
+ * value. Pass 0 to start a new CRC. Godwit's own formats use them. */
 uint32_t crc32c(uint32_t crc, const void *p, size_t len);
 uint64_t crc64nvme(uint64_t crc, const void *p, size_t len);
 
-/* Computes the CRC of A followed by B (@b_len bytes) from their two CRCs, all
- * in the byte order of digest_final. Full-object checksums of multipart uploads
- * need this. @kind must be a CRC. */
+/* Computes the CRC of two concatenated byte strings from the CRC @a of the
+ * first and the CRC @b of the second, which is @b_len bytes long. All three
+ * CRCs have the byte order that digest_final writes. Full-object checksums of
+ * multipart uploads need this. @kind must be a CRC. */
 void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
                         const uint8_t *b, uint64_t b_len, uint8_t *out);
 

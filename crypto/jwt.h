@@ -20,7 +20,7 @@ struct jwt_key;
 enum jwt_algorithm { JWT_RS256, JWT_ES256 };
 
 struct jwt {
-    struct buf header, payload; /* JSON, each followed by a NUL */
+    struct buf header, payload; /* decoded JSON text, NUL-terminated */
     struct buf signature;
     const char *text; /* the token; borrowed */
     size_t signed_len;
@@ -31,8 +31,8 @@ struct jwt {
 int jwt_read(const char *token, struct jwt *out, struct err *err);
 void jwt_free(struct jwt *t);
 
-/* Create public keys from the base64url fields of a JSON Web Key, or return
- * ERR_BAD_INPUT. */
+/* These create a public key from the base64url fields of a JSON Web Key. They
+ * return ERR_BAD_INPUT if the fields are invalid. */
 int jwt_key_rsa(const char *n, const char *e, struct jwt_key **out,
                 struct err *err);
 int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,

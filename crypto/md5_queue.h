@@ -5,16 +5,19 @@
  *     md5_begin    queues the bytes
  *     md5_end      returns when they are hashed
  *
- * No thread waits for lanes to fill. A thread that calls md5_end while nobody
- * is hashing works through the queue, its own bytes first, and picks up new
- * arrivals. It returns when its own bytes are done, and the owner of the next
- * entry takes over. So a single stream is as fast as without the queue.
+ * Hashing never waits for all lanes to fill. A thread that calls md5_end starts
+ * to hash the queued buffers, beginning with its own, and adds buffers that
+ * arrive meanwhile. It waits instead if another thread has already taken its
+ * buffer, or if the limit on hashing threads (half the number of processors) is
+ * reached. A hashing thread returns when its own buffer is done, and the thread
+ * that queued the next buffer takes over. A single stream is therefore as fast
+ * as it would be without the queue.
  *
- * INVARIANT: queued bytes are never left waiting. If another thread could hash
- * them, a thread that owns queued bytes is about to call md5_end, or has been
- * woken inside md5_end.
+ * INVARIANT: the queue never stalls. Whenever buffers are waiting and one more
+ * thread may start hashing, a thread that queued one of them is either about to
+ * call md5_end or has been woken inside md5_end.
  *
- * Threads: any; only md5_end blocks.
+ * Threads: any; only md5_end and md5_cancel block.
  */
 #ifndef GODWIT_CRYPTO_MD5_QUEUE_H
 #define GODWIT_CRYPTO_MD5_QUEUE_H
@@ -28,14 +31,14 @@
 
 struct digest;
 
-/* Input for an MD5 digest. The caller owns it, and must not touch the digest or
- * the bytes between md5_begin and md5_end or md5_cancel. */
+/* Bytes to be added to an MD5 digest. The caller owns this struct, and must not
+ * touch the digest or the bytes between md5_begin and md5_end or md5_cancel. */
 struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    /* Only the owner uses @queued and the fields above it. The fields below are
-     * guarded by the queue's lock. */
+    /* Only the thread that called md5_begin uses @queued and the fields above
+     * it. The fields below are guarded by the queue's lock. */
     bool queued;
     bool done, unwanted, asleep;
     struct list_node node;
@@ -45,8 +48,8 @@ struct md5_bytes {
 void md5_begin(struct md5_bytes *b, struct digest *digest, const void *data,
                size_t len);
 void md5_end(struct md5_bytes *b);
-/* Call this instead of md5_end if the digest is no longer needed. It waits some
- * microseconds if another thread is hashing the bytes. */
+/* Call this instead of md5_end if the digest is no longer needed. It waits for
+ * a few microseconds if another thread is hashing the bytes. */
 void md5_cancel(struct md5_bytes *b);
 
 /* Updates several different digests in parallel on this thread. Only the first

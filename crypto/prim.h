@@ -1,17 +1,17 @@
-/* prim.h: the few primitives that agent and server share.
+/* prim.h: the cryptographic primitives that both the agent and the server use.
  *
  * There are two implementations, which pass the same unit test:
  *
  *     crypto/prim.c        libcrypto; part of libcrypto.a, for servers
  *     crypto/mbed/prim.c   mbedtls; part of libcrypto_mbed.a, for the agent
  *
- * Code above this header (crypto/seal.c, crypto/age.c) works with either.
- * Randomness comes from base/rng.h, wiping from base/mem.h. In all AEAD
- * functions, @out must either equal @in or not overlap it.
+ * Code that uses this header (crypto/seal.c, crypto/age.c) works with either
+ * implementation. Randomness comes from base/rng.h, wiping from base/mem.h. In
+ * all AEAD functions, @out must either equal @in or not overlap it.
  *
  * Source: FIPS 180-4, RFC 1321, RFC 2104, RFC 5869, RFC 7748, RFC 8439, NIST SP
  * 800-38D.
- * Threads: any; a hash and an aead belong to their caller.
+ * Threads: any, but only one at a time may use a given prim_hash or prim_aead.
  */
 #ifndef GODWIT_CRYPTO_PRIM_H
 #define GODWIT_CRYPTO_PRIM_H
@@ -24,7 +24,7 @@ struct err;
 #define PRIM_SHA256 32
 #define PRIM_MD5 16
 #define PRIM_HASH_MAX 32
-#define PRIM_X25519 32 /* size of any key or shared secret */
+#define PRIM_X25519 32 /* size of an X25519 key or shared secret */
 #define PRIM_KEY 32    /* key size of both AEAD algorithms */
 #define PRIM_NONCE 12
 #define PRIM_TAG 16
@@ -68,8 +68,8 @@ void prim_x25519_keygen(uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
 void prim_x25519_public(const uint8_t private_key[PRIM_X25519],
                         uint8_t public_key[PRIM_X25519]);
-/* Returns ERR_BAD_INPUT for a low-order public key, whose shared secret would
- * be zero. */
+/* Computes the X25519 shared secret. Returns ERR_BAD_INPUT if the public key is
+ * a low-order point, for which the secret would be zero. */
 int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
                        const uint8_t public_key[PRIM_X25519],
                        uint8_t shared[PRIM_X25519], struct err *err);
@@ -84,15 +84,16 @@ enum prim_algorithm { PRIM_AES_256_GCM = 2, PRIM_CHACHA20_POLY1305 = 3 };
 void prim_seal(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
                const uint8_t nonce[PRIM_NONCE], const void *ad, size_t ad_len,
                const void *in, size_t len, void *out);
-/* Decrypts @len bytes, including the tag, into @len - PRIM_TAG bytes. On
- * ERR_MISMATCH, which includes input shorter than a tag, @out holds no
- * plaintext. */
+/* Decrypts @len bytes, including the tag, into @len - PRIM_TAG bytes. Returns
+ * ERR_MISMATCH if the tag is wrong or the input is shorter than a tag; @out
+ * then holds no plaintext. */
 int prim_open(enum prim_algorithm algorithm, const uint8_t key[PRIM_KEY],
               const uint8_t nonce[PRIM_NONCE], const void *ad, size_t ad_len,
               const void *in, size_t len, void *out, struct err *err);
 
-/* Like prim_seal and prim_open, but with a cached key schedule. Only
- * prim_aead_new allocates. */
+/* A cipher context for encrypting many messages with one key. Its functions
+ * work like prim_seal and prim_open, but reuse the key schedule. Only
+ * prim_aead_new allocates memory. */
 struct prim_aead;
 struct prim_aead *prim_aead_new(enum prim_algorithm algorithm,
                                 const uint8_t key[PRIM_KEY]);

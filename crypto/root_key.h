@@ -1,10 +1,13 @@
-/* root_key.h: the keys that encrypt the master keys.
+/* root_key.h: loads and saves root keys, which encrypt the master keys.
  *
- * They are read from text with one key per line, up to ROOT_KEYS_MAX; empty
- * lines are skipped. A line is 64 hex digits, or a passphrase from which scrypt
- * derives the key (RFC 7914; N = 2^17, r = 8, p = 1; the salt is the cluster's
- * id). The newest key comes first; older ones are needed only during a
- * rotation.
+ * The master keys, which protect encrypted objects, are stored in the
+ * catalogue, encrypted with a root key.
+ *
+ * Up to ROOT_KEYS_MAX root keys are read from text that has one key per line;
+ * empty lines are skipped. A line is 64 hex digits, or a passphrase from which
+ * scrypt derives the key (RFC 7914; N = 2^17, r = 8, p = 1; the salt is the
+ * cluster's id). The newest key comes first; older ones are needed only during
+ * a rotation.
  *
  * Root keys and the catalogue together reveal the master keys, so root keys are
  * never stored in the catalogue or its backups.
@@ -23,7 +26,9 @@ struct err;
 #define ROOT_KEYS_MAX 8
 #define ROOT_SALT 16
 #define ROOT_MARK 8
-#define ROOT_PASSPHRASE_MIN 12 /* bytes; shorter ones can be guessed */
+/* The minimum length of a passphrase in bytes; a shorter one could be
+ * guessed. */
+#define ROOT_PASSPHRASE_MIN 12
 
 /* A list of root keys, the newest first. The caller wipes it. */
 struct root_keys {
@@ -31,9 +36,10 @@ struct root_keys {
     uint8_t key[ROOT_KEYS_MAX][ROOT_KEY];
 };
 
-/* Parses lines of hex digits, or of passphrases if @salt is not NULL. Error
- * messages begin with @from. Returns ERR_CORRUPT for an invalid line, no key,
- * or too many keys. */
+/* Parses root keys, one per line. The lines are hex digits if @salt is NULL,
+ * and passphrases otherwise. @from names the source of the text, and starts
+ * every error message. Returns ERR_CORRUPT for an invalid line, no key, or too
+ * many keys. */
 int root_keys_parse(const char *from, const void *text, size_t len,
                     const uint8_t *salt, struct root_keys *out,
                     struct err *err);
@@ -47,8 +53,9 @@ int root_keys_ask(const char *command, struct root_keys *out, struct err *err);
 /* Appends @key, unless it is already present or the list is full. */
 void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 
-/* Writes the keys as lines of hex digits, with mode 0600. The old file's
- * contents are overwritten once the new file is durable. */
+/* Writes the keys as lines of hex digits, with mode 0600. Once the new file is
+ * durable, the contents of the replaced file are overwritten to erase the old
+ * keys. */
 int root_keys_save(const char *path, const struct root_keys *keys,
                    struct err *err);
 

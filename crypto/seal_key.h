@@ -1,12 +1,15 @@
 /* seal_key.h: recipients of sealed objects, and the derivation of object keys.
  *
- * A device can seal objects but not open them. For each segment of its spool it
- * creates a random root, encrypts it to each recipient with HPKE, and keeps
- * only the first link of a hash ratchet. Each object uses the next link's key
- * and wipes the link. So objects need no public-key operation, and a stolen
- * device reveals nothing that was sealed earlier.
+ * A device can encrypt ("seal") objects, but only their recipients can decrypt
+ * them. For each segment of its spool (its on-disk queue of objects), the
+ * device creates a random secret, the "root", and encrypts it to each recipient
+ * with HPKE. From the root it derives a hash chain, the "ratchet", and keeps
+ * only the chain's first link. For each object it derives a key from the
+ * current link, moves to the next link, and wipes the old one. So objects need
+ * no public-key operation, and a stolen device reveals nothing that was sealed
+ * earlier.
  *
- *     root    = 32 random bytes, in the segment header, sealed
+ *     root    = 32 random bytes, stored encrypted in the segment header
  *     link 0  = HKDF-Extract(salt = SHA-256(segment header), root)
  *     link i+1 = HMAC(link i, "next"),  key i = HMAC(link i, "object")
  *
@@ -22,10 +25,11 @@
  *
  * docs/SEAL.md has the exact format and test vectors. Devices use
  * ChaCha20-Poly1305 by default, because in mbedtls it is faster than AES (346
- * against 234 MB/s). Recipients and identities are X25519 keys in the text form
- * of age ("age1...", "AGE-SECRET-KEY-1...").
+ * against 234 MB/s). A recipient is an X25519 public key, and an identity is
+ * the matching private key. Both are written in the text form that the age tool
+ * uses ("age1...", "AGE-SECRET-KEY-1...").
  *
- * Threads: any; a segment, a root and a key belong to their caller.
+ * Threads: any, but only one at a time may use a given segment, root or key.
  */
 #ifndef GODWIT_CRYPTO_SEAL_KEY_H
 #define GODWIT_CRYPTO_SEAL_KEY_H
@@ -44,7 +48,8 @@ struct seal_segment;
 #define SEAL_STANZA (SEAL_RECIPIENT_ID + 32 + 48)
 #define SEAL_HEADER(n) (8 + (size_t)(n)*SEAL_STANZA)
 #define SEAL_HEADER_MAX SEAL_HEADER(SEAL_RECIPIENTS_MAX) /* 712 */
-/* The most links in a ratchet; deriving the last one takes 20 ms of HMAC. */
+/* The maximum length of a segment's hash chain, which has one link per object.
+ * Deriving the last link from the first takes 20 ms. */
 #define SEAL_LINKS_MAX 65536
 
 #define SEAL_RECIPIENT_TEXT 63 /* "age1..." and NUL */
@@ -68,8 +73,9 @@ void seal_identity_recipient(const struct seal_identity *identity,
                              struct seal_recipient *out);
 void seal_recipient_id(const struct seal_recipient *r,
                        uint8_t out[SEAL_RECIPIENT_ID]);
-/* These parse a whole string, which must be all upper case or all lower case.
- * They return ERR_BAD_INPUT, with the reason, if it is invalid. */
+/* These parse a key in the text form that the age tool uses. The whole string
+ * must be the key, in either all upper case or all lower case. If it is
+ * invalid, they return ERR_BAD_INPUT with the reason in @err. */
 int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err);
 int seal_identity_parse(const char *text, struct seal_identity *out,
@@ -88,8 +94,10 @@ struct seal_key {
 
 /* ---- sealing ---- */
 
-/* Creates a segment with a random root for @count recipients. Returns
- * ERR_BAD_INPUT for no recipient, too many, or a low-order public key. */
+/* Starts a segment: generates its random root secret, and encrypts that for
+ * each of the @count recipients. Returns ERR_BAD_INPUT if there are no
+ * recipients or too many, or if a public key is a low-order point, which is
+ * unsafe. */
 int seal_segment_new(const struct seal_recipient *recipients, size_t count,
                      enum prim_algorithm algorithm, struct seal_segment **out,
                      struct err *err);
@@ -97,46 +105,51 @@ void seal_segment_free(struct seal_segment *s); /* wipes; accepts NULL */
 /* Returns the segment's header, at most SEAL_HEADER_MAX bytes. It is valid
  * until seal_segment_free. */
 const uint8_t *seal_segment_header(const struct seal_segment *s, size_t *len);
-/* Returns how many links of the ratchet have been used. */
+/* Returns how many object keys seal_segment_next has derived from this
+ * segment. */
 uint32_t seal_segment_links(const struct seal_segment *s);
-/* Returns the next link's key and wipes the link. After SEAL_LINKS_MAX keys it
- * returns ERR_LIMIT, and the caller must create a new segment. */
+/* Derives the key for the next object, and advances the hash chain so that the
+ * segment cannot derive this key again. After SEAL_LINKS_MAX keys it returns
+ * ERR_LIMIT, and the caller must create a new segment. */
 int seal_segment_next(struct seal_segment *s, struct seal_key *out,
                       struct err *err);
 
 /* ---- opening ---- */
 
-/* The fields of a header that can be read without a key. */
+/* The fields of a segment header that can be read without a key. */
 struct seal_header {
     enum prim_algorithm algorithm;
     size_t count;
     uint8_t recipients[SEAL_RECIPIENTS_MAX][SEAL_RECIPIENT_ID];
 };
-/* Parses a header. Returns ERR_CORRUPT if it is malformed, ERR_VERSION for an
- * unknown version, and ERR_UNSUPPORTED for an unknown algorithm. */
+/* Parses a segment header. Returns ERR_CORRUPT if it is malformed, ERR_VERSION
+ * for an unknown version, and ERR_UNSUPPORTED for an unknown algorithm. */
 int seal_header_parse(const void *header, size_t len, struct seal_header *out,
                       struct err *err);
-/* Returns true if the header lists @r as a recipient. Only decryption can prove
- * that claim. */
+/* Returns true if the header lists @r as a recipient. The list is not
+ * authenticated here; only decrypting with the recipient's private key proves
+ * that it is correct. */
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 
-/* The opened root of a segment. Secret: the caller wipes it. */
+/* The decrypted secret of a segment, from which all its object keys are
+ * derived. The caller must wipe it. */
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    /* The last ratchet link used, so that deriving the next key takes one
-     * step. */
+    /* The link of the hash chain that was used last. It is cached so that
+     * deriving the next object's key takes only one step. */
     uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };
 
-/* Decrypts a segment's root. Returns ERR_DENIED if @identity is not a
- * recipient, ERR_MISMATCH if the header was changed, or an error of
+/* Decrypts the root secret in a segment header. Returns ERR_DENIED if @identity
+ * is not a recipient, ERR_MISMATCH if the header was changed, or an error of
  * seal_header_parse. */
 int seal_open_root(const struct seal_identity *identity, const void *header,
                    size_t len, struct seal_root *out, struct err *err);
-/* Derives the key of @link. Returns ERR_CORRUPT if there is no such link. */
+/* Derives the object key for position @link in the segment's hash chain.
+ * Returns ERR_CORRUPT if @link is SEAL_LINKS_MAX or more. */
 int seal_root_key(struct seal_root *root, uint32_t link, struct seal_key *out,
                   struct err *err);
 

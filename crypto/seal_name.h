@@ -1,4 +1,4 @@
-/* seal_name.h: encrypts object keys so that their owner can still list them.
+/* seal_name.h: encrypts object names (S3 keys) but still allows listing them.
  *
  * Each path component is encrypted separately and deterministically. So the
  * owner can list a prefix of whole components by encrypting it:
@@ -13,11 +13,13 @@
  * The tag also covers the parent folders (as in SIV, RFC 5297), so the same
  * name encrypts differently in two folders, and a moved component does not
  * decrypt. Empty components stay empty. A component of n bytes becomes
- * SEAL_NAME_LEN(n).
+ * SEAL_NAME_LEN(n) bytes long.
  *
  * The scheme uses only HMAC, so the agent needs no further cipher. The key is
- * symmetric, so a device that seals names can also read them. Sealed names
- * reveal lengths, depth and equality. They do not keep their sort order.
+ * symmetric, so a device that seals names can also read them. Sealed
+ * (encrypted) names reveal the length and number of their components, and
+ * whether two names are equal. They do not sort in the same order as the
+ * original names.
  *
  * Threads: any.
  */
@@ -37,16 +39,16 @@ struct seal_identity;
 #define SEAL_NAMES_KEY 32
 #define SEAL_NAME_TAG 16
 #define SEAL_NAME_LEN(n) (((SEAL_NAME_TAG + (n)) * 4 + 2) / 3)
-#define SEAL_NAME_MAX 1024 /* S3's limit for a whole key */
+#define SEAL_NAME_MAX 1024 /* S3's limit on the length of an object key */
 
-/* The keys that seal and open names. The caller wipes them. */
+/* The keys that encrypt and decrypt object names. The caller wipes them. */
 struct seal_names {
     uint8_t mac[PRIM_SHA256];
     uint8_t stream[PRIM_SHA256];
 };
 
-/* Derives the key for sealing names from an identity's private key by HKDF, so
- * the derived key need not be stored. */
+/* Derives the key that encrypts object names from the private key in @identity,
+ * using HKDF. The derived key therefore need not be stored. */
 void seal_names_key(const struct seal_identity *identity,
                     uint8_t key[SEAL_NAMES_KEY]);
 void seal_names_init(const uint8_t key[SEAL_NAMES_KEY], struct seal_names *out);
@@ -62,8 +64,8 @@ int seal_name(const struct seal_names *n, const char *name, size_t len,
  * another prefix. */
 int seal_name_open(const struct seal_names *n, const char *sealed, size_t len,
                    struct buf *out, struct err *err);
-/* Returns true if every component looks sealed. Nothing more can be checked
- * without the key. */
+/* Returns true if every path component of @name has the form of an encrypted
+ * component. Nothing more can be checked without the key. */
 bool seal_name_formed(const char *name, size_t len);
 
 #endif

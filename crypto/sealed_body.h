@@ -8,13 +8,15 @@
  *     8 bytes   nonce
  *     pieces    each 16 KiB of plaintext and a tag; the last may be shorter
  *
- * A piece's nonce is those 8 bytes and its number, a little-endian u32 from 1.
- * Its associated data is one byte, 0x80 for the last piece and otherwise 0,
- * followed by the tag of an empty piece with the number 0.
+ * The nonce of a piece is the 8-byte nonce above, followed by the piece's
+ * number as a little-endian u32. Pieces are numbered from 1. The associated
+ * data of a piece is one flag byte (0x80 for the last piece, otherwise 0),
+ * followed by the tag that results from encrypting an empty piece with the
+ * number 0.
  *
  * Source: RFC 9106; bodies recorded from mc and the Python package minio.
- * Threads: any but I/O loops. Only one key is derived at a time, because that
- * takes 64 MiB; other callers wait.
+ * Threads: any thread except an I/O loop. Only one key is derived at a time,
+ * because that takes 64 MiB; other callers wait.
  */
 #ifndef GODWIT_CRYPTO_SEALED_BODY_H
 #define GODWIT_CRYPTO_SEALED_BODY_H
@@ -37,9 +39,10 @@ struct err;
  * no memory to derive the key. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
-/* Generates a random @head for a new body and derives its @key, which the
- * caller wipes. Returns ERR_BUSY or ERR_NOMEM in the same cases as
- * sealed_body_open. */
+/* Prepares to encrypt a new body. It writes the body's first bytes, which
+ * include a random salt and nonce, to @head, and derives @key from @secret and
+ * the salt. The caller wipes @key. Returns ERR_BUSY if too many callers are
+ * waiting to derive a key, and ERR_NOMEM if there is no memory to derive it. */
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 

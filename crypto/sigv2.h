@@ -2,8 +2,8 @@
  *
  * boto3 presigns with it by default, and older tools and forms use it too. The
  * header form is "AWS KEY:SIGNATURE"; the query form has AWSAccessKeyId,
- * Expires and Signature. The body is covered only through Content-MD5.
- * HMAC-SHA1 is computed over:
+ * Expires and Signature. The signature protects the body only through the
+ * Content-MD5 header. HMAC-SHA1 is computed over:
  *
  *     METHOD \n Content-MD5 \n Content-Type \n Date or Expires \n
  *     each x-amz-* header, "name:values\n" \n resource
@@ -38,12 +38,12 @@ bool sigv2_is(const struct sigv4_request *r);
 enum sigv4_status sigv2_parse(const struct sigv4_request *r,
                               struct sigv2_auth *out, struct err *err);
 
-/* Returns true if the signature covers this query parameter; most are not
- * covered. */
+/* Returns true if the query parameter @param is part of the string that version
+ * 2 signs. Most parameters are not. */
 bool sigv2_signs(const char *param);
 
-/* Checks the time and the signature. @bucket is the bucket named by the host,
- * or NULL for a path-style request. */
+/* Checks the time and the signature. @bucket is the bucket named in the Host
+ * header, or NULL for a path-style request. */
 enum sigv4_status sigv2_verify(const struct sigv4_request *r,
                                const struct sigv2_auth *auth,
                                const char *bucket, const char *secret,

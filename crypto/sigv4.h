@@ -1,14 +1,14 @@
 /* sigv4.h: creates and verifies AWS Signature Version 4, as pure functions.
  *
  * It covers signatures in headers, presigned URLs, and the chunks and trailers
- * of aws-chunked streams. The caller passes the time.
+ * of aws-chunked streams. The caller passes the current time. For services
+ * other than S3, such as STS, the caller also passes the service's name and the
+ * body's hash. As S3 requires, the path is decoded once and encoded once, and
+ * "//" and ".." are not normalized.
  *
  * Source: AWS "Authenticating Requests (AWS Signature Version 4)": header,
  * query string, "Signature calculations for the authorization header:
- * transferring payload in multiple chunks", and its trailer variant. For other
- * services, such as STS, the caller gives the service's name and the body's
- * hash. As S3 requires, the path is decoded once and encoded once, and "//" and
- * ".." are not normalized.
+ * transferring payload in multiple chunks", and its trailer variant.
  * Threads: any; sigv4_keys has its own lock.
  */
 #ifndef GODWIT_CRYPTO_SIGV4_H
@@ -25,8 +25,9 @@ struct err;
 #define SIGV4_EXPIRES_MAX_S 604800 /* seven days */
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
-/* The longest list of signed header names. A request has at most 8 KiB of
- * headers, and must also contain each header that the list names. */
+/* The maximum length of the SignedHeaders list, in bytes. This is enough
+ * because a request has at most 8 KiB of headers, and each signed name appears
+ * there twice: in the list, and in its own header. */
 #define SIGV4_SIGNED_HEADERS_MAX 4096
 
 struct sigv4_header {
@@ -43,9 +44,11 @@ struct sigv4_request {
     /* The service that the credential scope must name; NULL means "s3". */
     const char *service;
     /* The body's SHA-256 in hex, for services without the header
-     * x-amz-content-sha256. NULL makes that header required. */
+     * x-amz-content-sha256. If it is NULL, the request must have that
+     * header. */
     const char *body_sha256;
-    /* Accept an empty region in the scope, as MinIO's tools send it. */
+    /* If true, the credential scope may have an empty region, which is what
+     * MinIO's tools send. */
     bool regionless;
 };
 
@@ -57,21 +60,23 @@ enum sigv4_payload {
     SIGV4_PAYLOAD_UNSIGNED_TRAILER, /* STREAMING-UNSIGNED-PAYLOAD-TRAILER */
 };
 
-/* The gateway maps each status to an S3 error code. */
+/* The result of parsing or verifying a signature. The comments name the S3
+ * error code to which the gateway maps each failure. */
 enum sigv4_status {
     SIGV4_OK,
-    SIGV4_ANONYMOUS,       /* no signature at all */
-    SIGV4_MALFORMED,       /* AuthorizationHeaderMalformed,
-                              AuthorizationQueryParametersError */
-    SIGV4_BAD_SCHEME,      /* InvalidArgument: another signature scheme */
-    SIGV4_BAD_DATE,        /* AccessDenied: no or invalid date */
-    SIGV4_BAD_REGION,      /* AuthorizationHeaderMalformed: wrong region */
-    SIGV4_UNSIGNED_HEADER, /* AccessDenied: host or an x-amz-* not signed */
-    SIGV4_BAD_PAYLOAD,     /* InvalidArgument: bad x-amz-content-sha256 */
-    SIGV4_SKEWED,          /* RequestTimeTooSkewed */
-    SIGV4_NOT_YET,         /* AccessDenied: not yet valid (presigned) */
-    SIGV4_EXPIRED,         /* AccessDenied: Request has expired */
-    SIGV4_MISMATCH,        /* SignatureDoesNotMatch */
+    SIGV4_ANONYMOUS,  /* no signature at all */
+    SIGV4_MALFORMED,  /* AuthorizationHeaderMalformed,
+                         AuthorizationQueryParametersError */
+    SIGV4_BAD_SCHEME, /* InvalidArgument: another signature scheme */
+    SIGV4_BAD_DATE,   /* AccessDenied: date missing or invalid */
+    SIGV4_BAD_REGION, /* AuthorizationHeaderMalformed: wrong region */
+    /* AccessDenied: the Host header or an x-amz-* header is not signed. */
+    SIGV4_UNSIGNED_HEADER,
+    SIGV4_BAD_PAYLOAD, /* InvalidArgument: bad x-amz-content-sha256 */
+    SIGV4_SKEWED,      /* RequestTimeTooSkewed */
+    SIGV4_NOT_YET,     /* AccessDenied: presigned URL not yet valid */
+    SIGV4_EXPIRED,     /* AccessDenied: Request has expired */
+    SIGV4_MISMATCH,    /* SignatureDoesNotMatch */
 };
 
 struct sigv4_auth {
@@ -87,9 +92,12 @@ struct sigv4_auth {
     enum sigv4_payload payload;
     char payload_text[72]; /* x-amz-content-sha256 as sent */
     uint8_t payload_sha256[32];
-    /* The signature covers UNSIGNED-PAYLOAD instead of payload_text. */
+    /* True if a presigned request has an x-amz-content-sha256 header that is
+     * not signed. The signature is then computed over "UNSIGNED-PAYLOAD"
+     * instead of payload_text. */
     bool payload_not_signed;
-    /* This field comes last because it is large. */
+    /* The names of the signed headers, joined by ';'. This field comes last
+     * because it is large. */
     char signed_headers[SIGV4_SIGNED_HEADERS_MAX + 1];
 };
 
@@ -101,10 +109,14 @@ static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
            a->payload == SIGV4_PAYLOAD_UNSIGNED_TRAILER;
 }
 
-/* Finds and parses the signature of @r; an error names the field and the
- * reason. A presigned URL signs UNSIGNED-PAYLOAD, unless X-Amz-Content-Sha256
- * is in the query or in a signed header. If that header is unsigned, the body
- * must still match its hash, and streaming values are refused. */
+/* Finds and parses the signature of @r. An error message names the invalid
+ * field and the reason.
+ *
+ * A presigned URL normally signs "UNSIGNED-PAYLOAD" in place of the body's
+ * hash. It signs the value of X-Amz-Content-Sha256 instead if that is in the
+ * query or in a signed header. If the header is present but not signed, the
+ * body must still match the hash in it, and its STREAMING-* values are
+ * refused. */
 enum sigv4_status sigv4_parse(const struct sigv4_request *r,
                               struct sigv4_auth *out, struct err *err);
 
@@ -123,8 +135,9 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
 void sigv4_signing_key(const char *secret, const char *date, const char *region,
                        const char *service, uint8_t out[32]);
 
-/* A small cache of signing keys, which saves four HMACs per request. An entry
- * is used only for the secret that it was derived from. */
+/* A small cache of signing keys, which saves four HMACs per request. A cached
+ * key is returned only if it was derived from the same secret that the caller
+ * passes. */
 struct sigv4_keys;
 struct sigv4_keys *sigv4_keys_new(void);
 void sigv4_keys_free(struct sigv4_keys *k); /* wipes */
@@ -132,27 +145,30 @@ void sigv4_keys_get(struct sigv4_keys *keys, const char *access_key,
                     const char *secret, const char *date, const char *region,
                     const char *service, uint8_t out[32]);
 
-/* Computes a chunk's signature and stores it in @previous. Each signature
- * covers the one before; the first covers the request's. */
+/* Computes the signature of one chunk of an aws-chunked body. On entry,
+ * @previous holds the previous chunk's signature, or the request's signature
+ * for the first chunk. On return, it holds this chunk's signature. */
 void sigv4_chunk_signature(const struct sigv4_auth *auth,
                            const uint8_t signing_key[32],
                            char previous[SIGV4_SIGNATURE_HEX + 1],
                            const uint8_t chunk_sha256[32]);
-/* Computes the signature of the trailers. @trailer has "name:value\n" for each,
- * in the order sent. */
+/* Computes the signature of the trailers. @trailer holds one line
+ * "name:value\n" for each trailer, in the order in which they were sent. */
 void sigv4_trailer_signature(const struct sigv4_auth *auth,
                              const uint8_t signing_key[32],
                              char previous[SIGV4_SIGNATURE_HEX + 1],
                              const void *trailer, size_t len);
 
-/* Client side. Append the value of the Authorization header for @r, whose
- * headers must include Host, X-Amz-Date and, unless the body's hash is given,
- * X-Amz-Content-Sha256. All headers given are signed. */
+/* Signs the request @r for a client, and appends the value of its Authorization
+ * header to @out. All headers of @r are signed. They must include Host and
+ * X-Amz-Date. They must also include X-Amz-Content-Sha256, unless
+ * @r->body_sha256 is set. */
 void sigv4_sign(const struct sigv4_request *r, const char *access_key,
                 const char *secret, const char *region, uint64_t time_ms,
                 struct buf *out);
-/* Append a presigned query ("X-Amz-Algorithm=...") for @r, whose headers are
- * just Host. @r->query is kept in front. */
+/* Appends the query string of a presigned URL for @r to @out: first @r->query,
+ * then the signature's parameters ("X-Amz-Algorithm=..."). Host must be the
+ * only header of @r. */
 void sigv4_presign(const struct sigv4_request *r, const char *access_key,
                    const char *secret, const char *region, uint64_t time_ms,
                    uint64_t expires_s, struct buf *out);

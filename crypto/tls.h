@@ -1,21 +1,24 @@
 /* tls.h: TLS 1.3 between servers, using OpenSSL on memory buffers.
  *
- * A tls_context holds one identity, and a tls_stream is one connection. A
- * stream never touches a socket: the socket's owner passes the encrypted bytes
- * in and out, and so decides when to read and write.
+ * A tls_context holds the certificates and key of one endpoint, and a
+ * tls_stream is one connection. A stream never touches a socket: the socket's
+ * owner passes the encrypted bytes in and out, and so decides when to read and
+ * write.
  *
  *     wire -> tls_feed -> tls_read -> plaintext
  *     plaintext -> tls_write -> tls_pending, tls_sent -> wire
  *
- * Both ends must present a certificate of the context's CA and cluster. The
- * exception is that a server accepts a client without a certificate (a
- * "stranger"), so that it can join; tls_peer returns 0 for such a client.
+ * Both ends must present a certificate that the context's CA issued for the
+ * same cluster. The exception is that a server accepts a client without a
+ * certificate (a "stranger"), so that a new server can join the cluster;
+ * tls_peer returns 0 for such a client.
  *
  * Only TLS 1.3 is allowed, with AES-128-GCM, AES-256-GCM or ChaCha20, and with
  * X25519 or P-256. Tickets, early data, renegotiation and compression are off.
  *
  * Source: RFC 8446.
- * Threads: any may use a context; one at a time may use a stream.
+ * Threads: any thread may use a context, but only one at a time may use a given
+ * stream.
  */
 #ifndef GODWIT_CRYPTO_TLS_H
 #define GODWIT_CRYPTO_TLS_H
@@ -37,32 +40,37 @@ struct tls_stream;
 int tls_context_new(const struct buf *ca, const struct buf *cert,
                     const struct buf *key, struct tls_context **out,
                     struct err *err);
-/* Creates the context of a joining client, which has no certificate. It trusts
- * only the CA certificate with the fingerprint @ca, which the server sends
- * along with its own. */
+/* Creates the client context for a server that is joining a cluster and has no
+ * certificate yet. The context trusts only the CA certificate whose fingerprint
+ * is @ca. The peer sends that CA certificate in the handshake, together with
+ * its own certificate. */
 int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
                          struct tls_context **out, struct err *err);
-/* Creates the context of a client that belongs to the cluster of @ca but has no
- * valid certificate. */
+/* Creates a client context that trusts the CA @ca but presents no certificate.
+ * A member of the cluster uses it to ask for a new certificate when its own is
+ * no longer valid. */
 int tls_context_guest(const struct buf *ca, struct tls_context **out,
                       struct err *err);
-/* A context may be freed before its streams, for example when a renewed
- * certificate replaces it. */
+/* Releases a context. This is allowed while its streams are still in use, for
+ * example when a context with a renewed certificate replaces it. */
 void tls_context_free(struct tls_context *c);
 
 struct tls_stream *tls_stream_new(struct tls_context *c, bool server);
-/* Discards any output that has not been sent. Accepts NULL. */
+/* Frees the stream, and discards any output that has not been sent. Accepts
+ * NULL. */
 void tls_stream_free(struct tls_stream *s);
 
 /* Passes received bytes to the stream, which always accepts all of them. */
 void tls_feed(struct tls_stream *s, const void *p, size_t len);
-/* These replace tls_feed and save its copy. tls_room returns memory for @len
- * bytes, and tls_received passes on as many as the caller has put there. */
+/* These are an alternative to tls_feed that avoids a copy. tls_room returns a
+ * buffer for @len bytes. The caller receives data into it, then calls
+ * tls_received with the number of bytes that it stored. */
 void *tls_room(struct tls_stream *s, size_t len);
 void tls_received(struct tls_stream *s, size_t len);
-/* Reads up to @max bytes of plaintext and sets *@got, which is 0 if more input
- * is needed. It also drives the handshake: call it after tls_feed, and on a
- * client once at the start, then send what tls_pending returns.
+/* Reads up to @max bytes of plaintext and sets *@got to their number, which is
+ * 0 if more input is needed. It also drives the handshake, so call it after
+ * every tls_feed; a client must also call it once at the start. After each
+ * call, send the bytes that tls_pending returns.
  *
  * Returns ERR_CLOSED if the peer closed the TLS session; ERR_DENIED, with the
  * reason, if the peer's certificate is invalid or the peer refused ours;
@@ -83,7 +91,8 @@ size_t tls_unsent(const struct tls_stream *s);
 void tls_sent(struct tls_stream *s, size_t len);
 
 bool tls_ready(const struct tls_stream *s); /* the handshake is done */
-/* Returns the peer's server id after the handshake, or 0 for a stranger. */
+/* Returns the peer's server id after the handshake, or 0 if the peer presented
+ * no certificate. */
 uint32_t tls_peer(const struct tls_stream *s);
 /* Returns when the peer's certificate expires, in seconds since 1970, or 0 if
  * it has no certificate. */
