@@ -1,28 +1,30 @@
-/* net.h: calls between the servers of a cluster, over one port.
+/* net.h: remote procedure calls between a cluster's servers, over one port.
  *
  * Each server listens on one cluster port, and keeps several connections to
  * each other server, using TLS 1.3 with mutual authentication (crypto/tls.h). A
- * call is a frame (net/frame.h) that carries its deadline. Many calls share a
- * connection, and replies may come in any order. A message is a frame without a
- * reply, and may be lost.
+ * "call" is a request frame (net/frame.h) that carries a deadline and expects a
+ * reply. Many calls share a connection, and replies may come in any order. A
+ * "message" is a frame that gets no reply, and may be lost.
  *
- * NET_SHARD has connections and threads of its own, the bulk threads, so that
- * it can use several cores and no other service waits behind it. The frames of
- * any other service arrive in the order in which they were sent; those of
- * NET_SHARD do if they have the same @stream.
+ * Each frame is addressed to a service (enum net_service). The NET_SHARD
+ * service has its own connections and its own threads (the "bulk threads"), so
+ * that it can use several cores and does not delay other services. NET_SHARD
+ * frames keep their order only if they have the same @stream. The frames of
+ * every other service arrive in the order in which they were sent.
  *
  * A connection without a certificate may make only NET_JOIN calls. A removed
  * server is refused by its id, even with a valid certificate (net_forbid).
  *
- * Limits: at most NET_STRANGERS_MAX unauthenticated connections, each closed
- * after NET_STRANGER_MS; NET_FRAME_MAX bytes per frame; and NET_QUEUE_MAX
- * queued bytes per connection, beyond which calls get ERR_BUSY and messages are
+ * Limits: there are at most NET_STRANGERS_MAX unauthenticated connections, and
+ * each is closed after NET_STRANGER_MS. A frame has at most NET_HEAD_MAX bytes
+ * of head and NET_BODY_MAX bytes of body. At most NET_QUEUE_MAX bytes are
+ * queued per connection; beyond that, calls fail with ERR_BUSY and messages are
  * dropped.
  *
  * Threads: call net_open and net_close from one thread, and net_serve before
- * net_start; any thread may call the rest. Callbacks run on the net's own
- * threads and must not block. Those of NET_SHARD may run on several threads at
- * once; all others run on one.
+ * net_start; any thread may call the rest. Callbacks run on this module's own
+ * threads and must not block. NET_SHARD callbacks may run on several threads at
+ * once; all other callbacks run on a single thread.
  */
 #ifndef GODWIT_NET_NET_H
 #define GODWIT_NET_NET_H
@@ -37,8 +39,8 @@
 struct net;
 struct tls_context;
 
-/* The most threads that carry shards, called bulk threads. Each needs its own
- * connection to every other server. */
+/* The maximum number of bulk threads, which send and receive shards. Each needs
+ * its own connection to every other server. */
 #define NET_BULK_THREADS_MAX 8
 #define NET_STRANGERS_MAX 256
 #define NET_STRANGER_MS 10000
@@ -48,26 +50,35 @@ struct tls_context;
 
 /* The service that handles a frame. */
 enum net_service {
-    NET_JOIN = 1,    /* the only one allowed without a certificate */
-    NET_RAFT = 2,    /* Raft messages of the catalogue's partitions */
-    NET_META = 3,    /* proposals and reads for the leader */
+    /* The service for joining the cluster. It is the only service that a peer
+     * without a certificate may call. */
+    NET_JOIN = 1,
+    NET_RAFT = 2, /* messages of the catalogue's Raft groups */
+    /* Requests to the catalogue, such as writes and reads that are forwarded to
+     * the Raft leader. */
+    NET_META = 3,
     NET_SHARD = 4,   /* the shard protocol */
     NET_CLUSTER = 5, /* heartbeats, status, the map */
-    NET_RATES = 6,   /* each server's use of rate limits */
+    /* Messages in which servers report their demand on the shared rate
+     * limits. */
+    NET_RATES = 6,
     NET_SERVICES = 8
 };
 
 struct net_options {
-    const char *listen; /* "ADDR:PORT"; NULL: only make calls */
-    /* The TLS context, which the net takes ownership of. Pass NULL if
-     * net_become will supply it later. */
+    /* The "ADDR:PORT" to listen on, or NULL to make outgoing calls only. */
+    const char *listen;
+    /* The TLS context. net_open takes ownership of it. Pass NULL if net_become
+     * will supply it later. */
     struct tls_context *tls;
     uint32_t server; /* this server's id; 0 until it has joined */
-    /* At most NET_BULK_THREADS_MAX; 0 means one for every two cores. */
+    /* The number of threads that send and receive shards, at most
+     * NET_BULK_THREADS_MAX. 0 means one thread for every two cores. */
     unsigned bulk_threads;
-    /* Resolves a host name to a numeric address, which the caller frees. It may
-     * block: it runs on its own thread, or on the caller of net_call_address.
-     * NULL means the system's resolver. */
+    /* Resolves a host name to a numeric address, which the caller frees. The
+     * function may block, because it runs either on a separate thread or on the
+     * thread that called net_call_address. If it is NULL, the system's resolver
+     * is used. */
     int (*resolve)(const char *address, char **numeric, struct err *err);
 };
 
@@ -75,39 +86,44 @@ struct net_options {
  * ERR_IO if it cannot listen there. */
 int net_open(const struct net_options *options, struct net **out,
              struct err *err);
-/* Sets the identity of a net that was opened before the server had one. Takes
- * ownership of @tls. Call it before net_start. */
+/* Sets this server's id and TLS context, if they were not yet known at
+ * net_open. Takes ownership of @tls. Call it before net_start. */
 void net_become(struct net *n, uint32_t server, struct tls_context *tls);
-/* Closes the net. Every incoming request must have been answered. */
+/* Closes the cluster port and frees @n. Every incoming request must already
+ * have been answered with net_reply. */
 void net_close(struct net *n);
 void net_start(struct net *n); /* starts the threads */
 /* Stops the threads. Current and future calls fail with ERR_CLOSED, and replies
  * are discarded. net_close also does this. */
 void net_stop(struct net *n);
-/* Returns the listening address as "ADDR:PORT", with the real port if 0 was
- * given. */
+/* Returns the listening address as "ADDR:PORT", with the port that the system
+ * chose if port 0 was requested. */
 const char *net_address(const struct net *n);
-/* Uses a renewed certificate for new connections. */
+/* Switches to the context @tls, which has a renewed certificate, for all new
+ * connections. Takes ownership of @tls. */
 void net_renew(struct net *n, struct tls_context *tls);
 
 /* ---- whom to call ---- */
 
-/* Sets the address of @server. A change closes the existing connections. */
+/* Sets the address of @server. If the address has changed, the existing
+ * connections to that server are closed. */
 void net_peer(struct net *n, uint32_t server, const char *address);
-/* Disconnects a removed server. From now on its requests get ERR_DENIED, which
- * tells that server that it was removed. */
+/* Disconnects a server that was removed from the cluster. From now on its
+ * requests fail with ERR_DENIED, which is how it learns of its removal. */
 void net_forbid(struct net *n, uint32_t server);
 
 /* ---- calls ---- */
 
 struct net_call {
-    /* The request. Its buffers must stay valid until done() is called. */
+    /* The caller fills in the request: the fields from here to @done. The
+     * request's buffers must stay valid until done() is called. */
     uint8_t service, type;
     const void *head; /* the service's own header */
     size_t head_len;
     const void *body; /* bulk data, or NULL */
     size_t body_len;
-    /* The body's CRC32C, if the caller has already computed it. */
+    /* Set this to true if the caller has already computed the body's CRC32C and
+     * stored it in @body_crc. */
     bool has_body_crc;
     uint32_t body_crc;
     unsigned stream; /* NET_SHARD: chooses the connection */
@@ -117,25 +133,35 @@ struct net_call {
     void *into;
     size_t into_max;
     void (*done)(struct net_call *c);
-    /* The answer, valid in and after done(). @status is 0, the handler's error,
-     * ERR_TIMEOUT (no reply in time), ERR_BUSY (too much is queued), ERR_DENIED
-     * (the caller or the server is not a member of the cluster), ERR_CLOSED
-     * (the net was stopped), ERR_UNAVAILABLE (never sent) or ERR_UNKNOWN (the
-     * connection broke after it was sent). */
+    /* The result of the call. This field and those below are valid from the
+     * moment done() is called. @status is 0 on success, the error that the
+     * remote handler returned, or one of these:
+     *
+     *     ERR_TIMEOUT      no reply arrived in time
+     *     ERR_BUSY         too much data is queued
+     *     ERR_DENIED       one of the two servers is not in the cluster
+     *     ERR_CLOSED       net_stop or net_close was called
+     *     ERR_UNAVAILABLE  the request was never sent
+     *     ERR_UNKNOWN      the connection broke after the request was sent
+     */
     int status;
     struct err err;        /* the error message, which names the server */
     struct buf reply_head; /* the caller frees */
-    struct buf reply_body; /* the caller frees it; empty if @into was used */
+    /* The reply's body, or empty if it was stored in @into. The caller frees
+     * it. */
+    struct buf reply_body;
     size_t body_got;
-    uint32_t body_got_crc; /* CRC32C of those bytes, computed on arrival */
+    /* The CRC32C of the reply's body, computed on arrival. */
+    uint32_t body_got_crc;
     struct net_call *next; /* private */
 };
 
 void net_call(struct net *n, uint32_t server, struct net_call *c);
 /* Makes a call, waits for it, and returns its status. @c->done is not used. */
 int net_call_wait(struct net *n, uint32_t server, struct net_call *c);
-/* Calls @address without knowing the server's id, as a join does. Returns
- * ERR_DENIED also if that server is not in the expected cluster. */
+/* Like net_call_wait, but calls the server at @address, whose id need not be
+ * known. A joining server uses this. The call also fails with ERR_DENIED if the
+ * server at @address is not in the expected cluster. */
 int net_call_address(struct net *n, const char *address, struct net_call *c);
 
 /* Sends a message that gets no reply. @head and @body, which may be NULL, are
@@ -147,12 +173,13 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
 /* ---- serving ---- */
 
 struct net_request {
-    uint32_t server; /* id of the authenticated sender, or 0 */
+    uint32_t server; /* the sender's id; 0 if it is not authenticated */
     uint8_t service, type;
     /* False for a one-way message. The handler must still call net_reply, to
      * free the request. */
     bool wants_reply;
-    /* A time on clock_mono_ms. A reply after this time is discarded. */
+    /* When the call times out, as a clock_mono_ms time. A later reply is
+     * discarded. */
     uint64_t deadline_ms;
     const uint8_t *head;
     size_t head_len;
@@ -161,14 +188,15 @@ struct net_request {
     uint32_t body_crc; /* CRC32C of the body, computed on arrival */
 };
 
-/* Registers @fn for the frames of @service. @fn must call net_reply exactly
- * once for each frame, and may advance head and head_len as it reads. */
+/* Registers @fn as the handler for incoming calls and messages of @service. @fn
+ * must call net_reply exactly once for each request. It may modify @r->head and
+ * @r->head_len as it parses the head. */
 void net_serve(struct net *n, enum net_service service,
                void (*fn)(void *arg, struct net_request *r), void *arg);
 /* Sends the reply and frees @r. @status is 0 or an ERR_* code, and @text an
- * optional reason. @head is copied. @body is copied too, unless @release is
- * given: then it must stay valid until release(arg) is called, on any thread
- * and possibly before this returns. */
+ * optional reason. @head is copied. @body is copied too if @release is NULL.
+ * Otherwise @body must stay valid until release(arg) is called, which may
+ * happen on any thread and even before net_reply returns. */
 void net_reply(struct net *n, struct net_request *r, int status,
                const char *text, const void *head, size_t head_len,
                const void *body, size_t body_len, void (*release)(void *arg),
