@@ -1,13 +1,17 @@
-/* codec.h: k+m Reed-Solomon and local reconstruction over GF(2^8) by isa-l.
+/* codec.h: computes parity shards and rebuilds lost shards, using isa-l.
  *
- * It uses Cauchy matrices (gf_gen_cauchy1_matrix), so that any k of the k+m
- * shards are enough to compute the rest. gf_gen_rs_matrix does not guarantee
- * that. Work goes slice by slice (at most 256 KiB of input at a time), so that
- * inputs stay in cache. A codec is immutable once made.
+ * The codes are k+m Reed-Solomon and local reconstruction codes, over GF(2^8).
+ * Reed-Solomon uses Cauchy matrices (gf_gen_cauchy1_matrix), because with them
+ * any k of the k+m shards are enough to compute the rest. The alternative,
+ * gf_gen_rs_matrix, does not guarantee that. A codec processes at most 256 KiB
+ * of input at a time, so that the input stays in the CPU cache. A codec never
+ * changes after it is created.
  *
- * With local groups (lrc.h), each of the first l parity shards is the XOR of
- * one group, and the others are global. Then not every set of k shards is
- * enough, but a single lost shard is simply the XOR of the others in its group.
+ * In a local reconstruction code (lrc.h), the data shards form l local groups.
+ * Each of the first l parity shards is the XOR of one group, and the other
+ * parity shards cover all data. With such a code, not every set of k shards is
+ * enough to compute the rest, but a single lost shard of a group is simply the
+ * XOR of the others in that group.
  *
  * Source: J. Bloemer et al., "An XOR-Based Erasure-Resilient Coding Scheme",
  * ICSI TR-95-048 (Cauchy matrices).
@@ -24,8 +28,9 @@
 struct err;
 struct codec;
 
-/* Returns the codec for @pieces (1..GEOMETRY_K_MAX) data and @m
- * (0..GEOMETRY_M_MAX) parity shards. Codecs are cached and never freed. */
+/* Returns the Reed-Solomon codec for @pieces data shards (1..GEOMETRY_K_MAX)
+ * and @m parity shards (0..GEOMETRY_M_MAX). Codecs are cached and never
+ * freed. */
 const struct codec *codec_get(unsigned pieces, unsigned m);
 
 /* Returns the codec for k data shards in @l local groups with @g global parity
@@ -35,22 +40,24 @@ const struct codec *codec_get_local(unsigned k, unsigned l, unsigned g);
 /* Returns the right codec for a chunk of this shape. */
 const struct codec *codec_of(const struct chunk_shape *shape);
 
-/* Chooses a smallest subset of the shards in @have from which codec_rebuild can
- * compute @want. Returns ERR_UNAVAILABLE if there is none. */
+/* Chooses the fewest shards among @have from which codec_rebuild can compute
+ * the shards in @want, and stores them in *@read. All three are bit masks.
+ * Returns ERR_UNAVAILABLE if the shards in @have are not sufficient. */
 int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
                uint32_t *read, struct err *err);
 
-/* Computes @m parity shards of @len bytes each from @pieces data shards. With
- * one data shard, the parity shards are copies of it. Buffers need no
- * alignment, but 64 bytes is fastest. */
+/* Computes the parity shards from the data shards; each shard has @len bytes.
+ * If there is only one data shard, the parity shards are copies of it. The
+ * buffers need not be aligned, but alignment to 64 bytes is fastest. */
 void codec_encode(const struct codec *c, size_t len, const uint8_t *const *data,
                   uint8_t *const *parity);
 
-/* Rebuilds shards. @shards has pieces + m pointers, data first. The bit mask
- * @have marks valid shards, and @want those to compute; the masks must not
- * overlap, and wanted pointers must not be NULL. Only the shards that
- * codec_plan chooses are read. Returns ERR_UNAVAILABLE if @have is not
- * sufficient, and 0 if nothing is wanted. */
+/* Rebuilds missing shards from available ones. @shards points to the buffers of
+ * all data shards, followed by those of all parity shards. The bit mask @have
+ * marks the valid shards, and @want marks the shards to compute. The masks must
+ * not overlap, and each wanted shard must have a buffer. Only the shards that
+ * codec_plan chooses are read. Returns ERR_UNAVAILABLE if the shards in @have
+ * are not sufficient. If @want is empty, the call succeeds. */
 int codec_rebuild(const struct codec *c, size_t len, uint8_t *const *shards,
                   uint32_t have, uint32_t want, struct err *err);
 

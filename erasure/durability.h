@@ -1,16 +1,19 @@
 /* durability.h: simulates data loss while drives and nodes fail.
  *
- * Drives and nodes fail permanently at random, at given rates. Godwit's real
- * planner (map_plan.h) decides what is rebuilt where, most endangered groups
- * first and at a given speed. Later, new hardware replaces the old. A formula
- * based on mean times to failure and repair would not do, because the speed of
- * a rebuild depends on the layout.
+ * In the simulation, drives and nodes fail permanently, at random times and at
+ * given rates. Godwit's real planner (map_plan.h) decides on which drives the
+ * lost shards are rebuilt. The rebuild runs at a given speed, and starts with
+ * the placement groups that are closest to losing data. Later, new hardware
+ * replaces the failed hardware. A formula based on mean times to failure and
+ * repair is not enough, because the speed of a rebuild depends on the layout.
  *
- * Losses are too rare to count: eleven nines mean one group in 10^11 years. So
- * the simulation adds up the time in which one more lost slot would lose data,
- * and multiplies it by the failure rate of slots. If even that state never
- * occurs, it is extrapolated: a group of n slots that misses j for a time t
- * loses another with probability (n - j) * rate * t.
+ * Actual data loss is too rare to count: with a durability of eleven nines, a
+ * group is lost once in 10^11 years. So the simulation adds up the time during
+ * which a group would lose data if one more of its n slots (shard positions)
+ * failed, and multiplies that time by the failure rate of slots. If no group
+ * ever comes that close to a loss, the time is extrapolated with this rule: a
+ * group that is missing j slots for a time t loses another one with probability
+ * (n - j) * rate * t.
  *
  * Damaged blocks, the loss of whole sites and human error are not modelled.
  *
@@ -30,10 +33,11 @@ struct err;
 struct durability_input {
     struct ec_policy policy;
     uint32_t groups;
-    unsigned zones, nodes, drives; /* nodes per zone, drives per node */
-    uint64_t drive_bytes;          /* bytes stored on each drive */
-    double drive_rate, node_rate;  /* annual failure rates, such as 0.015 */
-    double rebuild_bytes_s;        /* write speed of one drive */
+    /* The number of zones, of nodes per zone, and of drives per node. */
+    unsigned zones, nodes, drives;
+    uint64_t drive_bytes;         /* bytes stored on each drive */
+    double drive_rate, node_rate; /* annual failure rates, such as 0.015 */
+    double rebuild_bytes_s;       /* write speed of one drive */
     double repair_after_s; /* a drive absent for this long counts as lost */
     double replace_after_s;
     double years;
@@ -52,15 +56,16 @@ struct durability {
     /* Expected losses per group and year; 0 if there were too few failures to
      * estimate it. */
     double loss_rate;
-    /* How many simultaneous failures had to be extrapolated, on top of those
-     * that occurred in the simulation. */
+    /* How far @loss_rate is extrapolated: the number of simultaneous failures
+     * that were calculated beyond the worst case that occurred in the
+     * simulation. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* The mean and the longest time until a lost slot was rebuilt. */
     double missing_mean_s, missing_max_s;
-    /* @growth is the fraction of all slots that moves when a node is added.
-     * @growth_excess is the number of those moves divided by the necessary
-     * minimum. */
+    /* The cost of adding one node to the cluster. @growth is the fraction of
+     * all slots that move to another drive. @growth_excess is the number of
+     * these moves divided by the fewest moves that would be needed. */
     double growth, growth_excess;
 };
 

@@ -1,25 +1,29 @@
 /* geometry.h: how a chunk is cut into pieces.
  *
- * An object is a run of chunks, and each chunk is erasure-coded separately. A
- * chunk of n bytes under a policy of k data and m parity shards has
+ * An object is stored as a sequence of chunks, and each chunk is erasure-coded
+ * separately. The chunk's data shards are called pieces. With a code of k data
+ * and m parity shards, a chunk of n bytes has
  *
  *     pieces  = min(k, ceil(n / GEOMETRY_CELL)), at least 1
  *     piece_bytes s = n when pieces is 1, else ceil(n / pieces) rounded up to
  *                     MEM_PAGE
  *
- * Piece i holds bytes [i*s, (i+1)*s) of the chunk; the last may be shorter (it
- * is never empty), and is coded as if zeros followed it. Parity shards have s
- * bytes. With one piece, parity shards are copies of it: 1+m writes, one read.
- * Slots number the shards of a chunk in its placement group: data piece i is
- * slot i, parity j is slot k + j, whatever the number of pieces; so slots
- * pieces..k-1 of a short chunk are empty.
+ * Piece i holds bytes [i*s, (i+1)*s) of the chunk. The last piece may be
+ * shorter, but is never empty, and is encoded as if it were padded with zeros.
+ * Parity shards have s bytes. If there is only one piece, the parity shards are
+ * copies of it, so the chunk takes 1+m writes to store and one read to fetch.
  *
- * A policy with local groups, written K+L+G (6+2+2), has m = L + G parity
- * shards. Data slots [j*k/l, (j+1)*k/l) are local group j; slot k + j is its
- * parity, by XOR, for j < l; slots k + l.. are the global ones (codec.h). So a
- * lost shard is rebuilt from k/l others instead of k. Chunks of fewer than k
- * pieces are coded as plain pieces+m: they need few reads anyway, and survive
- * more.
+ * A slot is the position of a shard in its placement group. Piece i is in slot
+ * i, and parity shard j is always in slot k + j. So a chunk with fewer than k
+ * pieces leaves slots pieces..k-1 empty.
+ *
+ * A code with local groups is written k+l+g, such as 6+2+2. It has l local and
+ * g global parity shards, so m = l + g. For each j < l, the data slots
+ * [j*k/l, (j+1)*k/l) form local group j, and slot k + j holds their XOR. So a
+ * lost shard of a group is rebuilt from k/l other shards instead of k. The
+ * remaining slots hold the global parity shards (codec.h). A chunk with fewer
+ * than k pieces uses plain Reed-Solomon with m parity shards instead, because
+ * rebuilding it takes few reads anyway, and Reed-Solomon survives more losses.
  *
  * Pure arithmetic. Threads: any.
  */
@@ -38,12 +42,16 @@ struct err;
 #define GEOMETRY_M_MAX 6
 #define GEOMETRY_SLOTS_MAX (GEOMETRY_K_MAX + GEOMETRY_M_MAX)
 
-#define GEOMETRY_GLOBALS_MAX 2 /* most global parity shards (codec.h) */
-#define GEOMETRY_LOCAL_MAX 15  /* most data shards per local group */
+/* The maximum number of global parity shards (codec.h). */
+#define GEOMETRY_GLOBALS_MAX 2
+/* The maximum number of data shards in a local group. */
+#define GEOMETRY_LOCAL_MAX 15
 
-/* An erasure code. With local groups, l is at least 2 and divides k into groups
- * of 2..GEOMETRY_LOCAL_MAX, and 1..GEOMETRY_GLOBALS_MAX of the m parity shards
- * are global. */
+/* An erasure code with k data and m parity shards. A code may split its data
+ * shards into l local groups of equal size. It must then have at least 2
+ * groups, of 2..GEOMETRY_LOCAL_MAX data shards each. Each group has one local
+ * parity shard, and the other 1..GEOMETRY_GLOBALS_MAX parity shards are
+ * global. */
 struct ec_policy {
     uint8_t k; /* 1..GEOMETRY_K_MAX */
     uint8_t m; /* 0..GEOMETRY_M_MAX, all parity shards */
@@ -56,7 +64,9 @@ struct chunk_shape {
     uint32_t piece_bytes; /* s */
     uint8_t pieces;       /* 1..k */
     uint8_t k, m;
-    uint8_t l; /* local parity shards; 0 if the chunk has fewer than k pieces */
+    /* The number of local parity shards. It is 0 if the chunk has fewer than k
+     * pieces, because such a chunk uses plain Reed-Solomon. */
+    uint8_t l;
 };
 
 /* Parses a code such as "4+2" or "6+2+2". Returns ERR_BAD_INPUT, with the
@@ -70,18 +80,21 @@ bool ec_policy_same(struct ec_policy a, struct ec_policy b);
 /* Returns true if all fields are within their bounds. */
 bool ec_policy_is_valid(struct ec_policy policy);
 
-/* Returns how many arbitrary shards of a chunk may be lost: m or, with local
- * groups, the number of global parity shards plus one. */
+/* Returns how many shards a chunk can lose without losing data, whichever
+ * shards they are. For Reed-Solomon that is m. For a code with local groups it
+ * is the number of global parity shards plus one. */
 unsigned ec_policy_tolerates(struct ec_policy policy);
 
-/* Returns how many shards must be durable before a write is acknowledged. Up to
- * half of ec_policy_tolerates, rounded down, may be missing, so an acknowledged
- * chunk survives the loss of the other half.
+/* Returns how many shards must be durable before a write is acknowledged. If
+ * the code tolerates t lost shards (ec_policy_tolerates), the write may leave
+ * out t / 2 shards, rounded down. So an acknowledged chunk can still lose at
+ * least half of t.
  *
- * For Reed-Solomon that is pieces + ceil(m / 2) shards. With local groups only
- * one shard may be missing, because otherwise some of those further losses
- * could not be decoded. So on exactly ten drives, 6+2+2 refuses writes when two
- * are gone, while 6+4 accepts them. */
+ * For Reed-Solomon the result is pieces + ceil(m / 2). For a code with local
+ * groups, t is 2 or 3, so the write may leave out only one shard. If it left
+ * out more, some combinations of later losses could not be decoded. For
+ * example, if two of exactly ten drives are down, 6+2+2 refuses writes, while
+ * 6+4 accepts them. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,

@@ -1,35 +1,39 @@
-/* map.h: the placement map of a cluster: which drive has which slot.
+/* map.h: placement maps, which say which drives hold each placement group.
  *
- * A map is a list of placement groups with one erasure code. Group i has id i
- * and n = k + m slots, each on one drive. A map changes one slot at a time: the
- * planner (map_plan.h) produces a move, the mover copies or rebuilds the slot's
- * shards and proposes the move, and map_apply records it. Each change
- * increments the epochs of the group and the map.
+ * A map is a list of placement groups that use the same erasure code. Group i
+ * has id i and n = k + m slots. A slot is the position of one shard in each
+ * chunk, and is assigned to one drive. A map changes by moving one slot at a
+ * time to another drive. The planner (map_plan.h) chooses the move. The mover
+ * (cluster/mover.c) copies or rebuilds the slot's shards and then proposes the
+ * move to the cluster, and map_apply records it. The group and the map each
+ * have a change counter, called the epoch, which every move increments.
  *
- * As bytes (little-endian), version 2:
+ * A map is encoded in little-endian byte order. Version 2 is the basic format:
  *
  *     u8 version (2), u8 k, u8 m, u8 l, u32 epoch, u32 groups,
  *     then for each group, by id: u32 id, u32 epoch, n x u16 drive id
  *
  * Version 4 is for a map that is restricted to some zones. After the field
- * groups it also has u32 realm, u16 count, and count x u16 zone in ascending
- * order.
+ * "groups" it also has u32 realm (see struct map_zones), u16 count, and count x
+ * u16 zone in ascending order.
  *
  * Version 6 is for a map on labelled drives (map_label.h). After the field
- * groups it also has u32 realm, u8 reserves (0 or 1), u8 length, and the label.
+ * "groups" it also has u32 realm, u8 reserves (0 or 1), u8 length, and the
+ * label.
  *
- * Version 1 was written by stores of a single server. Its drives are
- * 0..drives-1 and its epoch is taken to be that of its newest group:
+ * Version 1 was written by single-server stores. Its drive ids are 0..drives-1.
+ * It stores no epoch for the map, so the decoder uses the highest epoch of any
+ * group:
  *
  *     u8 version (1), u8 k, u8 m, u16 drives, u32 groups,
  *     then for each group, by id: u32 id, u32 epoch, n x u16 drive id
  *
  * A map is valid if:
- * 1. k, m and l are a policy (geometry.h) and groups is 1 to
- *    PLACEMENT_GROUPS_MAX;
+ * 1. k, m and l form a valid code (geometry.h), and there are 1 to
+ *    PLACEMENT_GROUPS_MAX groups;
  * 2. the length is exactly right for that number of groups;
  * 3. group i has id i;
- * 4. no epoch is 0, and no group is newer than the map;
+ * 4. no epoch is 0, and no group has a higher epoch than the map;
  * 5. no slot is PLACEMENT_NO_DRIVE or, in version 1, >= drives;
  * 6. in version 4 the realm is not 0, and there are 1 to MAP_ZONES_MAX zones;
  * 7. in version 6 the realm is not 0, and the label is valid.
@@ -56,32 +60,42 @@ enum map_drive_state {
     MAP_DRIVE_GONE,     /* the drive's shards are lost */
 };
 
-/* A drive's current state. The pair of zone and node identifies a node. */
+/* A drive's current state. Node ids are unique only within a zone, so a node is
+ * identified by @zone and @node together. */
 struct map_drive {
     uint16_t id; /* unique and never reused; not PLACEMENT_NO_DRIVE */
     uint16_t node;
     uint16_t zone;
-    uint8_t state;   /* enum map_drive_state */
-    uint32_t weight; /* proportional to capacity; 0 drains the drive */
-    /* The map_label_hash of its label if a class reserves it; otherwise 0. */
+    uint8_t state; /* enum map_drive_state */
+    /* The drive's share of the data, in proportion to its capacity. A weight of
+     * 0 moves all data off the drive. */
+    uint32_t weight;
+    /* If a storage class has reserved this drive (map_label.h), this is the
+     * map_label_hash of the drive's label. Otherwise it is 0. */
     uint32_t reserved_for;
-    /* A drive with no free bytes keeps its slots, but gets no new ones. */
+    /* The drive's free space. If it is 0, the drive keeps the slots that it
+     * has, but the planner assigns it no new ones. */
     uint64_t free_bytes;
 };
 
 #define MAP_ZONES_MAX 16
-#define MAP_LABEL_MAX 32 /* bytes of a drive's label */
+#define MAP_LABEL_MAX 32 /* maximum length of a drive's label */
 
-/* The drives to which a map's slots are restricted: those in some zones, or
- * those with a label. The realm is a hash of the names, so a caller can refer
- * to the set without having a map. A map without a label uses no reserved
- * drive. */
+/* The set of drives that a placement map may use: either the drives in certain
+ * zones, or the drives with a certain label. @realm identifies the set. It is a
+ * hash of the zone names or of the label and erasure code, so a caller can
+ * compute it without having the map. A map without a label never uses drives
+ * that a storage class has reserved. */
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
-    uint16_t ids[MAP_ZONES_MAX];   /* in ascending order */
-    char label[MAP_LABEL_MAX + 1]; /* "" if zones select the drives */
-    bool reserves; /* false: the label is ignored, and any drive will do */
+    uint16_t ids[MAP_ZONES_MAX]; /* in ascending order */
+    /* The label that the drives must have, or "" if they are selected by
+     * zone. */
+    char label[MAP_LABEL_MAX + 1];
+    /* True if the map reserves the drives with @label and uses only those. If
+     * false, @label is ignored and does not restrict the map. */
+    bool reserves;
 };
 
 struct placement_map {
@@ -97,11 +111,13 @@ struct map_move {
     uint32_t group;
     uint8_t slot;
     uint16_t from, to;
-    uint32_t wave; /* orders the moves of a plan (map_plan.h) */
+    /* The round of the plan in which this move is made (map_plan.h). */
+    uint32_t wave;
 };
 
-/* How many arbitrary zones, nodes or drives may fail at once without data loss,
- * in the worst group. Slots on lost or unknown drives count as already lost. */
+/* How many zones, how many nodes, or how many drives can fail at once without
+ * data loss, whichever ones they are. The numbers are those of the weakest
+ * placement group. Shards on lost or unknown drives count as already lost. */
 struct map_survival {
     unsigned zones, nodes, drives;
     uint32_t groups_degraded; /* readable, but missing a slot */
@@ -122,16 +138,20 @@ int map_decode(const void *p, size_t len, struct placement_map *out,
  * begins with a letter, so it cannot be mistaken for a drive's id. */
 bool map_label_is_valid(const char *label);
 uint32_t map_label_hash(const char *label); /* never 0 */
-/* These write and read a label as u8 length and its bytes. Reading returns
- * false unless the label is valid or empty. */
+/* map_label_put writes a label as a u8 length followed by its bytes, and
+ * map_label_get reads it back. map_label_get returns true only if the label is
+ * valid or empty. */
 void map_label_put(struct buf *out, const char *label);
 bool map_label_get(struct wire_reader *r, char out[MAP_LABEL_MAX + 1]);
 
-/* Returns how many of the @drives are up, and may hold a map for @zones. */
+/* Returns how many of the @drives can be used by a map that is restricted to
+ * @zones. Such a drive is up, has a nonzero weight, and is allowed by
+ * @zones. */
 size_t map_usable_drives(const struct map_zones *zones,
                          const struct map_drive *drives, size_t count);
-/* Returns a copy of @drives in which those outside @zones are to be drained.
- * The caller frees it. */
+/* Returns a copy of @drives in which each working drive that @zones does not
+ * allow is marked MAP_DRIVE_DRAINING, so that the planner moves the map's slots
+ * off it. The caller frees the copy. */
 struct map_drive *map_drives(const struct map_zones *zones,
                              const struct map_drive *drives, size_t count);
 
@@ -141,21 +161,24 @@ struct map_drive *map_drives(const struct map_zones *zones,
 int map_apply(struct placement_map *map, const struct map_move *move,
               struct err *err);
 
-/* Computes the exact worst case. In each group, the zones, nodes and drives
- * with most slots fail first. With local groups every combination is tried,
- * because it matters which shards are lost. */
+/* Computes how many failures of zones, nodes or drives @map survives in the
+ * worst case. For each placement group, it assumes that the zones, nodes or
+ * drives that hold the most slots fail first. For a code with local groups it
+ * tries every combination of failures instead, because there it matters which
+ * shards are lost. */
 struct map_survival map_survives(const struct placement_map *map,
                                  const struct map_drive *drives, size_t count);
 
-/* Formats text such as "survives the loss of any 2 drives, or any 1 node, or
- * any 1 zone", or the number of lost groups. @out needs MAP_SURVIVES_MAX bytes.
- */
+/* map_survives_text describes @s in words, such as "survives the loss of any 2
+ * drives, or any 1 node, or any 1 zone". If placement groups are already lost,
+ * the text gives their number instead. @out needs MAP_SURVIVES_MAX bytes. */
 #define MAP_SURVIVES_MAX 160
 char *map_survives_text(const struct map_survival *s, char *out);
 
-/* Returns the load (slots per weight) of the fullest drive divided by the mean
- * load; 1.0 is perfect. Only drives that are up and have a weight count.
- * Returns 0 if there are none. */
+/* Measures how evenly @map spreads its slots. A drive's load is its number of
+ * slots divided by its weight. The result is the highest load divided by the
+ * mean load, so 1.0 is perfect. Only drives that are up and have a nonzero
+ * weight are considered; if there are none, the result is 0. */
 double map_balance(const struct placement_map *map,
                    const struct map_drive *drives, size_t count);
 

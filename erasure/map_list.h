@@ -1,15 +1,17 @@
-/* map_list.h: the layout, which has a placement map for each combination of
- * erasure code and allowed zones that is in use.
+/* map_list.h: the layout, which is the list of all placement maps (map.h). Each
+ * combination of an erasure code and allowed zones that is in use has a map.
  *
  * The first map is for the code that the store was created with. A map is added
- * when a bucket gets another code, or when the cluster outgrows a code's
- * groups. Maps are never removed or extended, because manifests refer to their
- * groups. Within a map, groups count from 0; everywhere else they are numbered
- * through the whole list, so group i of a map is map_list_first() + i. Each map
- * is balanced separately (map_plan.h), which also balances their sum. A code
- * with few shards gets its own map, and does not borrow the first slots of
- * larger groups, because those slots need not be in different zones, and drives
- * would fill unevenly.
+ * when a bucket gets another code, or when the cluster has grown so much that a
+ * code needs more placement groups. Maps are never removed or extended, because
+ * manifests refer to their groups by number. Within a map, groups are numbered
+ * from 0. Everywhere else they are numbered consecutively across all maps, so
+ * group i of a map has the number map_list_first() + i.
+ *
+ * Each map is balanced separately (map_plan.h), which also balances the total
+ * load on the drives. Even a code with few shards gets its own map. It could
+ * instead use the first few drives of each group of a wider code, but those
+ * drives are not always in different zones, and drives would fill unevenly.
  *
  * A list of one map is encoded as that map (map.h). A longer list has version
  * 3:
@@ -17,8 +19,9 @@
  *     u8 version (3), u8 maps, u16 0,
  *     then for each map: u32 length, and the map in version 2 or 4
  *
- * Once a drive was labelled (map_label.h), the list has version 5. It may then
- * have a single map, and maps of version 6:
+ * Once any drive has been labelled (map_label.h), the list is encoded in
+ * version 5, even if it has only one map. Its maps may then also have version
+ * 6:
  *
  *     u8 version (5), u8 maps, u16 labels (not 0), the maps as above,
  *     then for each label, by ascending drive: u16 drive, u8 length, the label
@@ -36,8 +39,9 @@
 #define MAP_LIST_MAX 32
 #define MAP_GROUPS_FOUNDED 256 /* placement groups in a new cluster */
 
-/* The label of a drive. Removing the label leaves the entry with an empty name,
- * so that the layout still lists the drive while no map uses it. */
+/* The label of a drive. When the label is removed, the entry stays and its name
+ * becomes empty. That way the layout still lists the drive, even while no
+ * placement map uses it. */
 struct map_label {
     uint16_t drive;
     char name[MAP_LABEL_MAX + 1];
@@ -71,44 +75,54 @@ int map_list_decode(const void *p, size_t len, struct map_list *out,
 /* Returns true if the encoded list has labels, without decoding it. */
 bool map_list_has_labels(const void *p, size_t len);
 
-/* Returns the index of the first map for @policy and @realm, or -1. */
+/* Returns the index of the first map that has the erasure code @policy and the
+ * realm @realm (map.h), or -1 if there is none. */
 int map_list_find(const struct map_list *l, struct ec_policy policy,
                   uint32_t realm);
-/* Finds the realm of a group, given by its list-wide number, by reading only
- * the headers of an encoded list. Returns false if there is no such group. */
+/* Reads the realm (map.h) of a placement group from the encoded layout @p,
+ * without decoding more than the headers of its maps. @group is the group's
+ * number across all maps. Returns false if there is no such group. */
 bool map_list_realm(const void *p, size_t len, uint32_t group, uint32_t *realm);
 uint32_t map_list_groups(const struct map_list *l); /* total over all maps */
-/* Returns the list-wide number of the first group of map @i. */
+/* Returns the number of the first placement group of map @i, when groups are
+ * numbered consecutively across all maps. */
 uint32_t map_list_first(const struct map_list *l, unsigned i);
-/* Returns an array of all groups with their list-wide numbers. The caller frees
- * it. */
+/* Returns the placement groups of all maps as one array, numbered consecutively
+ * across the maps. The caller frees it. */
 struct placement_group *map_list_flat(const struct map_list *l);
 
-/* Adds a map for @policy within @zones, with as many groups as the first map.
- * Returns ERR_EXISTS if such a map exists, ERR_LIMIT if the list would have too
- * many maps or groups, or an error of map_make. Returns ERR_PRECONDITION if
- * other zones have the same realm, or if on these drives the map would survive
- * fewer losses than the code promises; the message says how many. */
+/* Adds a placement map for the erasure code @policy on the drives that @zones
+ * allows. The new map has as many groups as the first map. Returns:
+ * - ERR_EXISTS if such a map already exists;
+ * - ERR_LIMIT if the list would have too many maps or groups;
+ * - ERR_PRECONDITION if a different set of zones has the same hash (realm);
+ * - ERR_PRECONDITION if, on these drives, the map would survive fewer losses
+ *   than the code promises (the message says how many);
+ * - any error of map_make. */
 int map_list_add(struct map_list *l, struct ec_policy policy,
                  const struct map_zones *zones, const struct map_drive *drives,
                  size_t count, struct err *err);
 
-/* Returns how many groups of @slots slots are needed for @drives drives, or
- * @have if that is enough. With too few slots per drive, load is uneven and few
- * drives take part in a rebuild. */
+/* Returns how many placement groups a cluster of @drives drives should have, if
+ * each group has @slots slots. If the current number, @have, is enough, it
+ * returns @have. Too few groups would load the drives unevenly, and would let
+ * only a few drives take part in a rebuild. */
 uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives);
 
-/* Adds a map for a code that has too few groups for the current drives. Returns
- * false if no code needs one or the list is full. */
+/* Adds a placement map for an erasure code that has too few placement groups
+ * for the current number of drives. Returns false if every code has enough
+ * groups, or if the list is full. */
 bool map_list_grow(struct map_list *l, const struct map_drive *drives,
                    size_t count);
 
-/* Applies the moves that the planner wants for @drives, as if their shards had
- * been copied. Returns the number of slots that have no drive to move to. */
+/* Simulates a rebalancing: it plans the moves for @drives and applies them to
+ * @l, without copying any shards. Returns the number of slots that must move
+ * but have no drive to move to. */
 size_t map_list_play(struct map_list *l, const struct map_drive *drives,
                      size_t count);
 
-/* Returns the worst case over all maps, with the group counts summed. */
+/* Like map_survives, but for all maps of @l. It returns the fewest failures
+ * that any map survives, and the total numbers of degraded and lost groups. */
 struct map_survival map_list_survives(const struct map_list *l,
                                       const struct map_drive *drives,
                                       size_t count);

@@ -1,24 +1,29 @@
-/* map_plan.h: creates a first map, and plans the moves to a better one.
+/* map_plan.h: creates placement maps, and plans the moves that rebalance them.
  *
- * A plan leads to a map in which
- * 1. no slot is on a drive that is draining, gone or unknown;
- * 2. every group keeps to the caps of map_shares.h, so its failure domains are
- *    as distinct as they can be;
- * 3. the load of each drive is near its share: within MAP_SLACK_PERCENT of it,
- *    at least one slot, after rounding.
+ * A plan is a list of moves, each of which takes one slot of a placement group
+ * to another drive. It leads to a map that meets three goals:
+ * 1. No slot is on a drive that is draining, gone or unknown.
+ * 2. No zone, node or drive holds more of a group's slots than its cap allows
+ *    (map_shares.h), so each group spans as many failure domains as possible.
+ * 3. Each drive holds about its fair share of all slots. It may differ from the
+ *    rounded share by MAP_SLACK_PERCENT percent or by one slot, whichever is
+ *    more.
  *
- * It moves only what is necessary. The caps of zones, nodes and drives are
- * nested, so they form a laminar matroid: all maximal sets of a group's slots
- * that obey the caps have the same size, and can be completed. That gives the
- * fewest moves for 1 and 2. For 3, a slot moves directly from a drive above its
- * share to one below it, or through a third drive if the caps forbid that.
+ * A plan moves only the slots that have to move. For goals 1 and 2, it keeps
+ * slots in place for as long as they obey the caps. That gives the fewest
+ * moves, because zones, nodes and drives are nested, so their caps form a
+ * laminar matroid: all maximal sets of a group's slots that obey the caps have
+ * the same size, and each can be extended to a full group. For goal 3, a slot
+ * moves directly from a drive that has too many slots to one that has too few.
+ * If the caps forbid that, the load is shifted through a third drive.
  *
  * A plan is divided into numbered rounds, called waves. Each group makes at
  * most one move per wave, and the mover must finish a group's moves in wave
  * order. Then at most one slot of a group is in transit. Slots on lost drives
  * move first, then those on draining drives, then the rest.
  *
- * The same map and drives, in any order, give the same plan.
+ * The same map and the same drives always give the same plan, whatever the
+ * order in which the drives are listed.
  *
  * Source of the matroid's properties: J. Oxley, Matroid Theory, 1.1-1.2.
  * Pure functions. Threads: any.
@@ -40,9 +45,11 @@ struct map_plan {
     size_t count;
     uint32_t waves;
     size_t evacuated; /* moves off draining, lost or unknown drives */
-    /* @homeless counts slots that must move but cannot, because all other
-     * drives are full. @uneven counts the slots that drives still have above or
-     * below their share, beyond the tolerance of MAP_SLACK_PERCENT. */
+    /* What the plan could not fix. @homeless is the number of slots that must
+     * move but cannot, because all other drives are full. @uneven is the total
+     * number of slots by which drives still exceed or fall short of their fair
+     * share. It counts only drives that are off by more than MAP_SLACK_PERCENT
+     * allows. */
     size_t homeless, uneven;
 };
 

@@ -1,12 +1,14 @@
 /* placement.h: which drives hold a placement group.
  *
- * A placement group is k+m slots on drives in distinct failure domains. They
- * are chosen by rendezvous hashing. Each pair of group and drive gets a score,
- * from a 64-bit hash of both and the drive's weight. The highest scores win,
- * preferring distinct zones, then distinct nodes, then distinct drives. When a
- * drive is added, only the slots that it wins move to it. When a drive is
- * removed, only its own slots move. Slot order follows the scores, so data and
- * parity are spread over all drives.
+ * A placement group is k+m slots, one for each shard of a chunk, on drives in
+ * distinct failure domains. The drives are chosen by rendezvous hashing. For a
+ * given group, each drive gets a score, which is computed from the drive's
+ * weight and a 64-bit hash of the group and the drive. The drives with the
+ * highest scores are chosen, preferring distinct zones, then distinct nodes,
+ * then distinct drives. When a drive is added, only the slots for which it is
+ * now chosen move. When a drive is removed, only its own slots move. Slots are
+ * assigned in the order of the scores, so every drive holds both data and
+ * parity.
  *
  * Source: D. Thaler, C. Ravishankar, "Using Name-Based Mappings to Increase
  * Hit Rates", IEEE/ACM ToN 6(1), 1998; weights: score = -w / ln(u).
@@ -41,9 +43,11 @@ struct placement_group {
     uint16_t slots[GEOMETRY_SLOTS_MAX]; /* drive ids; k+m of them */
 };
 
-/* Fills @group->slots for @group->id and @group->policy. With fewer than k+m
- * drives, drives are reused as evenly as possible; *@distinct is the number of
- * different ones. Returns ERR_UNAVAILABLE if there is no drive. */
+/* Chooses the drives of a placement group, based on @group->id and
+ * @group->policy, and stores them in @group->slots. If there are fewer than k+m
+ * drives, some drives get several slots, spread as evenly as possible.
+ * *@distinct is set to the number of different drives used. Returns
+ * ERR_UNAVAILABLE if there is no drive. */
 int placement_choose(const struct placement_drive *drives, size_t count,
                      struct placement_group *group, unsigned *distinct,
                      struct err *err);
