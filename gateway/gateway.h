@@ -18,8 +18,9 @@ int gateway_start(const struct server_options *options, struct gateway **out,
 /* Reloads the HTTPS certificate, if any, and root's keys, without closing
  * connections. The result is logged. */
 void gateway_reload(struct gateway *g);
-/* Prepares a graceful stop. /-/ready fails from now on, so that load balancers
- * move away. Each connection is closed after its next request. */
+/* Prepares a graceful stop. From now on the readiness check /-/ready fails, so
+ * that load balancers send requests to other servers. Each connection is closed
+ * after its next request. */
 void gateway_leave(struct gateway *g);
 /* Stops listening, finishes current requests, and closes everything. */
 void gateway_stop(struct gateway *g);
@@ -33,8 +34,9 @@ const char *gateway_admin_endpoint(const struct gateway *g);
 /* Returns the path of the CA certificate that clients must trust, or NULL
  * without --tls auto. @g owns it. */
 const char *gateway_ca_file(const struct gateway *g);
-/* Returns true if this start created root credentials in DATA/credentials, as
- * the first start does. */
+/* Returns true if gateway_start generated new root credentials and wrote them
+ * to DATA/credentials. That normally happens only when a server first
+ * starts. */
 bool gateway_made_credentials(const struct gateway *g);
 
 #endif

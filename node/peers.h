@@ -1,13 +1,13 @@
 /* peers.h: operations on shards, addressed by drive id.
  *
- * Callers need not know where a drive is. A local drive is a shard_store and is
- * called directly; a remote one is reached by the shard protocol
- * (shard_client.h), with a deadline. Looking up a drive takes no lock, even
- * while the table changes.
+ * Callers need not know which server a drive is in. For a local drive, these
+ * functions call its shard_store directly. For a remote drive, they send a
+ * request of the shard protocol (shard_client.h), with a deadline. Looking up a
+ * drive takes no lock, even while drives are being added or removed.
  *
  * Every second, a STATS request asks each server for the state of its drives. A
- * server that does not answer counts as lost until it answers again; meanwhile
- * requests to its drives fail at once.
+ * server that does not answer counts as unreachable until it answers again.
+ * Meanwhile, requests to its drives fail at once.
  *
  * To shut down, close the object store, then call peers_stop, net_close,
  * peers_free.
@@ -26,13 +26,14 @@ struct shard_page;
 
 #define PEERS_TIMEOUT_MS 20000
 #define PEERS_REFRESH_MS 1000
-/* A server counts as lost after this long without an answer. The value must
- * exceed the time that a frame may wait on a busy connection. */
+/* A server counts as unreachable if it has not answered for this long. The
+ * value must exceed the time that a message can wait to be sent on a busy
+ * connection. */
 #define PEERS_LOST_MS 5000
 
 struct peers *peers_new(void);
-/* Waits for outstanding remote calls and frees @p. It does not close the
- * stores. */
+/* Waits for outstanding remote calls and frees @p. It does not close the shard
+ * stores of the local drives. */
 void peers_free(struct peers *p);
 
 /* ---- the map ---- */
@@ -55,15 +56,17 @@ void peers_stop(struct peers *p);
 /* Changes the id of a local drive from @from to @to. Any thread may call it. */
 void peers_renumber(struct peers *p, uint16_t from, uint16_t to);
 
-/* Records that @drive is in @server (not 0), replacing any earlier location.
- * The drive must not be local. */
+/* Records that @drive belongs to the server with the id @server, which must not
+ * be 0. This replaces any server recorded earlier. The drive must not be
+ * local. */
 void peers_add_remote(struct peers *p, uint16_t drive, uint32_t server);
 /* Forgets a remote drive. Does nothing if the drive is unknown. */
 void peers_remove(struct peers *p, uint16_t drive);
 
-/* Returns the store of a local drive, or NULL for any other. */
+/* Returns the shard store of @drive, or NULL if it is not a local drive. */
 struct shard_store *peers_store(struct peers *p, uint16_t drive);
-/* Returns the @i-th local drive, or false if there is none. */
+/* Sets *@drive and *@store to the id and the shard store of the @i-th local
+ * drive. Returns false if there is no such drive. */
 bool peers_at(struct peers *p, size_t i, uint16_t *drive,
               struct shard_store **store);
 
@@ -71,7 +74,8 @@ struct peer_info {
     uint16_t drive;
     uint32_t server; /* 0: this one */
 };
-/* Copies up to @max drives to @out, and returns how many are known. */
+/* Lists the known drives, both local and remote. It copies at most @max of them
+ * to @out, and returns their total number, which may exceed @max. */
 size_t peers_all(struct peers *p, struct peer_info *out, size_t max);
 
 /* Notes that @server sent a request and so is reachable. Its drives are used
@@ -89,21 +93,23 @@ enum peer_state {
     PEER_UNREACHABLE,
     PEER_UNKNOWN, /* no such drive */
 };
-/* Returns a drive's state, which is cheap. For a remote drive, it returns the
- * state that was last reported. */
+/* Returns a drive's state. The call is cheap, because for a remote drive it
+ * returns the state that the drive's server last reported. */
 enum peer_state peers_state(struct peers *p, uint16_t drive);
-/* Like shard_store_stats. A remote drive shows its last report, or FAILED with
- * a reason if its server does not answer. Returns false for an unknown drive.
- */
+/* Fills @out with the statistics of a drive, like shard_store_stats. For a
+ * remote drive, these are the values that its server last reported. If that
+ * server does not answer, the state is FAILED, with a reason. Returns false for
+ * an unknown drive. */
 bool peers_stats(struct peers *p, uint16_t drive,
                  struct shard_store_stats *out);
 
 /* ---- verbs ---- */
 
-/* These work like their shard_store_* counterparts. For an unknown drive they
- * call done(ERR_NOT_FOUND) at once. A remote drive can also give ERR_TIMEOUT
- * (no reply in time), ERR_BUSY (too much is queued) or ERR_IO (broken
- * connection). A put may have succeeded despite such an error. */
+/* These functions put, get or delete a shard on any drive, like
+ * shard_store_put, shard_store_get and shard_store_delete. For an unknown drive
+ * they call done(ERR_NOT_FOUND) at once. A remote drive can also give
+ * ERR_TIMEOUT (no reply in time), ERR_BUSY (too much is queued) or ERR_IO
+ * (broken connection). A put may have succeeded despite such an error. */
 void peers_put(struct peers *p, uint16_t drive, struct shard_put *put);
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get);
 void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
@@ -111,18 +117,20 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
 
-/* This and the following functions block while they ask another server. They
- * return ERR_NOT_FOUND for a missing shard, and ERR_IO for an unknown or failed
- * drive. */
+/* Looks up a shard on @drive. If the drive is remote, this function and the
+ * following ones block until its server answers. They return ERR_NOT_FOUND for
+ * a missing shard, and ERR_IO for an unknown or failed drive. */
 int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
-/* Reads a whole shard and checks every block. After ERR_CORRUPT, *@out is
- * filled if possible; otherwise @out->length is 0. */
+/* Reads a whole shard, checks every block, and describes the shard in *@out.
+ * Even if the result is ERR_CORRUPT, *@out is filled where possible; if that is
+ * not possible, @out->length is 0. */
 int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
                  struct shard_info *out, struct err *err);
-/* Lists up to @max (1..SHARD_LIST_MAX) shards in key order, after @after or
- * from the start if that is NULL. Unless @group is SHARD_ANY_GROUP, only that
- * group is listed. shard_wire.h explains paging. */
+/* Lists up to @max (1..SHARD_LIST_MAX) shards of @drive in key order. The list
+ * starts after the key @after, or at the first key if @after is NULL. It has
+ * only the shards of placement group @group, or all shards if @group is
+ * SHARD_ANY_GROUP. shard_wire.h explains how to get the next page. */
 int peers_list(struct peers *p, uint16_t drive, uint32_t group,
                const struct shard_key *after, struct shard_info *shards,
                uint16_t max, struct shard_page *out, struct err *err);

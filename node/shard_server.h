@@ -27,17 +27,19 @@ struct net;
 struct peers;
 struct shard_server;
 
-/* Limits on the bytes of queued puts and gets. The limit per drive keeps one
- * hung drive from blocking the others. */
+/* The most bytes of puts that may be queued for all drives together. */
 #define SHARD_SERVER_PUTS_MAX ((size_t)256 << 20)
-/* The most bytes of puts that may be queued for one drive. */
+/* The most bytes of puts that may be queued for one drive. This limit keeps one
+ * hung drive from blocking the others. */
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
+/* The most bytes of buffers that gets may use at one time. */
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_VERIFIERS 2
 #define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies */
 
-/* Serves the local drives of @p. @n and @p must stay valid, and @n must not be
- * started yet. */
+/* Creates a server that lets other servers use the local drives of @p over the
+ * network @n. Both @n and @p must stay valid, and @n must not be started
+ * yet. */
 struct shard_server *shard_server_new(struct net *n, struct peers *p);
 /* Refuses new requests and waits for current ones. Call it before net_close. */
 void shard_server_stop(struct shard_server *s);
@@ -46,9 +48,10 @@ void shard_server_stop(struct shard_server *s);
 void shard_server_free(struct shard_server *s);
 
 struct shard_server_stats {
-    uint64_t served;  /* succeeded */
-    uint64_t failed;  /* the drive returned an error */
-    uint64_t refused; /* rejected before reaching the drive */
+    uint64_t served; /* succeeded */
+    uint64_t failed; /* requests for which the drive returned an error */
+    /* Requests that were rejected before they reached the drive. */
+    uint64_t refused;
 };
 void shard_server_stats(struct shard_server *s, struct shard_server_stats *out);
 

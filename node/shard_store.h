@@ -9,8 +9,9 @@
  *
  * A drive is in one of three states:
  *   UP      It works normally.
- *   FULL    It is below its reserve, or read-only. Puts get ERR_FULL, but reads
- *           and deletes work. It recovers when it can be written again.
+ *   FULL    It has less than reserve_bytes free, or is read-only. Puts get
+ *           ERR_FULL, but reads and deletes work. It recovers when it can be
+ *           written again.
  *   FAILED  Its folder is missing or gives I/O errors. All requests get ERR_IO
  *           with the reason. It recovers when the same drive answers again.
  *
@@ -20,12 +21,13 @@
  *   3. A get never returns bytes whose checksum does not match.
  *   4. A shard disappears only through a delete. A delete that failed may still
  *      take effect at a later start, unless the key was put again.
- *   5. A crash may undo an acknowledged delete. The shard is then an orphan,
- *      and is collected again.
+ *   5. A crash may undo an acknowledged delete. No manifest refers to the shard
+ *      then, so garbage collection deletes it again.
  *
- * New segments are filled with zeros while batches are small, because
- * overwriting zeros needs no update of the file system's journal. For large
- * batches they are not, which makes those writes about a third faster.
+ * While the writer's batches are small, new segment files are pre-filled with
+ * zeros, because overwriting existing bytes needs no update of the file
+ * system's journal. While batches are large, this step is skipped, which makes
+ * large writes about a third faster.
  *
  * Threads: any; shard_store_close must be the last call.
  */
@@ -63,20 +65,23 @@ struct shard_store_options {
     uint8_t cluster[16];
     /* The size of new segments. With 0, it is chosen from the disk's size. */
     uint64_t segment_bytes;
-    uint64_t reserve_bytes;       /* free space below which puts are refused */
-    unsigned reader_threads;      /* 0: 2 */
-    uint64_t scrub_interval_ms;   /* period of a full scrub; 0: never */
-    uint64_t compact_bytes_per_s; /* rate limit; 0: 64 MiB/s */
-    /* While write batches are at least this large, new segments are not
-     * pre-filled with zeros; 0 means 256 KiB. */
+    uint64_t reserve_bytes;     /* free space below which puts are refused */
+    unsigned reader_threads;    /* 0: 2 */
+    uint64_t scrub_interval_ms; /* period of a full scrub; 0: never */
+    /* The rate limit of compaction. 0 means 64 MiB/s. */
+    uint64_t compact_bytes_per_s;
+    /* The size from which a batch of writes counts as large; 0 means 256 KiB.
+     * While batches are large, new segment files are not pre-filled with
+     * zeros. */
     uint64_t bulk_bytes;
     /* The file operations to use, which must stay valid. NULL means the
      * system's own. */
     const struct drive_ops *ops;
-    /* Called, on any of the drive's threads, before an empty folder is
-     * initialized as this drive. As long as the callback returns an error, the
-     * drive is FAILED with that reason. The callback may change the drive's id
-     * in *@drive. Without a callback, an empty folder is always
+    /* An optional callback that decides whether an empty folder may be
+     * initialized as this drive. It may run on any of the drive's threads. As
+     * long as it returns an error, the folder stays empty and the drive is
+     * FAILED with that error as the reason. The callback may give the drive
+     * another id by changing *@drive. If it is NULL, an empty folder is always
      * initialized. */
     int (*may_make)(void *arg, const char *path, uint16_t *drive,
                     struct err *err);
@@ -95,10 +100,14 @@ void shard_store_close(struct shard_store *s);
 
 struct shard_put {
     struct shard_key key;
-    uint32_t group;   /* placement group */
-    const void *data; /* borrowed until done; page-aligned is fastest */
-    uint32_t length;  /* 1..SHARD_BYTES_MAX */
-    bool frees;       /* the put frees space, so it may use the reserve */
+    uint32_t group; /* placement group */
+    /* The shard's bytes, which must stay valid until done() is called.
+     * Page-aligned memory is fastest. */
+    const void *data;
+    uint32_t length; /* 1..SHARD_BYTES_MAX */
+    /* True if the put is part of an operation that frees space. Such a put may
+     * use the drive's reserved free space (reserve_bytes). */
+    bool frees;
     void (*done)(struct shard_put *p, int status, const struct err *err);
     struct list_node node; /* private */
     uint64_t turn;         /* private */
@@ -132,10 +141,10 @@ void shard_store_put(struct shard_store *s, struct shard_put *p);
  * shard is damaged), ERR_RANGE (the range is outside the shard), ERR_IO (the
  * drive failed) or ERR_BUSY (the queue is full). */
 void shard_store_get(struct shard_store *s, struct shard_get *g);
-/* Reads on the caller's thread without waiting for a disk, and without calling
- * @g->done. Returns true if the bytes were in the page cache and are intact.
- * Otherwise @g->out is undefined and nothing is reported; call shard_store_get
- * then. */
+/* Tries to read from the page cache, on the caller's thread and without waiting
+ * for a disk. It never calls @g->done. Returns true if the bytes were cached
+ * and are intact. If it returns false, @g->out is undefined and no error is
+ * reported, and the caller should fall back to shard_store_get. */
 bool shard_store_get_now(struct shard_store *s, const struct shard_get *g);
 /* Queues a delete. A missing key is not an error. */
 void shard_store_delete(struct shard_store *s, struct shard_delete *d);
@@ -146,9 +155,10 @@ struct shard_info {
     uint32_t length;
 };
 
-/* Lists up to @max shards in key order, after @after or from the start if that
- * is NULL, and returns their number. It includes all acknowledged shards, and
- * may include others. */
+/* Lists up to @max shards in key order, and returns their number. The list
+ * starts after the key @after, or at the first key if @after is NULL. It
+ * includes every shard whose put was acknowledged, and may also include shards
+ * whose put was not. */
 size_t shard_store_list(struct shard_store *s, const struct shard_key *after,
                         struct shard_info *out, size_t max);
 /* Looks up a shard. Returns false if the drive does not have it. */
@@ -171,7 +181,7 @@ struct shard_store_stats {
     uint64_t size_bytes;
     uint64_t segments;
     uint64_t puts, gets, deletes, syncs;
-    uint64_t corrupt; /* blocks found bad since start */
+    uint64_t corrupt; /* damaged blocks found since startup */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
     /* The remaining fields are set only for local drives. */
@@ -182,7 +192,7 @@ struct shard_store_stats {
 };
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
-/* Returns only the drive's state, which is cheap. */
+/* Returns the drive's state. This is cheaper than shard_store_stats. */
 enum drive_state shard_store_state(struct shard_store *s);
 const char *shard_store_path(const struct shard_store *s);
 
@@ -193,8 +203,9 @@ void shard_store_on_bad(struct shard_store *s,
                         void (*fn)(void *arg, const struct shard_info *bad),
                         void *arg);
 
-/* Compacts every segment that is below the fill threshold. For tests and tools.
- */
+/* Compacts the drive's segments now, and waits until that is done. It reclaims
+ * as much space as background compaction would on an idle drive. It is meant
+ * for tests and tools. */
 void shard_store_compact_now(struct shard_store *s);
 
 #endif

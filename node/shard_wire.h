@@ -1,14 +1,18 @@
 /* shard_wire.h: encodes and decodes the shard protocol.
  *
- * A request is a NET_SHARD frame whose type is the verb. Only PUT requests and
- * GET replies have a body. docs/WIRE.md, "Shard protocol", gives the layout.
- * Each head ends in its own CRC32C. It also contains the body's CRC32C, which
- * is computed at the source and checked at the destination. Unlike TLS, this
- * also detects bits that flip in memory.
+ * A request is a NET_SHARD frame whose type field gives the operation (enum
+ * shard_verb). A message has a head, which holds its fields. PUT requests and
+ * GET replies also have a body, which holds the shard's bytes. docs/WIRE.md,
+ * "Shard protocol", gives the layout.
  *
- * Decoders check the bounds of each field, and name the field that is wrong.
- * They return ERR_VERSION for an unknown version, ERR_CORRUPT if the head's
- * checksum is wrong, and ERR_BAD_INPUT for anything else.
+ * Each head ends with a CRC32C of itself. The head also contains the CRC32C of
+ * the body, which the sender computes and the receiver checks. Unlike the
+ * integrity check of TLS, these checksums also detect bits that flip in memory.
+ *
+ * The decoders check the bounds of each field, and their error message names
+ * the field that is wrong. They return ERR_VERSION for an unknown version,
+ * ERR_CORRUPT if the head's checksum is wrong, and ERR_BAD_INPUT for any other
+ * fault.
  *
  * Threads: any.
  */
@@ -45,12 +49,15 @@ enum shard_verb {
 
 #define SHARD_ASK_BYTES_MAX 40
 
-/* A request. A verb in a field's comment says which requests use the field. */
+/* A request of the shard protocol. Where a field's comment names operations,
+ * such as PUT or LIST, it describes the field's use in those requests. */
 struct shard_ask {
     enum shard_verb verb;
-    uint16_t drive;       /* unused by STATS */
-    struct shard_key key; /* LIST: start after this key */
-    bool from_start;      /* LIST: start at the first key instead */
+    uint16_t drive; /* unused by STATS */
+    /* The shard's key. In a LIST request, the listing starts after this key. */
+    struct shard_key key;
+    /* LIST: if true, the listing ignores @key and starts at the first shard. */
+    bool from_start;
     /* PUT: the shard's placement group. LIST: the group to list, or
      * SHARD_ANY_GROUP for all. */
     uint32_t group;
@@ -95,8 +102,9 @@ void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
                       struct shard_info *out, struct err *err);
 
-/* The reply to LIST. A page may be short or empty before the end; the next one
- * starts after @last. */
+/* The reply to LIST: one page of a drive's shards. Even a short or empty page
+ * is not the last one unless @end is true. To get the next page, list the
+ * shards after the key @last. */
 struct shard_page {
     bool end;
     /* The last key examined; undefined on the final page. */
@@ -112,7 +120,8 @@ int shard_page_decode(const void *p, size_t len, struct shard_info *shards,
 /* Encodes the reply to STATS. */
 void shard_stats_encode(const struct shard_store_stats *drives, size_t count,
                         struct buf *out);
-/* Decodes *@count entries into *@drives, which the caller frees. */
+/* Decodes the reply to STATS. It sets *@drives to a new array, which the caller
+ * frees, and *@count to the number of its entries. */
 int shard_stats_decode(const void *p, size_t len,
                        struct shard_store_stats **drives, size_t *count,
                        struct err *err);
