@@ -18,17 +18,18 @@ struct peers;
 
 #define DRIVES_MAX 64
 
-/* Opens @count drives, possibly none. The drive at @paths[i] has the id
- * @ids[i], or i if @ids is NULL. Drives with the id PLACEMENT_NO_DRIVE are
- * skipped; open them later with drives_add. @shared has the options for all
- * drives, except path and drive.
+/* Opens @count drives; @count may be 0. The drive in the folder @paths[i] gets
+ * the id @ids[i], or the id i if @ids is NULL. A drive whose id is
+ * PLACEMENT_NO_DRIVE is skipped, and can be opened later with drives_add. All
+ * drives use the options in @shared, except for its fields path and drive.
  *
- * In a cluster, an empty folder that replaces a running drive is used only
- * after drives_permit. With @ask, a folder that is empty at startup needs
- * drives_permit too.
+ * In a cluster, if a drive's folder becomes empty while the server runs (as
+ * when its disk is replaced), the folder is not used until drives_permit is
+ * called. If @ask is true, the same applies to a folder that is empty at
+ * startup.
  *
- * Returns ERR_BAD_INPUT for too many drives, or an error of shard_store_open.
- */
+ * Returns ERR_BAD_INPUT for too many drives, or an error of
+ * shard_store_open. */
 int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
                 bool ask, const struct shard_store_options *shared,
                 struct drives **out, struct err *err);
@@ -40,8 +41,9 @@ int drives_add(struct drives *d, const char *path, uint16_t id,
 /* Serves the drives to other servers through @n, which must stay valid and must
  * not be started yet. Call it once. */
 void drives_serve(struct drives *d, struct net *n);
-/* Stops serving and calling other servers. Call it after closing the object
- * store and before net_close. @d may be NULL. */
+/* Stops serving the drives to other servers, and stops sending requests to
+ * their drives. Call it after closing the object store and before net_close. @d
+ * may be NULL. */
 void drives_stop(struct drives *d);
 /* Closes the drives. Call it after closing the object store and the net. @d may
  * be NULL. */
@@ -57,10 +59,11 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
  * A drive may be removed from its cluster and replaced by a new disk. The new
  * disk is a different drive, and only the cluster can assign its id. */
 
-/* Returns true if an empty folder has replaced drive @id and waits for
- * drives_permit. */
+/* Returns true if the folder of drive @id was found empty, as after its disk
+ * was replaced, and cannot be used until drives_permit is called. */
 bool drives_asks(struct drives *d, uint16_t id);
-/* Lets the empty folder of drive @id become drive @as, which may equal @id. */
+/* Allows the empty folder that was found in place of drive @id to be
+ * initialized as a drive with the id @as. @as may equal @id. */
 void drives_permit(struct drives *d, uint16_t id, uint16_t as);
 /* Records whether drive @id has been removed from the cluster. */
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);

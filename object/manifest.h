@@ -1,10 +1,11 @@
 /* manifest.h: records where the bytes of one put are stored.
  *
- * A put (of an object or a part) writes one run: chunks with consecutive ids in
- * one placement group. The manifest records each chunk's length and checksum.
+ * Uploading an object or a part (a put) writes one run, which is a sequence of
+ * chunks with consecutive ids in one placement group. The run's manifest
+ * records that group, and each chunk's length and checksum.
  *
  *     off  len  field
- *       0    1  version, 1; 2 when a chunk is compressed
+ *       0    1  version: 1, or 2 if a chunk is compressed (3 and 4: below)
  *       1    1  k
  *       2    1  m, all parity shards
  *       3    1  l, the local parity shards among m; 0: Reed-Solomon
@@ -22,20 +23,21 @@
  *               uncompressed bytes, or 0 if it is not compressed; if it is
  *               (pack.h), the u32 stored size of each block follows
  *
- * Version 3 is for a body that shares a chunk (a bundle) with others, and
- * occupies a slice of it. Changing only bytes 28 to 43 gives the manifest of
- * another slice. From offset 28 on:
+ * Version 3 is for a small object that shares one chunk (a bundle) with other
+ * objects. The object's bytes are one slice of that chunk. The manifests of the
+ * objects in a bundle differ only in bytes 28 to 43. From offset 28 on:
  *
  *      28    4  offset of the slice in the uncompressed chunk
  *      32    4  its length
- *      36    8  CRC64NVME of them
+ *      36    8  CRC64NVME of the slice
  *      44    1  shift as in version 2, or 0: the chunk is not compressed
  *      45   ..  the chunk, as in version 2; with shift 0 as in version 1
  *
- * Version 4 is for bytes that are kept in a remote store
- * (meta/command/command_away.h). If a restored copy is on the drives, the blob
- * at offset 32 is the manifest of that copy, and decoding returns it. Otherwise
- * decoding returns a manifest without chunks.
+ * Version 4 is for an object whose bytes are kept in a remote store
+ * (meta/command/command_away.h). If a restored copy of the object is on the
+ * drives, the manifest of that copy is embedded at offset 32, and
+ * manifest_decode returns the embedded manifest. Otherwise it returns a
+ * manifest without chunks.
  *
  * A chunk's length and checksum describe the stored bytes, so the code that
  * moves and rebuilds shards need not know about compression.
@@ -82,8 +84,9 @@ struct manifest_chunk {
 };
 
 struct manifest_slice {
-    /* The slice's offset and length in the uncompressed chunk. @bytes is 0 if
-     * there is no slice. */
+    /* The offset and length of an object's bytes in a chunk that it shares with
+     * other objects, measured before compression. @bytes is 0 if the object
+     * does not share a chunk. */
     uint32_t at, bytes;
     uint64_t crc64;
 };
@@ -95,13 +98,17 @@ struct manifest {
     uint64_t id_lo;
     uint32_t count;
     struct manifest_chunk *chunks; /* @count elements */
-    uint8_t shift; /* log2 of the block size; 0: no compression */
+    /* The log2 of the size of the blocks in which chunks are compressed, or 0
+     * if no chunk is compressed. */
+    uint8_t shift;
     uint32_t block_count;
     uint32_t *blocks; /* block sizes of all compressed chunks, in order */
-    struct manifest_slice slice; /* the body's part of a shared chunk */
+    /* If the object shares its chunk with other objects, this says which part
+     * of the chunk is the object's. */
+    struct manifest_slice slice;
 };
 
-/* Append the encoding to @out. */
+/* Encodes @m and appends the result to @out. */
 void manifest_encode(const struct manifest *m, struct buf *out);
 /* Decodes a manifest; free it with manifest_free. Returns ERR_CORRUPT if it is
  * invalid; the message names the condition that failed. */

@@ -21,8 +21,10 @@ struct object_bytes {
     bool pooled;
 };
 
-/* Allocates at least @need bytes, not zeroed, and sets len to 0. Returns false
- * if there is no memory or, with @only_pool, if the pool has none to spare. */
+/* Allocates a buffer of at least @need bytes, which is not zeroed, and sets its
+ * len to 0. Returns false if there is no memory. If @only_pool is true, the
+ * buffer must come from the store's pool, and the call returns false if the
+ * pool has none to spare. */
 bool object_bytes_new(struct object_store *s, size_t need, bool only_pool,
                       struct object_bytes *out);
 /* Releases the buffer, if there is one, and zeroes @b. */

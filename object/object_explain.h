@@ -1,4 +1,5 @@
-/* object_explain.h: where the shards of a run are, and whether they suffice.
+/* object_explain.h: lists the shards of a run (the chunks of one upload) with
+ * their drives, and checks whether enough shards remain to read the run.
  *
  * Threads: any; calls block, with deadlines.
  */
@@ -25,8 +26,9 @@ struct object_shard {
     uint32_t chunks;
     uint32_t chunk_bytes; /* size of the chunk as stored */
     uint32_t plain_bytes; /* uncompressed size; 0 if not compressed */
-    uint32_t slice_at,
-        slice_bytes; /* the object's part of a shared chunk, or 0 */
+    /* If the object shares the chunk with other objects, these are the offset
+     * and length of its part. Otherwise they are 0. */
+    uint32_t slice_at, slice_bytes;
     uint32_t group;
     struct ec_policy policy;
     uint64_t id_hi, id_lo;
@@ -37,19 +39,21 @@ struct object_shard {
     enum object_shard_state state;
 };
 
-/* Calls @fn for each shard of up to @max chunks, starting at @first. Returns
+/* Calls @fn with the location and state of each shard in @manifest. It covers
+ * up to @max chunks, starting with the chunk at index @first. Returns
  * ERR_CORRUPT for an invalid manifest. */
 int object_explain(struct object_store *s, const void *manifest, size_t len,
                    uint32_t first, uint32_t max,
                    void (*fn)(void *arg, const struct object_shard *shard),
                    void *arg, struct err *err);
 
-/* Checks that a run is readable. Returns ERR_UNAVAILABLE if a chunk is
- * unreadable; *@silent then tells whether an unreachable drive may have the
- * missing shards. The check makes one request per shard. If too many shards of
- * a chunk are missing from their assigned drives, it tries to read the chunk,
- * because they may be on other drives. Returns ERR_CORRUPT for an invalid
- * manifest. */
+/* Checks that all chunks in @manifest are readable, by sending one request per
+ * shard. If too many shards of a chunk are missing from their assigned drives,
+ * it also tries to read the chunk, because the shards may be on other drives.
+ *
+ * Returns ERR_UNAVAILABLE if a chunk is unreadable. In that case *@silent is
+ * true if the missing shards may still exist on an unreachable drive. Returns
+ * ERR_CORRUPT for an invalid manifest. */
 int object_check(struct object_store *s, const void *manifest, size_t len,
                  bool *silent, struct err *err);
 

@@ -1,27 +1,32 @@
-/* object_gc.h: delete runs of chunks, collect orphans, verify.
+/* object_gc.h: deletes the chunks of an upload, removes orphaned shards, and
+ * verifies stored shards.
  *
  * An orphan is a shard that no manifest in the catalogue refers to. It is left
  * by a crash between writing the shard and committing the manifest. Each server
  * collects the orphans on its own drives:
  *
  *     1. it lists the shards of a drive;
- *     2. it skips those younger than orphan-age;
+ *     2. it skips those that are younger than the setting orphan-age;
  *     3. it skips those whose put is still in flight on any server
  *        (cluster/flight.c); if a server does not answer, nothing is deleted;
- *     4. it deletes those of the rest that the catalogue does not refer to.
+ *     4. it deletes each remaining shard unless the catalogue refers to it.
  *
  * ASSUMPTION: chunk ids are never used twice (48 bits of milliseconds, 56
  * random bits).
- * INVARIANT (in flight): a put is listed as in flight from before its first
- * shard is sent until after the catalogue has answered for its manifest.
+ * INVARIANT (in flight): a put is listed as in flight before its first shard is
+ * sent, and stays listed until the catalogue has accepted or rejected its
+ * manifest.
  *
- * So no referenced shard is deleted. Consider a shard that is listed in step 1
- * and gets its manifest later. If its put is still in flight at step 3, it is
- * skipped. Otherwise the catalogue has already answered, so step 4 finds the
- * manifest. This holds however long a put lasts and however clocks differ. One
- * case depends on orphan-age: a server that dies just after it has handed its
- * manifest to the leader. So orphan-age must be longer than a proposal can
- * take, which is a few seconds.
+ * So no referenced shard is deleted. Consider a shard that is listed in step 1,
+ * and whose manifest is committed later. If its put is still in flight at step
+ * 3, the shard is skipped. Otherwise the manifest is already committed, so step
+ * 4 finds it. This holds however long a put lasts and however much clocks
+ * differ.
+ *
+ * There is one exception. If a server dies just after it has sent a manifest to
+ * the Raft leader, the put is no longer in flight, but the manifest may still
+ * be committed. Only orphan-age protects its shards then. So orphan-age must be
+ * longer than a Raft proposal can take, which is a few seconds.
  *
  * Threads: any; calls block, with deadlines.
  */
@@ -42,18 +47,20 @@ struct object_store;
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
 
-/* Returns true if any drive of the cluster is full, or can take less than a
- * tenth of what it holds before only @reserve_bytes are free. It does not
- * block. */
+/* Returns true if any drive of the cluster is full or nearly full. A drive is
+ * nearly full if its free space is less than @reserve_bytes plus a tenth of its
+ * used space. The call does not block. */
 bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes);
 
-/* Returns true if this server is still writing the run. It does not block. */
+/* Returns true if this server has an open put that writes the run with the id
+ * @hi, @lo (manifest.h). The call does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
-/* Deletes orphans from all local drives and returns how many it deleted. For
- * each chunk older than orphan_age_ms whose put is not in flight, it asks
- * @known whether the run exists. A run's id is the chunk id with the low 24
- * bits of lo cleared. */
+/* Deletes orphans (shards that no manifest refers to) from all local drives,
+ * and returns how many it deleted. It skips shards that are younger than
+ * orphan_age_ms or whose put is still open. For the others, it calls @known
+ * with the id of their run, and deletes them if @known returns false. A run's
+ * id is the id of any of its chunks with the low 24 bits of lo cleared. */
 uint64_t object_collect_orphans(struct object_store *s,
                                 bool (*known)(void *arg, uint64_t hi,
                                               uint64_t lo),
@@ -67,9 +74,10 @@ enum object_defect {
     OBJECT_MANIFEST_BAD,
 };
 
-/* Reads and checks every shard of a run, calls @report for each defect, and
- * returns the number of defects. For defects of a whole chunk, the slot is
- * meaningless. With @repair, it rebuilds what it can. */
+/* Reads and checks every shard in @manifest, calls @report for each defect, and
+ * returns the number of defects. If a defect concerns a whole chunk, the slot
+ * in the reported key has no meaning. If @repair is true, it also rebuilds
+ * missing and damaged shards where possible. */
 uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
                        bool repair,
                        void (*report)(void *arg, enum object_defect defect,

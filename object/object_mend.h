@@ -1,10 +1,11 @@
-/* object_mend.h: automatically rebuilds shards that drives have lost (P3, P5).
+/* object_mend.h: automatically rebuilds shards that drives have lost. This
+ * supports the promises P3 and P5 in docs/ARCHITECTURE.md.
  *
  * A drive may come up empty or miss recent writes, and a scrub may find damage.
- * Only the manifests say which shards should exist. So the background job
- * "mender" polls object_mend_wanted. When that returns true, the job makes a
- * walk: it passes every manifest to object_mend, and then calls
- * object_mend_ended.
+ * Only the manifests say which shards should exist, so finding the missing
+ * shards takes a pass over all manifests, called a walk. The background job
+ * "mender" polls object_mend_wanted. When that returns true, the job passes
+ * every manifest to object_mend, and then calls object_mend_ended.
  *
  * Threads: any, but one at a time. The go_on callback may start another walk.
  */
@@ -17,42 +18,53 @@
 
 struct object_store;
 
-/* Returns true if a walk over all manifests is due: once after a start, after a
- * local drive comes up or a server becomes reachable again, shortly after local
- * drives were given new slots, and after a scrub has found damage. */
+/* Returns true if it is time to check all manifests for shards that need
+ * rebuilding. That is the case:
+ * - once after the server starts;
+ * - after a local drive comes up, or another server becomes reachable again;
+ * - shortly after the layout has assigned new slots to local drives;
+ * - after a scrub has found damage. */
 bool object_mend_wanted(struct object_store *s);
 
-/* Ends a walk. @whole says whether the walk covered every manifest. If it did
- * not, another walk for the same shards becomes due after a pause. */
+/* Call this at the end of a pass over the manifests. @whole says whether the
+ * pass covered every manifest. If it did not, object_mend_wanted asks for
+ * another pass after a pause, to look for the same shards. */
 void object_mend_ended(struct object_store *s, bool whole);
 
-/* Queues the rebuilding of those shards of a run that are missing from working
- * local drives, or that a scrub found damaged. It waits while the repair queue
- * is long; repairs that wait for a drive do not count. It stops if the optional
- * @go_on(arg) returns false. A damaged manifest is skipped; object_verify
- * reports it. */
+/* Queues repairs for the shards in @manifest that are missing from a working
+ * local drive, or that a scrub found damaged. If the repair queue is long, the
+ * call waits for it to shrink. Repairs that are on hold for an unavailable
+ * drive do not count toward that length. While waiting, it calls @go_on(arg),
+ * unless @go_on is NULL, and gives up if the result is false. A damaged
+ * manifest is skipped, because object_verify reports it. */
 void object_mend(struct object_store *s, const void *manifest, size_t len,
                  bool (*go_on)(void *arg), void *arg);
 
-/* Like object_mend, for a quick first walk: while the queue is long, it skips
- * chunks that miss only one shard. Returns true if it skipped any; then walk
- * again with object_mend. */
+/* Like object_mend, but for a quick first pass that repairs the most endangered
+ * chunks. While the repair queue is long, it skips chunks that are missing only
+ * one shard. Returns true if it skipped any, in which case the caller must make
+ * a second pass with object_mend. */
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* The placement group slots that may lack shards although their drives are
- * up. */
+/* Describes where shards may still have to be rebuilt. It lists the slots of
+ * placement groups that may lack shards even though their drives are up. */
 struct object_owed {
-    uint32_t count;  /* number of placement groups */
-    uint32_t *slots; /* one bit mask per group; the caller frees it */
+    uint32_t count; /* number of placement groups */
+    /* For each placement group, a bit mask of the slots that may lack shards.
+     * The caller frees the array. */
+    uint32_t *slots;
     uint64_t chunks_lost;
-    /* True if object_mend_wanted has not been called for several seconds. */
+    /* True if the repair job seems not to be running, because it has shown no
+     * activity for several seconds. */
     bool idle;
 };
 
-/* Reports the local slots that were moved from a lost drive, or whose drive has
- * just come up. A slot is reported until a later walk and its repairs have
- * completed. Any thread may call it. */
+/* Reports which slots on this server's drives may still lack shards. These
+ * include slots that were taken over from a lost drive, and slots on a drive
+ * that has just come up. A slot is reported until a later pass over all
+ * manifests has finished, along with the repairs that it queued. Any thread may
+ * call it. */
 void object_owed_look(struct object_store *s, struct object_owed *out);
 
 #endif

@@ -1,16 +1,17 @@
-/* object_put.h: write one run of chunks.
+/* object_put.h: writes a run (the chunks of one upload) to the drives.
  *
- * Call open, then write any number of times, then commit or abort. These calls
- * may block until a deadline, so use them on workers. One thread at a time uses
- * a put.
+ * Call object_put_open, then object_put_write for each chunk, and then either
+ * object_put_commit or object_put_abort. These calls may block until they time
+ * out, so make them on worker threads. Only one thread at a time may use a put.
  *
  *     opened -> writing -> committed -> closed
  *                      \-> aborted
  *
- * After commit the shards are durable, but nothing refers to them yet. The
- * caller stores the manifest in the catalogue and then calls object_put_close;
- * until then the shards are protected from orphan collection. abort deletes
- * them at once; after a crash they are collected as orphans.
+ * After object_put_commit the shards are durable, but nothing refers to them
+ * yet. The caller stores the manifest in the catalogue and then calls
+ * object_put_close. Until that call, garbage collection leaves the shards
+ * alone. object_put_abort deletes the shards at once. After a crash, garbage
+ * collection deletes the shards of unfinished puts.
  */
 #ifndef GODWIT_OBJECT_OBJECT_PUT_H
 #define GODWIT_OBJECT_OBJECT_PUT_H
@@ -31,31 +32,41 @@ struct object_put *object_put_open(struct object_store *s);
 /* The options of a put. A zeroed struct gives the defaults that object_put_open
  * uses. */
 struct object_put_how {
-    bool compress; /* compress chunks that shrink (pack.h) */
-    /* The erasure code. The store's default is used if k is 0, or if the store
-     * does not know the code. */
+    bool compress; /* compress each chunk if that makes it smaller (pack.h) */
+    /* The erasure code to use. The store's default code is used instead if k is
+     * 0, or if the store has no placement groups for this code. */
     struct ec_policy policy;
-    /* True if the put frees more space than it uses, so it may use the drives'
-     * reserve (shard_store.h). */
+    /* True if the put is part of an operation that frees more space than it
+     * uses. Such a put may use the drives' reserved free space
+     * (shard_store.h). */
     bool frees;
-    /* If not 0, shards go only to the zones of this realm (erasure/map.h). The
-     * put fails with ERR_UNAVAILABLE until this server knows the realm's
-     * placement groups. */
+    /* Identifies the zones or labelled drives to which the shards are
+     * restricted (see struct map_zones in erasure/map.h), or is 0 for no
+     * restriction. The put fails with ERR_UNAVAILABLE if this server does not
+     * yet know any placement groups on those drives. */
     uint32_t realm;
 };
 
 struct object_put *object_put_open_as(struct object_store *s,
                                       const struct object_put_how *how);
 
-/* Encodes and sends one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX). @buffer
- * is a pool buffer of object_buffer_bytes(@buffer_for) bytes, with @buffer_for
- * >= @bytes. The put takes ownership of it, may compress it in place, and
- * returns it to the pool. The call returns once the chunk is queued; at most
- * two are in flight. If it fails, the caller keeps the buffer, whose bytes may
- * have changed. It returns ERR_UNAVAILABLE or ERR_FULL if an earlier chunk did
- * not reach its quorum, ERR_UNAVAILABLE also if the realm is unknown, ERR_LIMIT
- * after MANIFEST_CHUNKS_MAX chunks, and ERR_NOMEM. A later call reports a
- * failure of this chunk's drives. */
+/* Erasure-codes one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX), and sends
+ * its shards to the drives. The call returns once the chunk is queued, so if
+ * the drives fail to store it, a later call reports that. At most two chunks
+ * are in flight at a time.
+ *
+ * @buffer holds the chunk. It must come from the store's pool and have the size
+ * object_buffer_bytes(@buffer_for), where @buffer_for >= @bytes. On success the
+ * put owns the buffer and later returns it to the pool. On failure the caller
+ * keeps the buffer, but its contents may have changed, because chunks are
+ * compressed in place.
+ *
+ * Returns:
+ * - ERR_UNAVAILABLE or ERR_FULL if an earlier chunk missed its write quorum;
+ * - ERR_UNAVAILABLE if this server knows no placement groups for the realm in
+ *   the put's options;
+ * - ERR_LIMIT if the put already has MANIFEST_CHUNKS_MAX chunks;
+ * - ERR_NOMEM if there is no memory. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
 /* Like object_put_write, for a caller that may already have the CRC64NVME of
@@ -66,14 +77,16 @@ int object_put_write_summed(struct object_put *p, void *buffer,
                             const uint64_t *crc64, struct err *err);
 
 /* Waits until every chunk has its write quorum on stable media, then appends
- * the manifest to @manifest. At least one chunk must have been written. @bytes
- * is the caller's own count of received bytes; if that differs from the number
- * of bytes written, the process stops before it acknowledges anything. */
+ * the encoded manifest to @manifest. At least one chunk must have been written.
+ * As a safety check, @bytes must be the caller's own count of the bytes
+ * that it received. If that differs from the number of bytes written, the
+ * process aborts, so that wrong data is never acknowledged. */
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);
 
-/* Frees a committed put. @stored tells whether the manifest is in the
- * catalogue; if it is not and never will be, the shards are deleted. */
+/* Frees a committed put. Pass a nonzero @stored if the manifest is in the
+ * catalogue, or may still get there. Pass 0 only if it never will, because the
+ * shards are then deleted. */
 void object_put_close(struct object_put *p, int stored);
 
 /* Deletes what was written and frees @p. Call it before commit, or after commit

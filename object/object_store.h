@@ -1,4 +1,4 @@
-/* object_store.h: erasure-coded runs of chunks over many drives.
+/* object_store.h: stores erasure-coded chunks across many drives.
  *
  * This holds the state that object_put, object_get and object_gc share: the
  * drives (peers), the placement map, the buffer pool, and the puts in flight.
@@ -33,23 +33,30 @@ struct object_store_options {
     uint64_t put_timeout_ms;
     /* How long a read may take, including its retries. */
     uint64_t get_timeout_ms;
-    uint64_t hedge_ms;      /* delay before asking for a further shard */
-    uint64_t orphan_age_ms; /* minimum age of an orphan to delete */
-    /* Limit for rebuilding and moving, in bytes per second; 0: none. */
+    /* If a shard has not arrived after this long, a read also requests other
+     * shards of the chunk (a hedged read). */
+    uint64_t hedge_ms;
+    /* A shard that no manifest refers to is deleted only once it is this
+     * old. */
+    uint64_t orphan_age_ms;
+    /* The rate limit for rebuilding and moving shards, in bytes per second. 0
+     * means no limit. */
     uint64_t repair_rate;
-    /* After this long a rebuild ignores @repair_rate; 0 means never. */
+    /* Once rebuilding has gone on for this long without a break, it is no
+     * longer limited by @repair_rate. 0 means that the limit always applies. */
     uint64_t repair_within_ms;
     /* Delay before a failed repair is retried; 0 means 1 s. It doubles each
      * time, up to a minute. */
     uint64_t retry_ms;
-    /* Returns true if the run with this id is still needed. It is called when a
-     * chunk is unreadable, so that a deleted run is neither rebuilt nor
-     * reported as lost. If NULL, chunks are rebuilt where possible and never
-     * reported as lost. */
+    /* A callback that returns true if the run (the chunks of one upload) with
+     * the id @hi, @lo is still needed. The store calls it when a chunk is
+     * unreadable, so that the chunks of a deleted object are neither rebuilt
+     * nor reported as lost. If the callback is NULL, chunks are rebuilt where
+     * possible and never reported as lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
-    /* If true, object_verify skips unknown drives, because they belong to other
-     * servers. */
+    /* If true, object_verify skips shards on drives that this store does not
+     * know, and assumes that those drives belong to other servers. */
     bool only_own;
 };
 
@@ -61,43 +68,49 @@ int object_store_open(const struct object_store_options *options,
  * or get may be open. */
 void object_store_close(struct object_store *s);
 
-/* Replaces the placement groups. Existing groups must keep their ids and codes,
- * but may have other drives, and new groups may follow; anything else gives
- * ERR_BAD_INPUT. Running puts and reads may still use the old groups. Any
- * thread may call it, one at a time. */
+/* Replaces the store's placement groups with @groups. The new list must start
+ * with the existing groups, with the same ids and erasure codes, though their
+ * drives may differ. New groups may follow them. Any other change gives
+ * ERR_BAD_INPUT. Puts and reads that are already running may still use the old
+ * groups. Any thread may call it, but only one at a time. */
 int object_store_set_groups(struct object_store *s,
                             const struct placement_group *groups,
                             uint32_t count, struct err *err);
 
-/* Returns true if there are placement groups for the code @policy in @realm. */
+/* Returns true if the store has placement groups with the erasure code @policy
+ * and the realm @realm, which identifies the allowed drives (erasure/map.h). */
 bool object_store_knows(struct object_store *s, struct ec_policy policy,
                         uint32_t realm);
-/* Returns the realm of a group, or 0 if the group is unknown. */
+/* Returns the realm of placement group @group, which identifies the drives that
+ * it may use (erasure/map.h). Returns 0 if the group is unknown. */
 uint32_t object_store_realm(const struct object_store *s, uint32_t group);
 
-/* Returns the size of the pool buffer for a chunk of @chunk_bytes: the padded
- * data plus the parity of the store's default code. Adding groups does not
- * change it. */
+/* Returns how large a pool buffer must be for a chunk of @chunk_bytes bytes.
+ * The buffer has room for the padded data, and for the parity shards of the
+ * store's default erasure code. The result stays the same when placement groups
+ * are added later, even if they use another code. */
 size_t object_buffer_bytes(const struct object_store *s, uint32_t chunk_bytes);
 
-/* Prepares for closing: ends all walks over shards, and stops waiting for
- * drives that do not answer. Call it once no requests are being served. @s may
- * be NULL. */
+/* Prepares the store for closing: it ends all background scans of shards, and
+ * stops waiting for drives that do not answer. Call it after the last request
+ * has been served. @s may be NULL. */
 void object_store_leave(struct object_store *s);
 
 struct object_store_stats {
     uint64_t chunks_written;
     /* Shards that were not yet stored when their chunk reached its quorum. */
     uint64_t shards_missed;
-    uint64_t reads_degraded; /* chunks that had to be decoded */
+    /* Chunk reads that had to reconstruct data from parity. */
+    uint64_t reads_degraded;
     uint64_t reads_hedged;
     uint64_t shards_repaired; /* shards rewritten after a bad read */
     uint64_t orphans_collected;
     /* Queued repairs, including the one in progress. */
     uint64_t repairs_waiting;
     uint64_t repairs_dropped; /* repairs dropped because the queue was full */
-    /* Unreadable chunks that are still needed and lack a shard on a local
-     * drive. At most LOST_MAX (20,000) are counted. */
+    /* The number of chunks that are still needed but cannot be read. A chunk is
+     * counted only if one of its missing shards belongs on a local drive. The
+     * count stops at LOST_MAX (20,000). */
     uint64_t chunks_lost;
 };
 

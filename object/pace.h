@@ -1,9 +1,9 @@
 /* pace.h: limits a transfer to a number of bytes per second.
  *
- * This is a token bucket whose state is a time. Each byte advances that time by
- * 1 / rate seconds, and the caller waits while it is ahead of the clock. After
- * a pause, the caller may catch up by at most PACE_BURST_US.
- *
+ * This is a token bucket that stores only the time at which the next byte may
+ * be sent. Each byte sent advances that time by 1 / rate seconds, and the
+ * caller waits while the time is in the future. After an idle period, the
+ * caller may send a burst of as many bytes as the rate allows in PACE_BURST_US.
  * It does no I/O and reads no clock.
  * Threads: the owner must provide any locking.
  */
