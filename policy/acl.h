@@ -24,7 +24,7 @@ struct buf;
 struct err;
 
 #define ACL_GRANTS_MAX 100 /* AWS's limit per list */
-#define ACL_NAME_MAX 128   /* bytes of a user's name */
+#define ACL_NAME_MAX 128   /* maximum length of a user's name */
 
 /* Permissions as bits. A grant has one of the values in ACL_PERMISSIONS_TABLE.
  */

@@ -23,14 +23,17 @@ struct condition_ip {
     unsigned bits;
 };
 
-/* Parses an address or a network, such as "10.0.0.0/8". An IPv4-mapped IPv6
- * address becomes IPv4. Returns false if @s is neither. */
+/* Parses an IP address, or a network such as "10.0.0.0/8". An IPv4-mapped IPv6
+ * address is converted to IPv4. Returns false if @s is not a valid address or
+ * network. */
 bool condition_ip_parse(const char *s, struct condition_ip *out);
 /* Returns true if the network @net contains @a. */
 bool condition_ip_within(const struct condition_ip *net,
                          const struct condition_ip *a);
 
-/* A cache shared by the conditions of one decision. It must start zeroed. */
+/* Caches the last key lookup and the last parsed IP address while the
+ * conditions of a policy are evaluated for one request. It must start
+ * zeroed. */
 struct condition_cache {
     const char *ip_text; /* the last address parsed, or NULL */
     bool ip_good;
@@ -44,27 +47,29 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Returns an alias of the context value @value, such as a second ARN of the
- * same principal, or NULL if it has none. */
+/* Returns a second value that conditions should also try in place of @value,
+ * which comes from the request's context. If @value is the ARN of the
+ * principal, the result is @q->root_as_user. Otherwise it is NULL. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as
- * "ForAnyValue:StringLikeIfExists", and @values a scalar or an array. @vars
- * enables ${variables}. */
+ * "ForAnyValue:StringLikeIfExists". @values is a JSON scalar or array. If @vars
+ * is true, the values may contain policy variables, written ${key}. */
 int condition_make(const char *operator, const char * key,
                    const struct json_node *values, bool vars,
                    struct condition **out, struct err *err);
 void condition_free(struct condition *c);
 
-/* Evaluates a condition. If a negated operator uses a policy variable that has
- * no value, the result is unreliable, and *@unknown is set. */
+/* Returns true if the request @q satisfies the condition. If a negated
+ * operator, such as StringNotEquals, uses a policy variable that has no value,
+ * the result is unreliable and the function sets *@unknown to true. */
 bool condition_holds(const struct condition *c, const struct iam_request *q,
                      struct condition_cache *cache, pattern_value_fn *value,
                      void *arg, bool *unknown);
 
-/* Returns true if the condition holds only when one key has one exact value. It
- * then sets *@key to that key in lower case, and *@hash to the value's hash
- * (pattern_hash_step). */
+/* Returns true if the condition can be met only by one exact value of its key.
+ * In that case it sets *@key to the key in lower case, and *@hash to the hash
+ * of that value (see pattern_hash_step). */
 bool condition_is_exact(const struct condition *c, const char **key,
                         uint32_t *hash);
 

@@ -6,9 +6,9 @@
  * several policies and ACLs. An explicit deny overrides every allow.
  *
  * Policies are interpreted as on AWS:
- *   - names of elements, Effect and operators are case-sensitive; actions and
- *     condition keys are not; resources and values are, unless the operator
- *     says otherwise;
+ *   - element names, the value of Effect, and operators are case-sensitive.
+ *     So are resources and condition values, unless the operator ignores case.
+ *     Actions and condition keys are not case-sensitive;
  *   - in actions and resources, '*' and '?' also match '/' and ':'; Arn*
  *     operators match the six parts of an ARN separately;
  *   - a condition on a missing key is false, except with a negated operator
@@ -17,7 +17,8 @@
  *   - with Version 2012-10-17, Resource and the values of String* and Arn* may
  *     contain ${key}, ${key, 'default'}, ${*}, ${?} and ${$}. A variable's
  *     value never acts as a wildcard. A variable without a value matches
- *     nothing; if it is negated, an Allow does not apply but a Deny does.
+ *     nothing. If a negated test uses such a variable, an Allow statement does
+ *     not apply, but a Deny statement does.
  *
  * Source: AWS IAM User Guide, "IAM JSON policy elements reference" and "Policy
  * evaluation logic"; S3 User Guide, "The meaning of public".
@@ -54,11 +55,12 @@ struct iam_key {
 };
 
 struct iam_request {
-    /* The caller. If these are all "" or NULL, the request is anonymous. */
+    /* The next three fields identify who sent the request. If they are all ""
+     * or NULL, the request is anonymous. */
     const char *principal; /* arn:aws:iam::<account>:user/<name> */
     const char *account;   /* 12 digits */
     const char *canonical; /* canonical user id, 64 hex digits */
-    /* What the caller asks for. */
+    /* The requested action, and the resource that it applies to. */
     const char *action;   /* in lower case: s3:getobject */
     const char *resource; /* arn:aws:s3:::bucket/key */
     const struct iam_key *keys;
@@ -67,37 +69,44 @@ struct iam_request {
      * form without an account (arn:aws:iam:::user/<name>), or the ARN of the
      * principal's session. */
     const char *other_principal;
-    /* If the caller is root, its ARN as a user,
-     * arn:aws:iam::<account>:user/<name>. This also matches in Principal and
-     * aws:PrincipalArn. NULL for other callers. */
+    /* If the request comes from the root user, this is root's ARN in the form
+     * of an ordinary user's: arn:aws:iam::<account>:user/<name>. A policy can
+     * then also name root by this ARN, in Principal and in aws:PrincipalArn. It
+     * is NULL for all other users. */
     const char *root_as_user;
-    /* For an unsigned request with an identity token, the ARN of the provider;
-     * an Allow must name it. NULL for other requests. */
+    /* If the request is unsigned and carries an identity token, this is the ARN
+     * of the identity provider. An Allow statement then applies only if it
+     * names that provider as its principal. It is NULL for all other
+     * requests. */
     const char *federated;
-    /* True if the caller belongs to an account, but the caller's own policies
-     * do not allow the request. Then an Allow for the whole account does not
-     * apply to the caller, but a Deny does. */
+    /* True if the requester belongs to an account, but the requester's own
+     * identity policies do not allow the request. In that case, a statement
+     * whose principal is the whole account applies to the requester only if it
+     * is a Deny. */
     bool unbacked;
 };
 
-/* Compiles a policy. For an IAM_RESOURCE policy, @bucket is its bucket, and
- * other resources are refused; otherwise it is NULL. On ERR_BAD_INPUT, the
- * message names the element and the reason, as in "Statement[2]: Effect: ...".
- * Returns ERR_LIMIT if a limit is exceeded. */
+/* Compiles a policy. For a bucket policy (IAM_RESOURCE), @bucket names the
+ * bucket, and the policy is refused if it names a resource outside that bucket.
+ * For other kinds, @bucket must be NULL. Returns ERR_BAD_INPUT for an invalid
+ * policy, with a message that names the element and the reason, as in
+ * "Statement[2]: Effect: ...". Returns ERR_LIMIT if a limit is exceeded. */
 int iam_read(enum iam_kind kind, const char *bucket, const void *p, size_t len,
              struct iam_policy **out, struct err *err);
-/* iam_read_all compiles several documents into one policy. With no document,
- * the policy allows nothing. */
+/* The text of one policy document. */
 struct iam_text {
     const void *p;
     size_t len;
 };
+/* Compiles the @count documents in @texts into one policy. If @count is 0, the
+ * policy allows nothing. */
 int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
-/* Compiles @text as a replacement for the bucket's current policy @there.
- * Unlike iam_read, it refuses misspelt actions and unknown kinds of principal,
- * which would match nothing. That check is skipped if @text equals @there. */
+/* Compiles @text as the new policy of @bucket. @there is the bucket's current
+ * policy. Unlike iam_read, this function refuses misspelt actions and unknown
+ * kinds of principal, because they would never match a request. It skips that
+ * check if @text is identical to the current policy. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

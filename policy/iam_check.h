@@ -1,10 +1,12 @@
 /* iam_check.h: extra checks for new policies given to the IAM API or STS.
  *
- * New documents must meet stricter rules than stored ones. iam_read accepts
- * both, so a policy that was once accepted stays valid.
+ * New policies must meet stricter rules than stored ones. Stored policies are
+ * loaded with iam_read, which does not apply these rules, so a policy that was
+ * once accepted stays valid.
  *
- * Each non-empty Sid must be unique. A role that trusts a public issuer, such
- * as GitHub, must have a condition on the subject.
+ * There are two rules. Each non-empty Sid must be unique. If a role trusts an
+ * issuer from which anyone can get a token, such as GitHub, its trust policy
+ * must have a condition on the token's subject.
  *
  * Source: AWS "IAM JSON policy elements: Sid". Bucket policies are exempt,
  * because S3 accepts duplicate Sids.
@@ -15,7 +17,8 @@
 
 #include "policy/iam.h"
 
-/* Validates a policy as iam_read does, and also checks the rules above. */
+/* Validates a policy as iam_read does, and also applies the stricter rules for
+ * new policies that are listed at the top of this file. */
 int iam_check(enum iam_kind kind, const void *p, size_t len, struct err *err);
 
 #endif

@@ -41,8 +41,9 @@ struct json_node {
 
 struct json_tree;
 
-/* Parses a document. ERR_BAD_INPUT names the offset of the error; ERR_LIMIT
- * means that a limit was exceeded. */
+/* Parses a JSON document. Returns ERR_BAD_INPUT for invalid JSON, with a
+ * message that gives the offset of the error, and ERR_LIMIT if a limit is
+ * exceeded. */
 int json_tree_read(const void *p, size_t len, struct json_tree **out,
                    struct err *err);
 void json_tree_free(struct json_tree *t);

@@ -1,7 +1,8 @@
-/* metadata.h: validates the metadata names and values of devices and policies.
+/* metadata.h: validates the names and values of object metadata that edge
+ * devices upload, and the metadata names that a bucket's rules refer to.
  *
- * A device applies the same rules as the cluster, so that it never accepts an
- * object that it could not deliver.
+ * A device applies the same checks as the cluster, so that the device never
+ * accepts an object that the cluster would later refuse.
  *
  * Source: AWS S3 User Guide, "Working with object metadata".
  * Threads: any; no state.
@@ -12,7 +13,7 @@
 #include <stdbool.h>
 
 #define METADATA_NAME_MAX 128 /* bytes of a name */
-/* The limit for all names and values of one object. */
+/* The maximum total size of all metadata names and values of one object. */
 #define METADATA_BYTES_MAX 2048
 #define METADATA_OWN "godwit-"        /* prefix reserved for the cluster */
 #define METADATA_HEADER "x-amz-meta-" /* prefix of the HTTP header */
@@ -20,8 +21,8 @@
 /* Returns true if @name has only a-z, 0-9, '-', '_' and '.', and is not
  * reserved for the cluster. */
 bool metadata_name_ok(const char *name);
-/* Returns true if @value, which may be a content type, is UTF-8 without control
- * bytes. */
+/* Returns true if @value is valid UTF-8 and has no control characters. The same
+ * check is used for metadata values and for content types. */
 bool metadata_value_ok(const char *value);
 
 #endif

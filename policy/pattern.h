@@ -21,7 +21,8 @@ struct err;
 struct pattern {
     char *literal; /* the pattern up to its first wildcard or variable */
     size_t literal_len;
-    /* The rest of the pattern, or NULL. Values from 256 up stand for wildcards
+    /* The part of the pattern after @literal, or NULL if there is none.
+     * Elements below 256 are literal bytes, and the others stand for wildcards
      * and variables. */
     uint16_t *rest;
     size_t rest_len;
@@ -40,28 +41,34 @@ typedef const char *pattern_value_fn(void *arg, const char *key);
 int pattern_make(struct pattern *p, const char *s, int flags, struct err *err);
 void pattern_free(struct pattern *p);
 
-/* Returns true if @s matches. If a needed variable has no value, it returns
- * false and sets *@unknown, unless that is NULL. */
+/* Returns true if @s matches the pattern. If the match depends on a variable
+ * that has no value, it returns false and sets *@unknown to true. @unknown may
+ * be NULL. */
 bool pattern_match(const struct pattern *p, const char *s, size_t len,
                    pattern_value_fn *value, void *arg, bool *unknown);
-/* The hash and length of a literal that every matching text contains. Both are
- * 0 if there is none. */
+/* The hash and length of a literal part of a pattern. Every text that matches
+ * the pattern contains this part. Both fields are 0 if the pattern has no such
+ * part. */
 struct pattern_part {
     uint32_t hash;
     uint16_t len;
 };
-/* pattern_head returns the literal prefix. pattern_tail returns the literal
- * suffix, which is empty if the whole pattern is literal. pattern_behind is for
- * a pattern whose prefix is followed by a variable: it returns the literal
- * after that variable, and sets *@key to the variable's name. For other
- * patterns it sets *@key to NULL. */
+/* Returns the literal text at the start of the pattern, as a hash and a
+ * length. */
 struct pattern_part pattern_head(const struct pattern *p);
+/* Returns the literal text at the end of the pattern, as a hash and a length.
+ * The result is empty if the whole pattern is literal. */
 struct pattern_part pattern_tail(const struct pattern *p);
+/* If the pattern's literal prefix is followed by a variable, this returns the
+ * literal text after that variable, and sets *@key to the variable's name.
+ * Otherwise it returns an empty result and sets *@key to NULL. */
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);
 
-/* Adds one byte to a hash that starts at 0. A collision only costs a
- * comparison. The hash is a polynomial, so the hash of bytes i to j is
- * hash(first j) - hash(first i) * BASE^(j - i). */
+/* The base of the polynomial hash that pattern_hash_step computes. The hash
+ * starts at 0, and each step adds one byte. The hash of any substring follows
+ * from the hashes of two prefixes: for bytes i to j it is hash(first j bytes) -
+ * hash(first i bytes) * BASE^(j - i). A collision is harmless, because it only
+ * causes an extra comparison. */
 #define PATTERN_HASH_BASE 16777619u
 
 static inline uint32_t pattern_hash_step(uint32_t h, uint8_t c)

@@ -12,13 +12,15 @@
  * schema. Unknown fields are refused, because enforcing only part of a policy
  * would be unsafe.
  *
- * All rules whose prefix matches a key apply, and in each respect the strictest
- * wins. So their order does not matter, and adding a rule never releases
- * anything. If the most specific rule won instead, a new rule for a longer
- * prefix could silently release what a general rule protects.
+ * All rules whose prefix matches a key apply, and for each setting the
+ * strictest value wins. So the order of the rules does not matter, and adding a
+ * rule never weakens the protection of any object. If the most specific rule
+ * won instead, a new rule for a longer prefix could silently remove the
+ * protection that a general rule gives.
  *
- * The catalogue evaluates policies when it applies commands
- * (meta/apply/apply_policy.c), so the meaning of version 1 must never change.
+ * Every server evaluates policies when it applies Raft commands to the
+ * catalogue (meta/apply/apply_policy.c), and all must get the same result. So
+ * the meaning of a version 1 policy must never change.
  *
  * Pure functions. Threads: any; a policy is never changed once read.
  */
@@ -37,14 +39,17 @@ struct err;
 #define STORE_POLICY_BYTES_MAX (32 << 10)
 #define STORE_POLICY_RULES_MAX 100
 #define STORE_POLICY_NAME_MAX 64
-/* The most users or purposes in one list. */
+/* The maximum number of entries in a rule's list of users or of purposes. */
 #define STORE_POLICY_WORDS_MAX 64
 #define STORE_POLICY_WORD_MAX 128
-/* The most names in each list of what to redact. */
+/* The maximum number of names in each list of the policy's "redact" field,
+ * which names the metadata and the JSON members that devices must remove. */
 #define STORE_POLICY_REDACT_MAX 32
-/* The total size of those lists, as JSON. */
+/* The maximum size of the policy's whole "redact" field, encoded as JSON. */
 #define STORE_POLICY_REDACT_BYTES 1024
-#define STORE_POLICY_RECIPIENTS_MAX 8 /* the limit of a sealed object */
+/* The maximum number of public keys that a rule may list. An object cannot be
+ * encrypted to more recipients than this. */
+#define STORE_POLICY_RECIPIENTS_MAX 8
 
 enum store_mode {
     STORE_MODE_NONE,
@@ -64,8 +69,9 @@ enum store_sealing {
     STORE_SEALING_END_TO_END, /* encrypted by the client, before upload */
 };
 
-/* Which access decisions are audited, regardless of the store's own level. The
- * values match meta/command/audit_entry.h. */
+/* The audit level that a rule demands: which requests are written to the audit
+ * log, even if the store's own audit level is lower. The values match those in
+ * meta/command/audit_entry.h. */
 enum store_telling {
     STORE_TELLING_UNSAID,
     STORE_TELLING_DENIED,
@@ -80,19 +86,20 @@ struct store_words {
 
 struct store_rule {
     char *name, *prefix;
-    /* Retention; 0 means not set. */
+    /* How long a version must be kept, and how long it may be kept. 0 means
+     * that the rule sets no such limit. */
     uint64_t minimum_ms, maximum_ms;
     enum store_mode mode; /* applies to the minimum */
     bool hold;
     bool versions_said;
     uint32_t versions; /* noncurrent versions to keep per key */
     enum store_end at_end;
-    /* Privacy. */
+    /* The kind of encryption that objects must have. */
     enum store_sealing sealing;
     /* With STORE_SEALING_CLUSTER, the master key to use; NULL allows any. */
     char *key;
-    /* With STORE_SEALING_END_TO_END, the only allowed recipients. An empty list
-     * allows any. */
+    /* With STORE_SEALING_END_TO_END, these identify the only public keys to
+     * which an object may be encrypted. An empty list allows any key. */
     uint8_t recipients[STORE_POLICY_RECIPIENTS_MAX][OBJECT_RECIPIENT];
     size_t recipient_count;
     /* With STORE_SEALING_CLUSTER, the only users who may decrypt. If the list
@@ -100,10 +107,13 @@ struct store_rule {
     struct store_words openers;
     /* An upload must name one of these purposes, unless the list is empty. */
     struct store_words purposes;
-    bool names_sealed; /* the key after the prefix must be sealed */
+    /* True if the part of each object key after the prefix must be encrypted (a
+     * sealed name, see docs/SEAL.md). */
+    bool names_sealed;
     enum store_telling telling;
-    /* Versions that reach this age are rewritten with the erasure code @recode;
-     * 0 means not set. */
+    /* When a version reaches the age @recode_ms, it is rewritten with the
+     * erasure code @recode. If @recode_ms is 0, the rule does not rewrite
+     * versions. */
     uint64_t recode_ms;
     struct ec_policy recode;
 };
@@ -117,28 +127,35 @@ struct store_zones {
 
 struct store_policy {
     char *bucket;
-    /* Residency: the zones in which shards must be stored; empty means
-     * anywhere. The realm is a hash of the names, or 0 if there are none
-     * (erasure/map.h). */
+    /* @data lists the zones in which the bucket's shards must be stored (data
+     * residency). An empty list allows any zone. @realm is a hash of these zone
+     * names, or 0 if the list is empty (erasure/map.h). */
     struct store_zones data;
     uint32_t realm;
-    /* The zones in which every server must be; empty means anywhere. It is the
-     * intersection of the policy's zone lists "catalogue", "keys" and "repair",
-     * because every server has the whole catalogue and may take part in
-     * repairs. */
+    /* The zones to which all servers of the cluster are restricted. An empty
+     * list allows any zone. These are the zones that the policy's lists
+     * "catalogue", "keys" and "repair" have in common. Each of those lists
+     * restricts all servers, because every server has the whole catalogue and
+     * may take part in repairs. */
     struct store_zones servers;
-    char *subject; /* metadata field that names the data's subject, or NULL */
-    /* What devices remove before sealing, as canonical JSON:
-     * {"metadata":[...],"json":[...]}. NULL if nothing. */
+    /* The name of the metadata field that identifies the person whose data an
+     * object contains (the data subject), or NULL. */
+    char *subject;
+    /* The metadata fields and JSON members that edge devices must remove from
+     * an object before they encrypt it. This is canonical JSON of the form
+     * {"metadata":[...],"json":[...]}, or NULL if there is nothing to
+     * remove. */
     char *redact;
     struct store_rule *rules;
     size_t count;
-    uint32_t recodes; /* a hash of all recode rules; 0 if there are none */
+    /* A hash of all rules that change the erasure code of old versions, or 0 if
+     * there are no such rules. */
+    uint32_t recodes;
 };
 
-/* Parses a policy. ERR_BAD_INPUT names the field by its path, as in
- * "rules[1].retention.minimum: ...". Returns ERR_LIMIT if a limit is exceeded.
- */
+/* Parses a policy. Returns ERR_BAD_INPUT for an invalid policy, with a message
+ * that gives the path of the wrong field, as in "rules[1].retention.minimum:
+ * ...". Returns ERR_LIMIT if a limit is exceeded. */
 int store_policy_read(const void *p, size_t len, struct store_policy **out,
                       struct err *err);
 void store_policy_free(struct store_policy *p); /* accepts NULL */
@@ -164,80 +181,102 @@ struct store_care {
 void store_policy_care(const struct store_policy *p, const void *key,
                        size_t key_len, struct store_care *out);
 
-/* An object version, as the catalogue has it. */
+/* The facts about an object version that the rules need, taken from the
+ * catalogue. */
 struct store_version {
     const char *key;
     uint64_t modified_ms;
     bool is_marker, hold;
-    enum store_mode mode; /* mode of the version's own retention */
-    uint64_t retain_ms;   /* end of the version's own retention */
+    enum store_mode mode; /* the version's own Object Lock mode */
+    /* When the version's own Object Lock retention ends. */
+    uint64_t retain_ms;
     bool is_latest;
     /* For a noncurrent version, the number of newer noncurrent versions. */
     size_t newer;
     uint64_t since_ms; /* when a noncurrent version was replaced */
 };
 enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
-/* What happens to a version. A hold overrides retention; retention overrides
- * expiry and erasure requests. */
+/* What the policy decides for an object version: whether it must be kept, when
+ * it expires, and when its erasure code changes. A legal hold takes precedence
+ * over retention, and retention takes precedence over expiry and over requests
+ * to erase the version. */
 struct store_verdict {
     enum store_kept kept;
-    uint64_t until_ms;    /* end of the retention */
-    enum store_mode mode; /* mode of the longest retention */
-    /* The rule that retains the version, or NULL if the version's own Object
-     * Lock does. */
+    uint64_t until_ms; /* end of the retention */
+    /* The mode of whichever retention ends last: the rule's or the version's
+     * own. */
+    enum store_mode mode;
+    /* The rule that prevents the version's deletion, or NULL if the version's
+     * own Object Lock settings prevent it. */
     const struct store_rule *kept_by;
     uint64_t ends_ms; /* when the version expires; 0: never */
     enum store_end at_end;
     const struct store_rule *ended_by;
-    uint64_t recode_ms; /* when recoded_by starts to apply */
-    /* The recode rule; NULL if the bucket's erasure code applies. */
+    /* When the version is due to be rewritten with the erasure code of the rule
+     * @recoded_by. */
+    uint64_t recode_ms;
+    /* The rule that changes the version's erasure code, or NULL if the version
+     * keeps the bucket's erasure code. */
     const struct store_rule *recoded_by;
 };
-/* Decides what happens to @v. @now_ms is the cluster's time. */
+/* Applies the policy to the object version @v, and stores in @out whether it
+ * must be kept, when it expires and when its erasure code changes. @now_ms is
+ * the cluster's current time. */
 void store_policy_judge(const struct store_policy *p,
                         const struct store_version *v, uint64_t now_ms,
                         struct store_verdict *out);
 
-/* Returns the recode rule for a version of this age. That is the rule with the
- * highest age that the version has reached or, if it has reached none, the next
- * one due. Returns NULL if no rule will ever apply. */
+/* Returns the rule that sets the erasure code of a version of @key that is
+ * @age_ms old. Each such rule applies from a certain age. If the version is old
+ * enough for one or more of them, the result is the one with the highest age.
+ * Otherwise it is the rule that will apply first. Returns NULL if no such rule
+ * matches @key. */
 const struct store_rule *store_policy_recode(const struct store_policy *p,
                                              const void *key, size_t key_len,
                                              uint64_t age_ms);
 
-/* Returns the first rule that the object's sealing would violate, or NULL. */
+/* Checks that the object described by @f is encrypted as the rules for @key
+ * require. Returns the first rule that it violates, or NULL. */
 const struct store_rule *store_policy_unsealed(const struct store_policy *p,
                                                const void *key, size_t key_len,
                                                const struct object_facts *f);
-/* Returns the first rule that does not list the object's purpose, or NULL. */
+/* Checks that the rules for @key allow the purpose that the object declares in
+ * @f. Returns the first rule whose list of purposes excludes it, or NULL. */
 const struct store_rule *store_policy_aimless(const struct store_policy *p,
                                               const void *key, size_t key_len,
                                               const struct object_facts *f);
-/* Returns the first rule that @key violates by not being a sealed name, or
- * NULL. */
+/* Checks @key against the rules that require encrypted object names. Returns
+ * the first such rule for which the part of @key after the rule's prefix does
+ * not look encrypted, or NULL. */
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
-/* Returns the first rule that forbids decrypting @key for @user, or NULL. A
- * NULL @user is anonymous. */
+/* Returns the first rule that forbids @user to decrypt the object @key, or NULL
+ * if no rule does. @user is NULL for an anonymous request. */
 const struct store_rule *store_policy_closed(const struct store_policy *p,
                                              const char *key, const char *user);
-/* Returns true if an upload that requests no encryption must be encrypted
- * anyway. *@master is then the master key to use, or NULL for the default one.
- * If any rule requires encryption, the whole bucket gets it, because that costs
- * nothing. Residency also implies encryption, because only unencrypted objects
- * are stored in the catalogue. */
+/* Returns true if the server must encrypt an upload of @key even though the
+ * client did not ask for encryption. *@master is then the master key to use, or
+ * NULL for the default key.
+ *
+ * If any rule requires "at-rest" or "cluster" encryption, all uploads to the
+ * bucket are encrypted, whatever their prefix, because that costs nothing. They
+ * are also encrypted if the policy restricts data to certain zones. The reason
+ * is that small unencrypted objects are stored in the catalogue, which is on
+ * every server, while encrypted objects never are. */
 bool store_policy_seals(const struct store_policy *p, const char *key,
                         const char **master);
-/* Returns the audit level for requests on @key. A NULL @key means the bucket
- * itself, to which all rules apply. */
+/* Returns the audit level that the rules demand for requests on the object
+ * @key. For a request on the bucket itself, pass NULL as @key; the result is
+ * then the highest level of any rule. */
 enum store_telling store_policy_telling(const struct store_policy *p,
                                         const char *key);
 /* Returns true if any rule makes versions expire. */
 bool store_policy_ends(const struct store_policy *p);
 /* Returns true if any rule requires Object Lock. */
 bool store_policy_locks(const struct store_policy *p);
-/* Returns a compliance rule of @old that @new would weaken, or NULL. A NULL
- * @new removes the policy. */
+/* Checks whether replacing the policy @old with @new would shorten or remove a
+ * retention in compliance mode. Returns the rule of @old that would be
+ * weakened, or NULL. @new is NULL if the policy is being removed. */
 const struct store_rule *store_policy_weakens(const struct store_policy *old,
                                               const struct store_policy *new);
 
