@@ -227,9 +227,9 @@ int cli_open_admin(const struct cli_options *o, const char *data,
     path = mem_printf("%s/control", data);
     rc = credentials_of_file(path, &keys, err);
     if (rc == ERR_NOT_FOUND) {
-        rc =
-            err_set(err, rc,
-                    "data: no server is running with the data folder %s", data);
+        rc = err_set(err, rc,
+                     "--data: no server is running with the data folder %s",
+                     data);
     }
     if (rc == 0) {
         options.endpoint = either(o->endpoint, keys.endpoint);
@@ -351,7 +351,7 @@ int cli_object(const char *s, bool scheme, struct cli_target *out,
     if (rc == 0 && (out->bucket[0] == '\0' || out->key[0] == '\0')) {
         cli_target_free(out);
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: names no object; use s3://BUCKET/KEY", s);
+                     "%s: the key is missing; use s3://BUCKET/KEY", s);
     }
     return rc;
 }

@@ -37,8 +37,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls, level: print the server's JSON response."),
     CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
-            "verify: trust only checkpoints signed by this key, which `godwit "
-            "audit level` shows."),
+            "verify: trust only checkpoints signed by this public key. `godwit "
+            "audit level` shows the store's key."),
     CLI_ROW(struct options, "keys", STRING, keys, NULL, 0, 0, "plain|hashed",
             "level: whether to log object keys in plain text or as hashes."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
@@ -365,21 +365,24 @@ static int verify(const struct options *o, const char *path, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    printf("entries %llu to %llu are intact: %llu checkpoints signed by",
-           (unsigned long long)c.first, (unsigned long long)c.last,
-           (unsigned long long)c.checkpoints);
+    printf(
+        "entries %llu to %llu are intact; their %llu checkpoints are signed by",
+        (unsigned long long)c.first, (unsigned long long)c.last,
+        (unsigned long long)c.checkpoints);
     for (size_t i = 0; i < c.key_count; i++) {
         printf(" %s", text_hex(c.keys[i], AUDIT_KEY, hex));
     }
     printf("\n");
     if (o->key.count == 0) {
         printf(
-            "no --key was given: check that this is the key that `godwit audit "
-            "level` showed you\n");
+            "no --key was given: compare the key above with the one that "
+            "`godwit audit level` shows\n");
     }
     if (c.lost > 0) {
-        printf("%llu requests were counted but not logged\n",
-               (unsigned long long)c.lost);
+        printf(
+            "the servers dropped the entries of %llu requests; the log records "
+            "only their number\n",
+            (unsigned long long)c.lost);
     }
     return 0;
 }
@@ -491,9 +494,9 @@ const struct cli_command cli_audit = {
     "allowed requests that change something; or all.\n\n"
     "Each entry contains the hash of the previous one, and the servers sign "
     "checkpoints. So verify detects entries that were removed, changed or "
-    "moved. It checks the log in the store, or a FILE made by export. Anyone "
-    "with the root key could sign a different log, so keep exports elsewhere "
-    "and compare them.",
+    "moved. verify reads the log in the store, or a FILE made by export. "
+    "Anyone with the root key could sign a different log, so keep exports "
+    "elsewhere and compare them.",
     table,
     run,
 };

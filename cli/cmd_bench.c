@@ -52,8 +52,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
     CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-            "Number of objects to read, replace or delete. By default it "
-            "depends on --size, and each small PUT writes a new key."),
+            "Number of objects to read, replace or delete. By default the "
+            "number depends on --size, and a put test of small objects writes "
+            "a new key with every request."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
             "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,
@@ -64,7 +65,7 @@ static const struct config_row table[] = {
         struct options, "payload", STRING, payload, "unsigned", 0, 0, "KIND",
         "Whether the signature of a PUT covers its body: unsigned or sha256."),
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
-            "Report the resource use of the server process with this id, for "
+            "Report the resource use of the process with this id. Use it for "
             "servers other than Godwit."),
     CLI_ROW(struct options, "servers", STRING, servers, NULL, 0, 0, "URL,...",
             "Report the total resource use of these servers. Default: the one "
@@ -138,8 +139,8 @@ static int look(const struct bench *b, struct server_cost *out, struct err *err)
     return out->known
                ? 0
                : err_set(err, ERR_UNSUPPORTED,
-                         "--servers: a server does not report its resource "
-                         "use; all must be Godwit servers of this version");
+                         "--servers: one of the servers does not report its "
+                         "resource use; all must run this version of Godwit");
 }
 
 static uint64_t least(uint64_t a, uint64_t b)

@@ -29,8 +29,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Seal the given object keys with the first identity in FILE, to "
-            "find objects stored under sealed names."),
+            "Read objects whose names are sealed (encrypted) with the first "
+            "identity in FILE. Give their keys in plain text."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -160,8 +160,8 @@ const struct cli_command cli_cat = {
     "write objects to standard output",
     "Write objects to standard output, one after the other. A whole object is "
     "checked against its stored checksum; if it does not match, the command "
-    "fails after the last byte. With --identity, each object must be sealed "
-    "(by Godwit or age) and is decrypted.",
+    "fails after the last byte. With --identity, each object is decrypted, so "
+    "it must have been sealed by Godwit or age.",
     table,
     run,
 };

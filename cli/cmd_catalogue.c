@@ -311,20 +311,20 @@ const struct cli_command cli_catalogue = {
     "backup|shrink|restore|recover|rejoin [options]",
     "back up, shrink, restore or recover the catalogue",
     "backup writes the whole catalogue (buckets, object names and shard "
-    "locations, but not the objects' data) to one checked file. It works on a "
-    "running server or on a stopped server's folder.\n\n"
+    "locations, but not the objects' data) to one file with a checksum. It "
+    "works on a running server or on a stopped server's folder.\n\n"
     "shrink makes a running server return its database's free space to the "
     "disk. This also happens automatically when more than half is free.\n\n"
     "The other commands need a stopped server. restore creates its catalogue "
-    "from a backup. Later writes are lost, and objects deleted since may be "
-    "listed again without their data.\n\n"
-    "recover is for a permanently lost majority of the voters. Run it on the "
-    "remaining server with the newest copy, which becomes the only voter. "
+    "from a backup. Later writes are lost, and objects that were deleted after "
+    "the backup may be listed again, although their data is gone.\n\n"
+    "Use recover when a majority of the voters is permanently lost. Run it on "
+    "the remaining server with the newest copy, which becomes the only voter. "
     "Acknowledged writes that only the lost servers had are lost.\n\n"
     "After restore or recover, other servers exit when they notice that their "
-    "catalogue is outdated. rejoin moves it aside, so that the server fetches "
-    "a new copy at its next start. Nothing is deleted: the old catalogue stays "
-    "as DIR/meta.aside-N.",
+    "catalogue is outdated. rejoin moves that catalogue aside, so that the "
+    "server fetches a new copy at its next start. Nothing is deleted: the old "
+    "catalogue stays as DIR/meta.aside-N.",
     table,
     run,
 };

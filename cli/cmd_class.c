@@ -25,8 +25,9 @@ static const struct config_row table[] = {
             "add: the erasure code, K+M or K+L+G."),
     CLI_ROW(struct options, "drives", STRING, drives, NULL, 0, 0, "LABEL",
             "add: reserve the drives with this label (godwit drive label) for "
-            "the class. Or give zones, separated by commas; the class then "
-            "shares their drives with other objects."),
+            "the class. Instead of a label you can list zones, separated by "
+            "commas. The class then uses the drives in these zones without "
+            "reserving them."),
     CLI_ROW(struct options, "remote", STRING, remote, NULL, 0, 0, "NAME",
             "add: store the objects at this remote (godwit remote)."),
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
@@ -183,16 +184,16 @@ const struct cli_command cli_class = {
     "class",
     "ls | add NAME [options] | check NAME | empty NAME | rm NAME",
     "manage storage classes",
-    "A storage class is an erasure code (--ec), labelled drives or those of "
-    "some zones "
-    "(--drives), or a bucket of a remote (--remote and --bucket). Lifecycle "
-    "rules and the header x-amz-storage-class name it. Repeat add to change "
-    "its other settings, or to reopen it.\n\n"
+    "A storage class says how or where objects are stored: with an erasure "
+    "code (--ec), on the drives of a label or of some zones (--drives), or in "
+    "a bucket of a remote (--remote and --bucket). Lifecycle rules and the "
+    "header x-amz-storage-class refer to a class by its name. Repeat add to "
+    "change a class's other settings, or to reopen a closed class.\n\n"
     "check compares a remote's bucket with the catalogue now, and deletes old "
     "data of the class that the catalogue does not know. Do not run it on a "
     "copy of a store.\n\n"
-    "empty closes a class and moves its objects out in the background. rm "
-    "removes a class that is empty.",
+    "empty closes a class to new objects, and moves its objects out in the "
+    "background. rm removes a class that is empty.",
     table,
     run,
 };

@@ -60,11 +60,12 @@ const struct cli_command cli_clock = {
     "clock",
     "[set-back] [options]",
     "compare the store's time with this clock, or set it back",
-    "Retention and lifecycle rules follow the store's time, which a majority "
-    "of the servers' clocks have reached. New objects and new retention "
-    "periods use the latest time that the store has ever seen. If the clocks "
-    "were once ahead, that time is in the future. set-back confirms that the "
-    "clocks are now correct, and resets it. It shortens no retention, and the "
+    "Retention and lifecycle rules follow the store's time: the time that a "
+    "majority of the servers' clocks have reached. New objects and new "
+    "retention periods are dated with the latest time that the store has ever "
+    "seen. So if the clocks were once ahead, these dates lie in the future. "
+    "Run set-back after correcting the clocks, to make the store use the "
+    "present time again. The command shortens no retention period, and the "
     "audit log records who ran it.",
     cli_admin_table,
     run,

@@ -133,9 +133,9 @@ const struct cli_command cli_cluster = {
     "rebalance [options]",
     "spread the data evenly over the drives",
     "rebalance plans the placement of data for the current drives, and waits "
-    "until it has moved. This also happens automatically when servers and "
-    "drives come and go; use the command to start it at once, or to wait for "
-    "it.",
+    "until the data has moved. Rebalancing also starts automatically when "
+    "servers or drives are added or removed. Use the command to start it at "
+    "once, or to wait for it.",
     table,
     run,
 };

@@ -56,10 +56,10 @@ static const struct config_row table[] = {
             "Cannot be combined with --recursive."),
     CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
             "NAME",
-            "SOURCE is in the store at the endpoint_url of this profile in the "
-            "credentials file."),
+            "Read SOURCE from another store, with the endpoint_url and keys of "
+            "this profile in the credentials file."),
     CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
-            "URL", "SOURCE is in the store at URL."),
+            "URL", "Read SOURCE from the store at URL."),
     CLI_ROW(struct options, "to-profile", STRING, to_profile, NULL, 0, 0,
             "NAME", "Like --from-profile, but for TARGET."),
     CLI_ROW(struct options, "to-endpoint", STRING, to_endpoint, NULL, 0, 0,
@@ -163,8 +163,8 @@ static int copy_single(const struct options *o, struct copy *c,
         (strcmp(from, "-") == 0 && strcmp(base_name(i.to), "-") == 0 &&
          c->direction == COPY_UP && strcmp(to, i.to) != 0)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: cannot derive a name from this source; give the "
-                     "target's full name",
+                     "%s: the target cannot be named after this source; give "
+                     "the target's full name",
                      from);
     }
     if (rc == 0 && c->direction == COPY_DOWN && strcmp(i.to, "-") != 0) {
@@ -466,9 +466,9 @@ const struct cli_command cli_cp = {
     "resumes where it stopped; --no-clobber skips what exists. With "
     "--recursive, links to files are followed, links to folders are not, and "
     "keys that would leave the target folder are refused. With --identity, "
-    "each object must be sealed (an envelope or an age file) and is decrypted; "
-    "the file appears only when it is complete and authentic. Copies between "
-    "buckets keep metadata and tags; files do not.\n\n"
+    "each object is decrypted, so it must have been sealed by Godwit or age; "
+    "the file appears only when it is complete and authentic. Metadata and "
+    "tags are kept in copies between buckets, but not in copies to files.\n\n"
     "To copy from another store, give it a profile with an endpoint_url in "
     "your AWS credentials file: godwit cp -r --from-profile old s3://photos "
     "s3://photos. Objects then pass through memory and keep their type, "

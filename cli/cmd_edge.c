@@ -31,12 +31,13 @@ static const struct config_row table[] = {
         "each device writes below PREFIX/DEVICE/."),
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
         "enroll, group: encrypt for this public key, so that no server can "
-        "read the objects. godwit identity create makes one. Required except "
-        "with --seal cluster."),
+        "read the objects. `godwit identity create` makes a key pair. Required "
+        "except with --seal cluster."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
         "enroll, group: who can decrypt the objects. end-to-end: only the "
         "owners of the --recipient keys. age: the same, as standard age files. "
-        "cluster: the store, for users who may read the objects."),
+        "cluster: the servers, which decrypt them for any user with read "
+        "permission."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
         "enroll: encrypt the names of objects, too. The holder of the identity "
         "in FILE can list them (ls --names)."),
@@ -51,13 +52,13 @@ static const struct config_row table[] = {
         "group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
         "enroll --group, without a device: make one code for up to N devices. "
-        "It replaces the group's previous code; 0 cancels that code without "
-        "making a new one."),
+        "The new code replaces the group's previous one. With 0, the previous "
+        "code is cancelled and no new one is made."),
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
         "policy: set the policy in this file; - is the standard input."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
-        "sign: the signing key, as keygen made it."),
+        "sign: the file with the signing key, made by keygen."),
     ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
         "sign: the release's version. Devices install a release only if it is "
         "newer than their version."),
@@ -66,10 +67,11 @@ static const struct config_row table[] = {
     ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
         "update: the object that holds the release file."),
     ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
-        "update: offer the release to this share of the group. 0 withdraws the "
-        "offer, or all offers if --release is not given."),
+        "update: offer the release to this percentage of the group's devices. "
+        "0 withdraws the offer; without --release, 0 withdraws all of the "
+        "group's offers."),
     CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON as it is."),
+            "Print the server's JSON response."),
     CLI_ROW_DATA(struct edge_options),
     CLI_ROWS(struct edge_options),
     CLI_ROWS_END,
@@ -650,8 +652,8 @@ static int usage(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, groups, group NAME, keygen FILE, sign PROGRAM "
-                   "or update; or enroll, show, "
-                   "policy, move, revoke or remove, and a device");
+                   "or update; or enroll, show, policy, move, revoke or remove "
+                   "followed by a device's name");
 }
 
 /* The verbs that take no name. */

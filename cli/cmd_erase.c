@@ -136,21 +136,23 @@ static void print_dry_run(const char *json)
     char bytes[24];
 
     printf(
-        "would erase %llu versions, %s; %llu encryption keys would be "
-        "destroyed, unless copies share them; %llu unfinished uploads\n",
+        "would erase %llu versions (%s), destroy %llu encryption keys unless "
+        "copies share them, and remove %llu unfinished uploads\n",
         (unsigned long long)json_u64(json, "versions"),
         cli_size(json_u64(json, "bytes"), true, bytes),
         (unsigned long long)json_u64(json, "keys_destroyed"),
         (unsigned long long)json_u64(json, "uploads"));
     if (json_u64(json, "held") + json_u64(json, "retained") > 0) {
-        printf("would wait for %llu versions on hold and %llu retained\n",
-               (unsigned long long)json_u64(json, "held"),
-               (unsigned long long)json_u64(json, "retained"));
+        printf(
+            "would wait for %llu versions under legal hold and %llu under "
+            "retention\n",
+            (unsigned long long)json_u64(json, "held"),
+            (unsigned long long)json_u64(json, "retained"));
     }
     if (json_u64(json, "moves") > 0) {
         printf(
-            "would keep out matching versions that have not been moved in "
-            "yet\n");
+            "would stop `godwit move` from copying matching versions that are "
+            "still in the old store\n");
     }
 }
 
@@ -200,11 +202,13 @@ static void print_clean(const char *e)
 
     printf(", no traces remain on any server");
     if (shared > 0) {
-        printf(", %llu shared with a copy", (unsigned long long)shared);
+        printf(
+            ", but %llu versions share their bytes with a copy, which remains",
+            (unsigned long long)shared);
     }
     printf(json_true(e, "in_backups")
-               ? "; earlier backups contain it until you run `godwit kms root "
-                 "rotate`"
+               ? "; earlier backups still reveal the erased data until you run "
+                 "`godwit kms root rotate`"
                : "; earlier backups can no longer be decrypted");
 }
 
@@ -418,15 +422,15 @@ const struct cli_command cli_erase = {
     "s3://BUCKET[/KEY] | ls | show ID | cancel ID [options]",
     "erase objects permanently, with a signed receipt",
     "Permanently destroy object versions, delete markers and unfinished "
-    "uploads that exist at the time of the request. For an object that the "
-    "server encrypted, the key is destroyed, so its bytes are unreadable "
-    "wherever they are; the bytes of other objects are released. A version "
-    "under legal hold or Object Lock retention is kept, and the request "
-    "continues automatically when these end. Afterwards every server wipes the "
+    "uploads that exist at the time of the request. If the server encrypted an "
+    "object, its encryption key is destroyed, so its bytes become unreadable "
+    "wherever they are. The space of other objects is freed. A version under "
+    "legal hold or Object Lock retention is kept until the hold or retention "
+    "ends, and is then erased automatically. Afterwards every server wipes the "
     "traces from its catalogue, and `godwit receipt get ID` returns a signed "
     "receipt.\n\n"
-    "Earlier backups of the catalogue still contain the keys, and copies made "
-    "by clients still contain the data.",
+    "Earlier backups of the catalogue still contain the encryption keys, and "
+    "copies made by clients still contain the data.",
     table,
     run,
 };
@@ -635,7 +639,7 @@ const struct cli_command cli_receipt = {
     "the store (JSON Web Signature, Ed25519). get prints the receipt of an "
     "erasure that all servers have finished. verify checks a receipt without a "
     "server; with --key it also checks that this store signed it. `godwit "
-    "receipt key` prints that key; keep it elsewhere.",
+    "receipt key` prints that key; keep a copy outside the store.",
     receipt_table,
     run_receipt,
 };

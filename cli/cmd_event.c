@@ -37,8 +37,8 @@ static const struct config_row table[] = {
             "default a new target gets a random one, which is printed, and an "
             "existing target keeps its secret."),
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
-            "target add: how many events may wait for the target; further ones "
-            "are dropped and counted."),
+            "target add: the maximum number of events queued for the target. "
+            "Further events are dropped and counted."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),

@@ -135,10 +135,10 @@ const struct cli_command cli_find = {
     "Fields are key, size, modified, age, type, etag, tag.NAME and meta.NAME; "
     "they are compared by = != < <= > >= and like (* and ? are wildcards), and "
     "joined by and, or, not and parentheses. tag.NAME alone tests whether the "
-    "tag exists. A comparison with a missing tag is false, so not tag.x = 1 "
+    "tag exists. A comparison with a missing tag is false, so 'not tag.x = 1' "
     "also finds objects without the tag x. Quote text that contains spaces. "
-    "Sizes are 4096 or 1MiB, times 2026-01-31 or 2026-01-31T08:00:00Z (UTC), "
-    "ages 24h or 7d.",
+    "Write sizes as 4096 or 1MiB, times as 2026-01-31 or 2026-01-31T08:00:00Z "
+    "(UTC), and ages as 24h or 7d.",
     table,
     run,
 };

@@ -86,7 +86,8 @@ const struct cli_command cli_job = {
     "ls | pause JOB | resume JOB",
     "show, pause and resume background jobs",
     "ls shows each background job of one server, with its progress and its "
-    "state: running, idle, paused, or elsewhere (on another server).\n\n"
+    "state: running, idle, paused, or elsewhere (the job runs on another "
+    "server).\n\n"
     "pause stops a job on that server at its next step, which frees drives and "
     "processors for requests. The job continues after resume or a restart. "
     "While a job is paused, its work is not done: for example, expired objects "

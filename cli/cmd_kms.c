@@ -143,16 +143,17 @@ const struct cli_command cli_kms = {
     "kms",
     "ls | create|rotate|disable|enable NAME | root [rotate] [options]",
     "create and rotate encryption keys",
-    "Objects uploaded with aws:kms name one of these master keys; \"s3\" is "
-    "used for AES256, and for aws:kms without a name. rotate adds a version of "
-    "a key for new objects; existing objects stay readable with the older "
-    "versions. While a key is disabled, its objects cannot be read or "
-    "written.\n\n"
+    "Objects uploaded with aws:kms name one of the store's master keys. The "
+    "key \"s3\" is used for AES256, and for aws:kms without a key name. rotate "
+    "adds a version of a key for new objects; existing objects stay readable "
+    "with the older versions. While a key is disabled, its objects cannot be "
+    "read or written.\n\n"
     "Master keys are stored in the catalogue, encrypted with the root key, "
     "which the server reads from master.key, or from the source given by "
-    "--master-key. root shows the root key's state. root rotate replaces it "
-    "with a generated key, or with the first one in the servers' --master-key. "
-    "No object is rewritten, and the old encrypted keys are overwritten.",
+    "--master-key. root shows the root key's state. root rotate replaces the "
+    "root key with a generated key, or with the first key that the servers' "
+    "--master-key provides. The master keys are encrypted again and their old "
+    "copies are overwritten; no object is rewritten.",
     cli_admin_table,
     run,
 };

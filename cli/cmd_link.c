@@ -30,9 +30,10 @@ static const struct config_row table[] = {
             "add: replicate only the keys with this prefix."),
     CLI_ROW(struct options, "removals", BOOL, removals, NULL, 0, 0, NULL,
             "add: also replicate the permanent deletion of versions."),
-    CLI_ROW(struct options, "both", BOOL, both, NULL, 0, 0, NULL,
-            "add: replicate in both directions, including permanent deletions. "
-            "The other store must be a Godwit that has this one as a remote."),
+    CLI_ROW(
+        struct options, "both", BOOL, both, NULL, 0, 0, NULL,
+        "add: replicate in both directions, including permanent deletions. The "
+        "other store must run Godwit, and must have this store as a remote."),
     CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
             "add: send at most this many bytes a second, such as 10MiB."),
     CLI_ROW(
@@ -168,10 +169,10 @@ const struct cli_command cli_link = {
     "ls | add BUCKET REMOTE[/BUCKET] | rm BUCKET",
     "replicate buckets to other stores",
     "add replicates a bucket's existing objects and all later changes to a "
-    "bucket of another store (see godwit remote). Both must be versioned. It "
-    "replaces the bucket's replication rules.\n\n"
-    "rm ends the replication and discards its backlog. It deletes no object. A "
-    "link that was made with --both ends in both directions.\n\n"
+    "bucket of another store (see godwit remote). Both buckets must be "
+    "versioned. add replaces the bucket's replication rules.\n\n"
+    "rm ends the replication and discards its backlog. It deletes no object. "
+    "If the link was made with --both, rm ends both directions.\n\n"
     "ls shows for each linked bucket how many changes are waiting, the age of "
     "the oldest, how many have failed, and one reason for a failure. The "
     "column EXISTING says \"walking\" while the objects that predate the link "

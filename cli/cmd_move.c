@@ -35,28 +35,27 @@ static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "rate", STRING, rate, NULL, 0, 0, "SIZE",
             "start: fetch at most this many bytes a second, such as 10MiB, or "
-            "0 for no limit. It also limits prove --bytes, but not clients' "
-            "reads. Run start again to change it."),
-    CLI_ROW(
-        struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
-        "start: let the remote's access key act as root in this store, too. "
-        "Use it to keep MinIO's root key, which MinIO does not export."),
+            "0 for no limit. The limit also applies to prove --bytes, but not "
+            "to clients' reads. Run start again to change the limit."),
+    CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
+            "start: make the remote's access key a root key of this store. Use "
+            "it to keep MinIO's root key, which MinIO does not export."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
-            "check of the old store, and any Expires headers and checksums "
-            "that are still to be copied."),
+            "check of the old store, and give up any Expires headers and "
+            "checksums that have not been copied yet."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
             "prove: write the files BUCKET.proof into this folder."),
     CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
-            "verify: require a signature by this key, which `godwit audit "
-            "level` shows."),
+            "verify: require a signature by this public key. `godwit audit "
+            "level` shows the store's key."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "status: print all details, as a line of JSON for each bucket."),
     CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
-            "Create MinIO's users, groups and access keys here. DIR is what "
-            "`mc admin cluster iam export` wrote, unzipped."),
+            "Create MinIO's users, groups and access keys here. DIR is the "
+            "unzipped output of `mc admin cluster iam export`."),
     CLI_ROW(struct options, "check", BOOL, check, NULL, 0, 0, NULL,
             "With --users: only list what is missing in this store, and exit "
             "with 1 if anything is."),
@@ -125,7 +124,8 @@ static int await(const struct run *r, const char *bucket, struct buf *moves,
         trouble = json_text(*move, proof ? "proof.trouble" : "pass.trouble");
         if (trouble[0] != '\0') {
             rc = err_set(err, ERR_UNAVAILABLE,
-                         "the server keeps trying, but for now: %s", trouble);
+                         "the server will keep trying; its last error was: %s",
+                         trouble);
         }
         free(trouble);
         if (rc != 0) {
@@ -162,7 +162,7 @@ static int show_status(struct run *r, const char *bucket, struct err *err)
     size_t len;
 
     if (move == NULL) {
-        return err_set(err, ERR_NOT_FOUND, "it is not being moved in");
+        return err_set(err, ERR_NOT_FOUND, "the bucket is not being moved in");
     }
     if (!r->o->json) {
         move_report_row(move);
@@ -190,9 +190,11 @@ static int finish_switch(const struct run *r, const char *bucket,
         (json_u64(move, "last.failed") > 0 && !r->o->force)) {
         return refuse_failures(move, err);
     }
-    printf("%s: switched, with %llu late versions and %llu late deletions\n",
-           bucket, (unsigned long long)json_u64(move, "last.taken"),
-           (unsigned long long)json_u64(move, "last.removed"));
+    printf(
+        "%s: switched; the last check of the old store found %llu new versions "
+        "and %llu deletions\n",
+        bucket, (unsigned long long)json_u64(move, "last.taken"),
+        (unsigned long long)json_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
     return move_lifecycle(
         &b, before != NULL && json_u64(before, "switched_ms") == 0, err);
@@ -270,10 +272,9 @@ static int finish_end(const struct run *r, const char *bucket, const char *move,
     (void)bucket;
     return json_u64(move, "last.failed") > 0 && !r->o->force
                ? refuse_failures(move, err)
-               : err_set(
-                     err, ERR_IO,
-                     "the old store had new versions; stop its clients, and "
-                     "try again when their bytes are here");
+               : err_set(err, ERR_IO,
+                         "the old store had new versions; stop its clients, "
+                         "and try again once these versions have been fetched");
 }
 
 static const struct action {
@@ -299,7 +300,7 @@ static int finish(const struct run *r, const struct action *a,
     } else if (rc == 0 && a->finish == finish_end) {
         printf("%s: ended\n", bucket);
     } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "its move has ended");
+        rc = err_set(err, ERR_NOT_FOUND, "the bucket's move has already ended");
     }
     buf_free(&moves);
     return rc;
@@ -365,8 +366,8 @@ static int find_names(const struct run *r, bool starts, struct buf *out,
     buf_free(&source);
     if (rc == 0 && out->len == 0 && r->remote != NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
-                     starts ? "it has no buckets"
-                            : "no bucket is being moved in from it");
+                     starts ? "the remote has no buckets"
+                            : "no bucket is being moved in from this remote");
     }
     return rc;
 }
@@ -381,8 +382,9 @@ static int keep_key(const struct run *r, struct err *err)
     if (rc == 0) {
         char *key = json_text((char *)json.data, "access_key");
         printf("key %s: %s\n", key,
-               json_true((char *)json.data, "added") ? "is now a key of root"
-                                                     : "works here already");
+               json_true((char *)json.data, "added")
+                   ? "is now an access key of root"
+                   : "works here already");
         free(key);
     }
     buf_free(&json);
@@ -426,8 +428,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (rc == 0 && o->key == NULL) {
         fprintf(stderr,
-                "godwit move: the signature is good; use --key to check who "
-                "made it\n");
+                "godwit move: the signature is valid; use --key to check who "
+                "signed it\n");
     }
     buf_free(&token);
     return rc;
@@ -513,19 +515,18 @@ const struct cli_command cli_move = {
     "remote). Versions keep their ids, times, ETags, metadata, tags and locks. "
     "The old store is never changed.\n\n"
     "start creates the buckets, copies their settings, and returns. The server "
-    "first takes over all names, and serves their bytes from the old store "
-    "until it has fetched them. It keeps following writes and deletions there; "
-    "run start again to make it look at once.\n\n"
+    "first copies the names and metadata of all versions. Until it has fetched "
+    "a version's bytes, it serves them from the old store. It keeps checking "
+    "the old store for writes and deletions; run start again to make it check "
+    "at once.\n\n"
     "status shows the progress, and when clients may be switched to this "
     "store.\n\n"
-    "switch is run after the clients have been switched. It looks once more "
-    "for late changes, and copies "
-    "the lifecycle rules. From then on, deletions in the old store are not "
-    "followed.\n\n"
+    "Run switch after you have pointed the clients at this store. It checks "
+    "the old store once more for changes, and copies the lifecycle rules. From "
+    "then on, deletions in the old store are no longer applied here.\n\n"
     "prove compares both stores, and writes the result to BUCKET.proof, signed "
     "with the audit log's key. verify checks such a file without a server. "
-    "Both "
-    "exit with 1 if a version is missing or different.\n\n"
+    "Both exit with 1 if a version is missing or different.\n\n"
     "end stops following the old store. It refuses while bytes remain to be "
     "fetched.",
     table,

@@ -23,7 +23,7 @@ static void print_kept(const char *v, const char *kept)
     char until[40];
 
     if (strcmp(kept, "hold") == 0) {
-        printf("      on hold: nobody can remove it");
+        printf("      on hold: nobody can remove this version");
     } else {
         printf("      retained until %s (%s)",
                cli_time(json_u64(v, "until_ms"), until), mode);
@@ -153,7 +153,7 @@ static void print_dry_run(const char *json)
            (unsigned long long)json_u64(json, "versions"),
            (unsigned long long)json_u64(json, "retained"),
            (unsigned long long)json_u64(json, "held"));
-    printf("%llu would be removed at once, %s\n",
+    printf("%llu would be removed at once, with a total size of %s\n",
            (unsigned long long)json_u64(json, "due"),
            cli_size(json_u64(json, "due_bytes"), true, bytes));
     printf("%llu are not sealed as required, and would stay unchanged\n",
@@ -424,9 +424,10 @@ const struct cli_command cli_policy = {
     "manage a bucket's rules for retention, sealing and residency",
     "A policy is a JSON document that names its bucket; docs/POLICY.md "
     "describes it. The store enforces it against every client. check validates "
-    "a file without a server. dry-run shows its effect on existing objects and "
-    "changes nothing. diff compares it with the current policy. explain shows "
-    "what will happen to an object, and by which rule.\n\n"
+    "a file without a server. dry-run shows the file's effect on existing "
+    "objects and changes nothing. diff compares the file with the current "
+    "policy. explain shows what will happen to an object, and by which "
+    "rule.\n\n"
     "template prints a ready-made policy to edit and apply. \"records\" keeps "
     "every version for seven years, in governance mode. \"encrypted\" encrypts "
     "every upload. \"expiring\" also erases objects after 30 days. "

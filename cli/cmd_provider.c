@@ -45,13 +45,14 @@ static const struct config_row table[] = {
          "The issuer's signing keys (JWKS), if OpenID Connect discovery cannot "
          "find them."),
     TEXT("policy-claim", policy_claim, "CLAIM",
-         "Also grant the policies that this claim of the token names."),
+         "Also grant the policies whose names are listed in this claim of the "
+         "token."),
     TEXT(
         "scopes", scopes, "TEXT",
         "Scopes that the console requests. Default: \"openid profile email\"."),
     FLAG("console", console,
-         "Show a sign-in button in the console. New providers have one unless "
-         "--no-console or --jwks is given."),
+         "Show a sign-in button in the console. A new provider gets a button "
+         "unless --no-console or --jwks is given."),
     TEXT("ldap", ldap, "URL", "The address of an LDAP directory."),
     FLAG("starttls", starttls, "Use StartTLS with an ldap:// address."),
     TEXT("base", base, "DN",
@@ -442,17 +443,18 @@ const struct cli_command cli_provider = {
     "ls | add NAME | set NAME | map NAME | unmap NAME | test [NAME] | rm NAME",
     "manage OpenID Connect providers and LDAP directories",
     "add registers a provider (--oidc and --client-id) or a directory (--ldap "
-    "and --base) without contacting it. set changes the settings that it is "
-    "given; an empty value removes one. With add and set, --ca names the "
+    "and --base) without contacting it. set changes only the settings that you "
+    "give; an empty value removes a setting. With add and set, --ca names the "
     "certificates that the servers trust when they connect to the provider. To "
-    "trust Godwit's own certificate, use $GODWIT_CA_BUNDLE.\n\n"
+    "make this command trust Godwit's own certificate, use "
+    "$GODWIT_CA_BUNDLE.\n\n"
     "map gives policies to the people who have a claim or are in a group, and "
     "unmap removes such a rule. People who match no rule cannot sign in, "
     "except to a role that trusts the provider. test checks a token, a "
     "directory or one of its users, and shows the claims, groups and policies, "
     "or the check that fails.\n\n"
-    "An issuer's URL can stand for NAME. To name a provider that the IAM API "
-    "made, use set NAME --oidc URL.",
+    "You can give an issuer's URL instead of NAME. To give a name to a "
+    "provider that was created through the IAM API, use set NAME --oidc URL.",
     table,
     run,
 };

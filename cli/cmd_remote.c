@@ -37,8 +37,9 @@ static const struct config_row table[] = {
             "add: the users whose buckets may be replicated to this remote, "
             "separated by commas, or *. Default: root."),
     CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-            "add: agree that a store other than Godwit or MinIO does not "
-            "preserve these properties. Without this option, add lists them."),
+            "add: accept that replicas lose these properties, as they do in "
+            "stores other than Godwit and MinIO. Run add without this option "
+            "to see which would be lost."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -144,11 +145,11 @@ const struct cli_command cli_remote = {
     "remote",
     "ls | add NAME --url URL --access-key KEY | rm NAME",
     "manage other stores that buckets replicate to",
-    "A remote is another S3 store and an access key for it. add prompts for "
-    "the secret, tests the key, and lists what the other store does not "
-    "preserve. Repeat add to change a remote. To link a bucket, use godwit "
-    "link, or call "
-    "PutBucketReplication with the destination arn:aws:s3:NAME::BUCKET.\n\n"
+    "A remote is another S3 store, together with an access key for that store. "
+    "add prompts for the secret, tests the key, and lists what the other store "
+    "does not preserve. Repeat add to change a remote. To link a bucket, use "
+    "godwit link, or call PutBucketReplication with the destination "
+    "arn:aws:s3:NAME::BUCKET.\n\n"
     "rm removes a remote that no bucket is linked to.",
     table,
     run,

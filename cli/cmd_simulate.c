@@ -134,7 +134,7 @@ static void print_text(const struct durability *d, uint32_t groups)
     print_durability(d);
     printf(
         "Growth      an added server receives %.1f%% of all data, %.2f times "
-        "its share\n",
+        "its fair share\n",
         100 * d->growth, d->growth_excess);
 }
 

@@ -34,7 +34,7 @@ static const struct config_row table[] = {
             "join: where the other sites reach this cluster. Default: the "
             "endpoint that this command uses."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "leave: do so even if a site is behind or unreachable."),
+            "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -146,17 +146,17 @@ const struct cli_command cli_site = {
     "site",
     "ls | join URL --access-key KEY | leave [SITE]",
     "keep users, buckets and objects in sync across several clusters",
-    "Up to three clusters, the sites of a group, share their buckets, objects, "
-    "bucket settings, users, groups, policies and access keys. Clients can "
-    "write to any site, and the later change wins.\n\n"
+    "A site group consists of up to three clusters, called sites. They share "
+    "their buckets, objects, bucket settings, users, groups, policies and "
+    "access keys. Clients can write to any site, and the later change wins.\n\n"
     "join adds this cluster to the group that the cluster at URL belongs to, "
     "or forms a new group with that cluster. It enables versioning in all "
     "buckets. If a bucket has different owners in the two clusters, join fails "
     "and changes nothing.\n\n"
     "ls shows each site, how many changes it has yet to send or apply, and one "
     "reason for a failure. A star marks this cluster.\n\n"
-    "leave takes this cluster out of the group, or the one with the id SITE. "
-    "Every cluster keeps what it has.",
+    "leave removes this cluster, or the one with the id SITE, from the group. "
+    "Every cluster keeps its data.",
     table,
     run,
 };

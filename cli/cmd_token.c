@@ -120,7 +120,8 @@ const struct cli_command cli_token = {
     "create and revoke join tokens",
     "A server needs a token to join the cluster: godwit server --join "
     "ADDR:PORT --token TOKEN. create prints a new token once. list shows valid "
-    "and recent tokens by the start of their hash. revoke invalidates one.",
+    "and recent tokens, each identified by the start of its hash. revoke "
+    "invalidates a token.",
     table,
     run,
 };

@@ -23,14 +23,14 @@ struct options {
     bool json, clear, own;
 };
 
-#define KEY_ROWS                                                               \
-    CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0,      \
-            "KEY", "add: use this access key instead of a random one."),       \
-        CLI_ROW(struct options, "secret-key", STRING, secret_key, NULL, 0, 0,  \
-                "KEY",                                                         \
-                "add: its secret key; while the command runs, others on this " \
-                "machine can read it."),                                       \
-        CLI_ROW(struct options, "secret-key-file", STRING, secret_key_file,    \
+#define KEY_ROWS                                                              \
+    CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0,     \
+            "KEY", "add: use this access key instead of a random one."),      \
+        CLI_ROW(struct options, "secret-key", STRING, secret_key, NULL, 0, 0, \
+                "KEY",                                                        \
+                "add: the secret key for --access-key. Other users of this "  \
+                "machine can see it while the command runs."),                \
+        CLI_ROW(struct options, "secret-key-file", STRING, secret_key_file,   \
                 NULL, 0, 0, "FILE", "add: read the secret key from FILE.")
 
 static const struct config_row user_table[] = {
@@ -468,12 +468,12 @@ const struct cli_command cli_user = {
     "create and remove users",
     "add creates a user, and prints its access key and secret once. Without "
     "--account, the user gets its own account. A user within an account is "
-    "called ACCOUNT/NAME; in root's account it is called /NAME, or just NAME. "
-    "ls works like list, but also shows each user's account. show prints a "
-    "user's policy and "
-    "its canonical id, which policies and ACLs use. policy replaces the policy "
-    "with --policy FILE, or removes it with --clear. remove deletes a user and "
-    "its keys, once it owns no buckets.",
+    "called ACCOUNT/NAME; a user in root's account is called /NAME, or just "
+    "NAME. ls works like list, but also shows each user's account. show prints "
+    "a user's policy and its canonical id, which policies and ACLs use. policy "
+    "replaces the policy with --policy FILE, or removes it with --clear. "
+    "remove deletes a user and its keys; it fails if the user still owns "
+    "buckets.",
     user_table,
     run_user,
 };
@@ -485,7 +485,7 @@ const struct cli_command cli_key = {
     "Access keys sign requests. add creates another key for a user, or for "
     "root, and prints it once. rotate creates a key with the same policy and "
     "lifetime, and makes the old one expire after --old-for. ls shows each "
-    "key's state and last use; list prints only when each was created. rm "
+    "key's state and last use; list shows only each key's creation time. rm "
     "invalidates a key at once on every server.",
     key_table,
     run_key,

@@ -52,7 +52,7 @@ void move_report_row(const char *move)
            number(pass, "failed") + number(move, "fetched.failed"), state,
            strcmp(state, "ready") == 0 ? ": clients may be switched" : "");
     if (number(move, "rate") > 0) {
-        printf("    It fetches at most %s a second.\n",
+        printf("    The move fetches at most %s a second.\n",
                cli_size(json_u64(move, "rate"), true, size));
     }
     if (number(move, "last.only_listed") > 0) {

@@ -186,7 +186,7 @@ static int judge_groups(const struct mover *m, const char *user,
     for (const struct json_node *g = first(m, MINIO_GROUPS); g != NULL;
          g = g->next, good++) {
         if (!*good && has_member(g, user)) {
-            return err_set(err, ERR_PRECONDITION, "its group %s is not moved",
+            return err_set(err, ERR_PRECONDITION, "its group %s was not moved",
                            g->name);
         }
     }
@@ -280,7 +280,7 @@ static int judge_parent(const struct mover *m, const char *parent,
             return 0;
         }
     }
-    return err_set(err, ERR_PRECONDITION, "its user %s is not moved", parent);
+    return err_set(err, ERR_PRECONDITION, "its user %s was not moved", parent);
 }
 
 static int move_key(struct mover *m, const struct json_node *key,

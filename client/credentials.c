@@ -352,8 +352,8 @@ int credentials_find(const char *profile, bool loopback,
                      "no credentials: set AWS_ACCESS_KEY_ID and "
                      "AWS_SECRET_ACCESS_KEY, or write them to %s%s",
                      path != NULL ? path : "a credentials file",
-                     loopback ? ", or run the command in the folder that has "
-                                "./" CREDENTIALS_LOCAL
+                     loopback ? ", or run the command in the folder that "
+                                "contains ./" CREDENTIALS_LOCAL
                               : "");
     }
 done:

@@ -219,7 +219,7 @@ def test_bad_commands_say_why(three):
             (["drive", "remove", "0"], "drain"),
             (["node", "fly", "1"], "expected list"),
             (["token", "revoke", "00000000"], "no token"),
-            (["explain", "s3://bkt"], "names no object"),
+            (["explain", "s3://bkt"], "the key is missing"),
             (["explain", "s3://no-such/key"], "NoSuchBucket")):
         result = admin.cli(*arguments)
         assert result.returncode in (1, 2), (arguments, result)

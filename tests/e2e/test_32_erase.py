@@ -185,7 +185,7 @@ def test_what_is_kept_blocks_and_goes_when_it_may(store, s3, bucket):
                   ObjectLockMode="COMPLIANCE",
                   ObjectLockRetainUntilDate=until)
     dry = erase(store, f"s3://{bucket}", "--recursive", "--dry-run").stdout
-    assert "1 versions on hold and 1 retained" in dry
+    assert "1 versions under legal hold and 1 under retention" in dry
     asked = erase(store, f"s3://{bucket}", "--recursive", "--wait",
                   check=False)
     assert asked.returncode == 1 and "blocked" in asked.stderr
@@ -260,7 +260,7 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
         assert "unless copies share them" in erase(
             store, f"s3://{bucket}/{key}", "--dry-run").stdout
         number = number_of(erase(store, f"s3://{bucket}/{key}", "--wait"))
-        assert ("1 shared with a copy;" in
+        assert ("but 1 versions share their bytes with a copy" in
                 erase(store, "show", str(number)).stdout) == (keys == 0)
         token = receipt(store, number)
         said, _ = verified(token)

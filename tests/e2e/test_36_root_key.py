@@ -181,7 +181,7 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
     def state():
         return s.cli("erase", "ls").stdout
 
-    assert b"earlier backups contain" in state(), said
+    assert b"earlier backups still reveal" in state(), said
 
     def restore(*more):
         return subprocess.run(

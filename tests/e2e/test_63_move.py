@@ -527,7 +527,7 @@ def test_failures_are_shown_and_stop_nothing_else(from_fake):
     assert move.prove(ok=False)["missing"] == 3
 
     old.before = lambda *_: 503
-    assert "keeps trying" in move("switch", ok=False)
+    assert "will keep trying" in move("switch", ok=False)
     old.before = lambda *_: None
     old.versions["wrong"][0].body = b"123"
     move("switch")
@@ -748,7 +748,7 @@ def test_only_root_keeps_the_key_of_the_remote(from_fake):
     assert move.s3.list_buckets()["Buckets"] == []
     move.new.cli("user", "remove", "ada")
 
-    assert "key old-key: is now a key of root" in move("start", "--keep-key")
+    assert "key old-key: is now an access key of root" in move("start", "--keep-key")
     assert "works here already" in move("start", "--keep-key")
     move.look()
     assert read(move.new.client(key, secret), "a") == b"1"

@@ -102,8 +102,8 @@ def test_users_may_do_what_they_may_on_minio(make_server):
     assert "without its MinIO admin permissions" in said["carol"]
     for name in ("dave", "former", "BOBSERVICE0000000004"):
         assert "disabled" in said[name]
-    assert "its group former is not moved" in said["frank"]
-    assert "its user minioroot is not moved" in said["ROOTSERVICE000000001"]
+    assert "its group former was not moved" in said["frank"]
+    assert "its user minioroot was not moved" in said["ROOTSERVICE000000001"]
 
 
 def test_a_service_account_keeps_its_expiry(make_server, export):
@@ -165,8 +165,8 @@ def test_nobody_is_moved_without_what_restricts_them(make_server, export):
     said = move(server, folder)
     assert "exists here, with different keys" in said["alice"]
     assert "policy keep: aws:groups" in said["editors"]
-    assert "its group editors is not moved" in said["bob"]
-    assert "its user bob is not moved" in said["BOBSERVICE0000000001"]
+    assert "its group editors was not moved" in said["bob"]
+    assert "its user bob was not moved" in said["BOBSERVICE0000000001"]
     assert "policy ops: NotAction" in said["carol"]
     assert "policy gone: it is not in the export" in said["frank"]
     assert "secret key" in said["heidi"]

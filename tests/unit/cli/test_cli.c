@@ -70,7 +70,7 @@ static void bad_names_are_refused(void **state)
     memset(long_key + 5, 'b', 64);
     assert_int_equal(cli_target(long_key, true, &t, &err), ERR_BAD_INPUT);
     assert_int_equal(cli_object("s3://b", true, &t, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "names no object"));
+    assert_non_null(strstr(err.text, "the key is missing"));
     assert_int_equal(cli_object("s3://", true, &t, &err), ERR_BAD_INPUT);
     assert_null(t.bucket);
 }
