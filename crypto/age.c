@@ -386,8 +386,9 @@ static int check_mac(const struct lines *l, const uint8_t *header,
     }
     header_mac(file_key, header, before, want);
     if (mem_diff(have, want, sizeof want) != 0) {
-        return err_set(err, ERR_MISMATCH,
-                       "age header: changed, or its MAC is damaged");
+        return err_set(
+            err, ERR_MISMATCH,
+            "age header: altered or damaged (its MAC does not match)");
     }
     return 0;
 }

@@ -128,7 +128,7 @@ static int parse(struct keyring *k, const char *p, size_t len, struct err *err)
         k->count++;
     }
     if (k->count == 0) {
-        return err_set(err, ERR_CORRUPT, "it holds no key");
+        return err_set(err, ERR_CORRUPT, "the keyring contains no key");
     }
     return 0;
 }

@@ -201,9 +201,10 @@ int seal_segment_next(struct seal_segment *s, struct seal_key *out,
                       struct err *err)
 {
     if (s->at >= SEAL_LINKS_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "seal segment: all %d ratchet links are used up",
-                       SEAL_LINKS_MAX);
+        return err_set(
+            err, ERR_LIMIT,
+            "seal segment: all %d keys of its key chain (ratchet) are used up",
+            SEAL_LINKS_MAX);
     }
     out->algorithm = s->algorithm;
     out->link = s->at++;
@@ -322,8 +323,9 @@ int seal_root_key(struct seal_root *root, uint32_t link, struct seal_key *out,
 {
     if (link >= SEAL_LINKS_MAX) {
         return err_set(err, ERR_CORRUPT,
-                       "seal: ratchet link %u is above the maximum of %d", link,
-                       SEAL_LINKS_MAX);
+                       "seal: position %u in the key chain (ratchet) is above "
+                       "the maximum of %d",
+                       link, SEAL_LINKS_MAX);
     }
     if (link < root->at_link) {
         memcpy(root->at, root->first, sizeof root->at);

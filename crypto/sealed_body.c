@@ -95,8 +95,8 @@ static int check_head(const uint8_t *p, size_t len, struct err *err)
     return p[CIPHER_AT] < CIPHERS
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "body: names the unknown cipher %u; expected Argon2id "
-                         "with AES-GCM or ChaCha20-Poly1305",
+                         "body: is encrypted with the unknown cipher %u; "
+                         "expected Argon2id with AES-GCM or ChaCha20-Poly1305",
                          p[CIPHER_AT]);
 }
 

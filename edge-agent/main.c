@@ -378,8 +378,10 @@ static int cmd_verify(const struct agent_config *c, char **args, int count,
                (unsigned long long)damaged);
         spool_status(s, &st);
         if (st.counters.damaged_objects > damaged) {
-            printf("%llu lost to damage since the spool was made\n",
-                   (unsigned long long)st.counters.damaged_objects);
+            printf(
+                "%llu objects have been lost to damage since the spool was "
+                "created\n",
+                (unsigned long long)st.counters.damaged_objects);
         }
         if (damaged > 0) {
             code = err_set(err, ERR_CORRUPT, "the spool is damaged");

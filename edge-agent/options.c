@@ -26,8 +26,9 @@ const struct config_row agent_table[] = {
      "NAME/."},
     {"command", CONFIG_LIST, AT(sources.command), NULL, 0, 0,
      "NAME[@TIME]=COMMAND",
-     "Store the lines that a shell command prints below NAME/. With @TIME it "
-     "runs at that interval; otherwise it is restarted when it ends."},
+     "Run a shell command, and store its output lines below NAME/. With @TIME "
+     "the command runs at that interval; otherwise it is restarted when it "
+     "ends."},
     {"syslog", CONFIG_LIST, AT(sources.syslog), NULL, 0, 0, "ADDRESS",
      "Receive syslog messages at udp://ADDR:PORT, tcp://ADDR:PORT or the path "
      "of a socket, and store them below syslog/."},
@@ -36,11 +37,13 @@ const struct config_row agent_table[] = {
      "can write."},
     {"lines-wait", CONFIG_DURATION, AT(sources.wait_ms), "10s", 10, 86400000,
      "TIME",
-     "Store the collected lines of a source as one object after this time."},
+     "Collect the lines of each --tail, --command or --syslog source for this "
+     "long, then store them as one object."},
     {"lines-count", CONFIG_UINT, AT(sources.count), "1000", 1, 100000, "N",
-     "Store the collected lines earlier once there are this many."},
+     "Store a source's collected lines as soon as there are this many."},
     {"lines-size", CONFIG_SIZE, AT(sources.size), "64KiB", 1, INTAKE_SMALL,
-     "SIZE", "Store the collected lines earlier once they reach this size."},
+     "SIZE",
+     "Store a source's collected lines as soon as they reach this size."},
     {"lines-class", CONFIG_UINT, AT(sources.class_id), "5", 0,
      SPOOL_CLASSES - 1, "N",
      "The class (priority) of the objects that hold collected lines."},
@@ -51,7 +54,7 @@ const struct config_row agent_table[] = {
      "Cipher for sealing. auto chooses chacha, which is faster."},
     {"format", CONFIG_STRING, AT(format), "godwit", 0, 0, "godwit|age",
      "Format of sealed objects: Godwit's envelopes, or standard age v1 files, "
-     "which take some milliseconds more for each object."},
+     "which take a few milliseconds longer to seal."},
     {"max-bytes", CONFIG_SIZE, AT(max_bytes), "256MiB", SPOOL_BYTES_MIN,
      SPOOL_BYTES_MAX, "SIZE",
      "Maximum size of the spool, the queue of objects on disk."},
@@ -68,9 +71,10 @@ const struct config_row agent_table[] = {
      "Keep a key in memory, so that objects accepted since the start can be "
      "read back on this device."},
     {"cache", CONFIG_SIZE, AT(cache), NULL, 0, 0, "SIZE",
-     "Fetch other objects from the cluster, and keep up to this much of them "
-     "on the disk, encrypted, for reading offline. At least 1MiB; 0: no cache. "
-     "The device must be enrolled with --read."},
+     "Let clients read the cluster's objects through the agent, and cache up "
+     "to this much of them on the disk, encrypted, for reading offline. At "
+     "least 1MiB; 0: no "
+     "cache. The device must be enrolled with --read."},
     {"zstd", CONFIG_BOOL, AT(zstd), NULL, 0, 0, NULL,
      "Compress before sealing, if that saves at least a sixteenth. Cannot be "
      "combined with --format age."},
@@ -96,8 +100,8 @@ const struct config_row agent_table[] = {
     {"token-file", CONFIG_STRING, AT(token_file), NULL, 0, 0, "FILE",
      "Requests from other machines need the token in this file."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
-     "Bucket for watched files, MQTT messages, collected lines, and put "
-     "without a key."},
+     "Bucket for watched files, MQTT messages, collected lines, and files "
+     "given to `put` without a key."},
     {"prefix", CONFIG_STRING, AT(prefix), "", 0, 0, "TEXT",
      "Key prefix for the objects that go to --bucket."},
     {"gateway", CONFIG_STRING, AT(gateway), NULL, 0, 0, "URL",
@@ -127,8 +131,9 @@ const struct config_row agent_table[] = {
      "enroll: the device's name, if the code is for a group. By default the "
      "cluster chooses one."},
     {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
-     "enroll: move or drop the buffered objects that are outside the new "
-     "bucket and prefix. Without this option, enroll fails if there are any."},
+     "enroll: what to do with buffered objects that are outside the new bucket "
+     "and prefix: move them there, or drop them. Without this option, enroll "
+     "fails if such objects exist."},
     {"insecure", CONFIG_BOOL, AT(insecure), NULL, 0, 0, NULL,
      "Allow a gateway without TLS on another machine. For tests only."},
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
@@ -137,12 +142,12 @@ const struct config_row agent_table[] = {
      "Limit delivery to this many bytes per second; 0: no limit."},
     {"data-day", CONFIG_SIZE, AT(data_day), NULL, 0, 0, "SIZE",
      "Stop delivering after this much traffic in a day (UTC). The last tenth "
-     "is for class 9. 0: no limit."},
+     "is reserved for class 9, the highest priority. 0: no limit."},
     {"data-month", CONFIG_SIZE, AT(data_month), NULL, 0, 0, "SIZE",
      "Like --data-day, but for a calendar month."},
     {"hours", CONFIG_STRING, AT(hours), NULL, 0, 0, "FROM-TO",
-     "Deliver only in these hours (UTC), such as 22-6. Class 9 is delivered at "
-     "any hour."},
+     "Deliver only in these hours (UTC), such as 22-6. Class 9, the highest "
+     "priority, is delivered at any hour."},
     {"answer-timeout", CONFIG_DURATION, AT(answer_timeout), "60s", 100, 3600000,
      "TIME", "How long to wait for a complete answer from the gateway."},
     {"report", CONFIG_DURATION, AT(report), "1m", EDGE_REPORT_MIN_MS,
@@ -154,14 +159,15 @@ const struct config_row agent_table[] = {
      "Time between reports while the agent is idle. An idle device learns of a "
      "new policy with its next report."},
     {"update-key", CONFIG_LIST, AT(update_key), NULL, 0, 0, "gwu1...",
-     "Install the updates of the agent that the cluster offers, if this key "
-     "has signed them. Without a key, updates are off."},
+     "Install agent updates that the cluster offers, if they are signed by "
+     "this key. Without a key, updates are off."},
     {"update-trial", CONFIG_DURATION, AT(update_trial), "15m", 1000, 604800000,
      "TIME",
      "Roll an update back unless the new agent delivers successfully within "
      "this time."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
-     "Read settings from a file of \"key = value\" lines; flags win."},
+     "Read settings from a file of \"key = value\" lines; flags override "
+     "them."},
     {"log-level", CONFIG_STRING, AT(log_level), "info", 0, 0, "LEVEL",
      "error, warn, info or debug."},
     {0},

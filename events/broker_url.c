@@ -141,8 +141,8 @@ static int read_authority(const char *p, const char *end, int default_port,
 
     if (at != NULL && memchr(p, ':', (size_t)(at - p)) != NULL) {
         return refuse(err,
-                      "it must not contain a password, because URLs are "
-                      "shown; give the password separately");
+                      "it must not contain a password, because URLs appear in "
+                      "listings; give the password separately");
     }
     if (strchr(end, '@') != NULL) { /* a password may contain a slash */
         return refuse(err, "an @ after the host must be written as %40");
@@ -178,7 +178,8 @@ static int refuse_option(enum broker_kind kind, struct err *err)
             buf_printf(&names, "%s%s", i > 0 ? ", " : "", options[i].name);
         }
     }
-    err_set(err, ERR_BAD_INPUT, "an option is unknown; %s takes %s",
+    err_set(err, ERR_BAD_INPUT,
+            "an option is unknown; the options for %s are %s",
             broker_url_scheme(kind), (const char *)names.data);
     buf_free(&names);
     return ERR_BAD_INPUT;
@@ -428,7 +429,7 @@ int broker_url_check_login(const struct broker_url *u, bool has_password,
     if (has_password && u->user == NULL && !password_alone) {
         return err_set(
             err, ERR_BAD_INPUT,
-            "password: it needs a user in the URL, as in %s://USER@HOST",
+            "password: requires a user in the URL, as in %s://USER@HOST",
             broker_url_scheme(u->kind));
     }
     if (!has_password && u->user != NULL && !user_alone) {

@@ -147,7 +147,7 @@ static int read_retention(void *out, const struct json_node *n,
         return rc;
     }
     if (r->mode != STORE_MODE_NONE && r->minimum_ms == 0) {
-        return json_refuse(err, at, "a mode requires a minimum");
+        return json_refuse(err, at, "\"mode\" requires \"minimum\"");
     }
     if (has(n, "at_end") && r->maximum_ms == 0) {
         return json_refuse(err, at, "at_end requires a maximum");
@@ -277,7 +277,7 @@ static int read_privacy(void *out, const struct json_node *n,
     int rc = json_take_members(r, n, at, members, err);
 
     if (rc == 0 && r->key != NULL && r->sealing != STORE_SEALING_CLUSTER) {
-        rc = json_refuse(err, at, "a key requires sealing \"cluster\"");
+        rc = json_refuse(err, at, "\"key\" requires sealing \"cluster\"");
     }
     if (rc == 0 && r->openers.count > 0 &&
         r->sealing != STORE_SEALING_CLUSTER) {
@@ -323,7 +323,7 @@ static int read_recode(void *out, const struct json_node *n,
     int rc = json_take_members(out, n, at, members, err);
 
     return rc == 0 && (!has(n, "after") || !has(n, "ec"))
-               ? json_refuse(err, at, "after and ec must both be given")
+               ? json_refuse(err, at, "\"after\" and \"ec\" must both be given")
                : rc;
 }
 
@@ -646,8 +646,9 @@ static int read_server_zones(void *out, const struct json_node *n,
         keep_common(&p->servers, &zones);
         if (p->servers.count == 0) {
             rc = json_refuse(err, at,
-                             "catalogue, keys and repair have no zone in "
-                             "common, but every server must be in all of them");
+                             "\"catalogue\", \"keys\" and \"repair\" have no "
+                             "zone in common, but every server's zone must be "
+                             "in each of these lists");
         }
     }
     free_zones(&zones);

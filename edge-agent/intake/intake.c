@@ -30,7 +30,8 @@
 #define COUNTERS_MS (10 * 60 * 1000)
 
 static const char *const event_messages[INTAKE_EVENTS] = {
-    [INTAKE_UNREDACTED] = "sealed an object without redaction",
+    [INTAKE_UNREDACTED] =
+        "could not redact an object, and sealed it unredacted",
     [INTAKE_REJECTED] = "rejected an object",
     [INTAKE_SHED] = "dropped an object to make room",
     [INTAKE_EXPIRED] = "dropped an object that was past its deadline",

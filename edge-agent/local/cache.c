@@ -458,7 +458,7 @@ int cache_write_open(struct cache *c, const char *name, size_t len,
     if (info->size > c->max_bytes || room_for(info->size) > c->max_bytes) {
         return err_set(
             err, ERR_FULL,
-            "the object has %llu bytes, more than the --cache of %llu",
+            "the object has %llu bytes, but --cache allows only %llu",
             (unsigned long long)info->size, (unsigned long long)c->max_bytes);
     }
     code = next_key(c, &key, err);

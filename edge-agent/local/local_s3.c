@@ -366,7 +366,7 @@ static void own_path(struct request *r)
                strcmp(h->path, "/-/flush") == 0) {
         flush(r);
     } else {
-        local_error(r, 404, "NoSuchKey", "the agent has no such path");
+        local_error(r, 404, "NoSuchKey", "the agent's API has no such path");
     }
     buf_free(&b);
 }

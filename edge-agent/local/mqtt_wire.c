@@ -98,7 +98,7 @@ static int read_small(const uint8_t *p, uint32_t len, struct mqtt_packet *out,
         for (uint32_t i = 2; i < len; i++) {
             out->code = (uint8_t)(out->code + (p[i] == 0x80));
             if (p[i] > 1 && p[i] != 0x80) {
-                return bad(err, "a subscription that was not asked for");
+                return bad(err, "a SUBACK with a QoS that was not requested");
             }
         }
         return 0;

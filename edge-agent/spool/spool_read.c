@@ -273,9 +273,9 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
         code = spool_peek(s, e->slot, e->at, &r, err);
     }
     if (code == 0 && (r.id != id || r.kind != e->kind)) {
-        code = err_set(
-            err, ERR_CORRUPT,
-            "the spool has a different record at the object's position");
+        code = err_set(err, ERR_CORRUPT,
+                       "the spool is inconsistent: another record is stored "
+                       "where the object should be");
     }
     if (code != 0) {
         return code;
@@ -406,9 +406,9 @@ static int read_origin(struct spool *s, uint32_t slot, uint32_t at,
 
     if (code == 0 && (r.kind != SPOOL_ORIGIN || r.key_len + r.meta_len > 0 ||
                       r.payload_len > SPOOL_HEADER_MAX)) {
-        code = err_set(
-            err, ERR_CORRUPT,
-            "the spool has a different record at the object's position");
+        code = err_set(err, ERR_CORRUPT,
+                       "the spool is inconsistent: another record is stored "
+                       "where the object should be");
     }
     if (code == 0) {
         *sequence = r.id;
@@ -522,9 +522,9 @@ int spool_stream_next(struct spool_stream *r, struct buf *out, bool *more,
     code = spool_read_record(r->spool, r->parts[r->next].slot,
                              r->parts[r->next].at, &r->record, &rec, err);
     if (code == 0 && (rec.kind == SPOOL_PART) == r->whole) {
-        code = err_set(
-            err, ERR_CORRUPT,
-            "the spool has a different record at the object's position");
+        code = err_set(err, ERR_CORRUPT,
+                       "the spool is inconsistent: another record is stored "
+                       "where the object should be");
     }
     if (code != 0) {
         return code;

@@ -306,11 +306,11 @@ void sync_denied(struct sync *s, uint64_t id)
 void sync_copied(struct sync *s, uint64_t id)
 {
     s->copied = true;
-    sync_failed(
-        s,
-        "the cluster already has another object with this device's sequence "
-        "number %llu: DATA was copied or restored; enrol it again",
-        (unsigned long long)id);
+    sync_failed(s,
+                "the cluster already has another object with this device's "
+                "sequence number %llu: the data folder was copied or restored; "
+                "enrol the device again",
+                (unsigned long long)id);
     s->memory.sequence = INT64_MAX; /* check_spool refuses it */
     sync_remember(s, true);
 }
@@ -666,8 +666,8 @@ static int check_spool(const struct sync *s, struct err *err)
     }
     return err_set(
         err, ERR_CORRUPT,
-        "this spool is not the one that %s delivered from (its next sequence "
-        "number is %llu, but %llu was used): enrol the device again",
+        "the spool of device %s was replaced or restored (its next sequence "
+        "number is %llu, but %llu was already used): enrol the device again",
         s->id.device, (unsigned long long)coming,
         (unsigned long long)s->memory.sequence);
 }

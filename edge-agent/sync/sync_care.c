@@ -149,8 +149,8 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
     }
     if (device_id_save_settings(s->data, &json, &err) == 0) {
         log_line(LOG_WARN,
-                 "received new settings; a policy applies now, other changes "
-                 "at the next start",
+                 "received new settings; policy changes apply now, and other "
+                 "changes at the next start",
                  NULL);
     } else {
         log_line(LOG_ERROR, "could not save the settings", "err", err.text,

@@ -52,7 +52,8 @@ static bool begin_trial(struct launcher *l)
 
     if (code == 0 && s->starts >= LAUNCHER_STARTS_MAX) {
         code = err_set(&err, ERR_LIMIT,
-                       "rolled back: it delivered nothing in %d starts",
+                       "rolled back: the update was started %d times and "
+                       "delivered nothing",
                        LAUNCHER_STARTS_MAX);
     }
     if (code == 0) {
@@ -192,15 +193,17 @@ static void roll_back(struct launcher *l, int status)
     struct err why;
 
     if (l->timed_out) {
-        err_set(&why, 0, "rolled back: it delivered nothing in %llu seconds",
+        err_set(&why, 0,
+                "rolled back: the update delivered nothing in %llu seconds",
                 (unsigned long long)(l->o->trial_ms / 1000));
     } else if (WIFSIGNALED(status)) {
-        err_set(&why, 0, "rolled back: it was ended by signal %d",
+        err_set(&why, 0, "rolled back: the update was ended by signal %d",
                 WTERMSIG(status));
     } else if (WEXITSTATUS(status) == CANNOT_EXEC) {
-        err_set(&why, 0, "rolled back: the device could not execute it");
+        err_set(&why, 0,
+                "rolled back: the device could not execute the update");
     } else {
-        err_set(&why, 0, "rolled back: it exited with status %d",
+        err_set(&why, 0, "rolled back: the update exited with status %d",
                 WEXITSTATUS(status));
     }
     update_state_fail(l->o->data, &l->state, why.text);
@@ -216,8 +219,9 @@ static void note_crash(struct launcher *l)
     /* The state of a later offer must stay, because that may be the repair. */
     if (l->crashes == LAUNCHER_STARTS_MAX && l->state.phase == UPDATE_NONE) {
         l->state.next = l->state.current;
-        update_state_fail(l->o->data, &l->state,
-                          "rolled back: it kept failing after its trial");
+        update_state_fail(
+            l->o->data, &l->state,
+            "rolled back: the update passed its trial, but then kept failing");
     }
     clock_sleep_ms(PAUSE_MS);
 }

@@ -59,7 +59,7 @@ static int check_method(const amqp_method_t *m, struct err *err)
             text = ((amqp_channel_close_t *)m->decoded)->reply_text;
             break;
         case AMQP_BASIC_RETURN_METHOD:
-            what = "no queue took the message: ";
+            what = "the broker could not route the message to any queue: ";
             text = ((amqp_basic_return_t *)m->decoded)->reply_text;
             break;
         case AMQP_BASIC_NACK_METHOD:
@@ -94,12 +94,14 @@ static int set_up_tls(amqp_socket_t *socket, const struct broker_target *t,
     amqp_ssl_socket_set_verify_peer(socket, 1);
     amqp_ssl_socket_set_verify_hostname(socket, 1);
     if (amqp_ssl_socket_set_cacert(socket, t->ca) != AMQP_STATUS_OK) {
-        return err_set(err, ERR_BAD_INPUT, "ca: it holds no certificate");
+        return err_set(err, ERR_BAD_INPUT,
+                       "ca: the file contains no certificate");
     }
     if (cert != NULL &&
         amqp_ssl_socket_set_key(socket, cert, t->url.options[BROKER_KEY]) !=
             AMQP_STATUS_OK) {
-        return err_set(err, ERR_BAD_INPUT, "cert and key: they do not match");
+        return err_set(err, ERR_BAD_INPUT,
+                       "cert and key: the key does not match the certificate");
     }
     return 0;
 }

@@ -64,7 +64,7 @@ static int unreachable(const struct broker *b, struct err *err)
         return err_set(err, ERR_DENIED,
                        "the SCRAM login failed: the password is wrong, or the "
                        "broker is Kafka 4, which needs librdkafka 2.6.1 for "
-                       "SCRAM; this is %s",
+                       "SCRAM; the installed librdkafka is %s",
                        rd_kafka_version_str());
     }
     return b->trouble.text[0] != '\0'

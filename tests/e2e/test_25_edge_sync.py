@@ -442,7 +442,7 @@ def test_a_copy_of_data_gives_up_nothing(make_device, gateway, size):
     d.put("inbox/two", util.blob(size, 2))
     for _ in range(3):
         out = d.command("flush")
-        assert out.returncode == 1 and "enrol it again" in out.stderr
+        assert out.returncode == 1 and "enrol the device again" in out.stderr
     assert d.holds() == 1 and "inbox/two" not in gateway.objects
     d.stop()
     with pytest.raises(RuntimeError, match="enrol the device again"):

@@ -312,7 +312,7 @@ def test_what_redact_cannot_read_is_refused_or_counted(device):
     device.give("image", image)
     refused(device, "cut", cut, 400, "cannot be redacted")
     assert device.status()["unredacted_objects"] == 1
-    assert "sealed an object without redaction" in device.text()
+    assert "sealed it unredacted" in device.text()
     give(device, {"redact": {"json": ["gps"], "unreadable": "refuse"}})
     refused(device, "other", image[:100], 400, "not JSON")
     give(device, {"redact": {"json": ["gps"], "unreadable": "seal"}})

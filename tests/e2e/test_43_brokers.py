@@ -54,7 +54,7 @@ def test_amqp(server):
         refuses(server, "amqp", [
             *amqp.bad_logins("ACCESS_REFUSED", "SSL", "hostname"),
             (amqp.url().replace("=events", "=other"), PASSWORD,
-             "no queue took the message: NO_ROUTE")])
+             "could not route the message to any queue: NO_ROUTE")])
         crashes(server, amqp)
 
 
@@ -244,7 +244,7 @@ def test_a_missing_or_broken_sender_is_reported(tmp):
 @pytest.mark.parametrize("body, words", [
     ({"url": "amqp://ann:hunter2@h?exchange=e"}, "must not contain a password"),
     ({"url": "kafak://ann:hunter2@h/t"}, "url: it must begin with"),
-    ({"url": "kafka://h/t", "password": "hunter2"}, "password: it needs a user"),
+    ({"url": "kafka://h/t", "password": "hunter2"}, "password: requires a user"),
     ({"url": "kafka://ann@h/t"}, "password: required, because the URL names a user"),
     ({"url": "nats://h/t", "password": "hunter2\n"}, "password: it must be one"),
     ({"url": "nats://h/t", "password": "x" * 1025}, "at most 1024 bytes"),

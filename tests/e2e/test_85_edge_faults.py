@@ -119,7 +119,7 @@ def test_a_clone_that_is_enrolled_anew_keeps_its_objects(make_device):
     d.kill()  # it no longer knows that it never sent them
     d.start()
     out = d.command("flush")
-    assert out.returncode == 1 and "enrol it again" in out.stderr
+    assert out.returncode == 1 and "enrol the device again" in out.stderr
     d.stop()
     d.name += "b"
     code = d.code()
@@ -183,7 +183,7 @@ def test_a_restarted_clone_does_not_take_the_last_delivery_for_its_own(
     d.kill()
     d.start()
     out = d.command("flush")
-    assert out.returncode == 1 and "enrol it again" in out.stderr
+    assert out.returncode == 1 and "enrol the device again" in out.stderr
     assert d.status()["objects"] == 1
     d.stop()
     assert enroll(d, d.code()).returncode == 0

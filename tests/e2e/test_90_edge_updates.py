@@ -223,7 +223,7 @@ def test_a_failed_update_goes_back_to_the_last_good_one(store, member, owner,
     bad = owner.sign(compiled(tmp_path / "bad", "return 3;"), "3")
     offer(store, "back", bad)
     device.reports(update="failed", version="2", update_version="3",
-                   update_error="rolled back: it exited with status 3")
+                   update_error="rolled back: the update exited with status 3")
     device.delivers("second")
     assert "failed 3" in edge(store, "ls", "--group", "back")
     assert "failed 3: rolled back" in edge(store, "show", "back")
@@ -249,7 +249,7 @@ def test_an_update_that_cannot_deliver_is_rolled_back(store, member, owner,
             "--gateway", f"https://127.0.0.1:{deaf.getsockname()[1]}"))
         device = member("lost", trial="2s")
         offer(store, "lost", owner.sign(program, "2"))
-        device.reports(update_error="rolled back: it delivered nothing in 2 seconds")
+        device.reports(update_error="rolled back: the update delivered nothing in 2 seconds")
     device.delivers("afterwards")
 
 
@@ -405,7 +405,7 @@ def test_a_trial_ends_even_if_each_start_brings_the_device_down(
             assert device.process.wait(60) == 0
         kill(device)
         device.start(wait=False)
-    assert "in 5 starts" in error_of(device)
+    assert "was started 5 times" in error_of(device)
 
 
 def test_a_kept_update_that_keeps_failing_gives_way(gateway, make_device, owner,

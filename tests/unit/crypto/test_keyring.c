@@ -304,7 +304,7 @@ static void lines_that_make_no_sense_are_refused(void **state)
     assert_int_equal(open_lines(f, "1 " K64 "\n", NULL), 0);
     assert_int_equal(open_lines(f, "7 " K64 "\n9 " K64 "\n", NULL), 0);
     assert_int_equal(open_lines(f, "", &err), ERR_CORRUPT);
-    assert_non_null(strstr(err.text, "it holds no key"));
+    assert_non_null(strstr(err.text, "the keyring contains no key"));
     assert_int_equal(open_lines(f, "1 " K64 "\n1 " K64 "\n", &err),
                      ERR_CORRUPT);
     assert_non_null(strstr(err.text, "key 2: expected a number and a key"));

@@ -467,7 +467,8 @@ static void heads_that_cannot_be_are_named(void **state)
         {6, 95, ERR_CORRUPT, "envelope: invalid header size of 95 bytes"},
         {7, 0xff, ERR_CORRUPT, "envelope: invalid header size of 65376 bytes"},
         {10, 1, ERR_CORRUPT,
-         "seal: ratchet link 65536 is above the maximum of 65536"},
+         "seal: position 65536 in the key chain (ratchet) is above the maximum "
+         "of 65536"},
         {12, 'X', ERR_CORRUPT, "seal header: wrong magic number"},
     };
     struct seal_segment *s = segment_for(1, AES);

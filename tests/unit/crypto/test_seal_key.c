@@ -231,8 +231,9 @@ static void links_end_at_their_bound(void **state)
         assert_int_equal(seal_segment_next(g.segment, &key, NULL), 0);
     }
     assert_int_equal(seal_segment_next(g.segment, &key, &err), ERR_LIMIT);
-    assert_string_equal(err.text,
-                        "seal segment: all 65536 ratchet links are used up");
+    assert_string_equal(
+        err.text,
+        "seal segment: all 65536 keys of its key chain (ratchet) are used up");
     assert_int_equal(seal_open_root(&g.own[0], g.header, g.len, &root, NULL),
                      0);
     assert_int_equal(seal_root_key(&root, SEAL_LINKS_MAX, &key, &err),

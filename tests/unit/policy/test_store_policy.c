@@ -89,12 +89,12 @@ static void what_is_wrong_is_named_by_its_path(void **state)
                       "rules[1].retention.mode: one of: governance, "
                       "compliance");
     a_rule_is_refused("\"retention\":{\"mode\":\"compliance\"}",
-                      "rules[1].retention: a mode requires a minimum");
+                      "rules[1].retention: \"mode\" requires \"minimum\"");
     a_rule_is_refused(
         "\"retention\":{\"minimum\":\"2d\",\"maximum\":\"1d\"}",
         "rules[1].retention: the maximum is shorter than the minimum");
     a_rule_is_refused("\"privacy\":{\"key\":\"k\"}",
-                      "rules[1].privacy: a key requires sealing \"cluster\"");
+                      "rules[1].privacy: \"key\" requires sealing \"cluster\"");
     a_rule_is_refused(
         "\"privacy\":{\"recipients\":[\"" RECIPIENT "\",\"age1x\"]}",
         "rules[1].privacy.recipients[1]: must be a public key, age1...");
@@ -189,8 +189,9 @@ static void the_longest_time_that_has_passed_gives_the_code(void **state)
     a_rule_is_refused("\"recode\":{\"after\":\"1d\",\"ec\":\"x\"}",
                       "rules[1].recode.ec: x is not K+M, such as 4+2, or "
                       "K+L+G, such as 6+2+2");
-    a_rule_is_refused("\"recode\":{\"ec\":\"4+2\"}",
-                      "rules[1].recode: after and ec must both be given");
+    a_rule_is_refused(
+        "\"recode\":{\"ec\":\"4+2\"}",
+        "rules[1].recode: \"after\" and \"ec\" must both be given");
 }
 
 static void times_are_never_shorter_than_the_calendar(void **state)
@@ -367,9 +368,10 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
     store_policy_free(free_one);
     is_refused(RESIDENCY("\"parity\":[\"a\"]"),
                "residency.parity: must name the same zones as residency.data");
-    is_refused(RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
-               "residency.keys: catalogue, keys and repair have no zone in "
-               "common, but every server must be in all of them");
+    is_refused(
+        RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
+        "residency.keys: \"catalogue\", \"keys\" and \"repair\" have no zone "
+        "in common, but every server's zone must be in each of these lists");
 }
 
 int main(void)
