@@ -40,13 +40,15 @@ struct meta_options {
      * (meta_reserve.h), so that deletes succeed on a full disk. */
     uint64_t reserve_bytes;
     uint64_t log_segment_bytes; /* 0: 16 MiB */
-    uint32_t snapshot_entries;  /* log entries between snapshots; 0: 8192 */
-    /* Log entries kept for lagging members; 0: 4096. */
+    /* The number of log entries between two snapshots. 0 means 8192. */
+    uint32_t snapshot_entries;
+    /* The number of log entries that are kept after a snapshot, so that lagging
+     * members can catch up. 0 means 4096. */
     uint32_t trailing_entries;
-    /* The cluster's network, or NULL if this server is the only voter. The next
-     * three fields are also used only in a cluster. The network must be open
-     * but not yet started. The caller keeps it valid, and stops it before
-     * meta_close. */
+    /* The cluster's network, or NULL if this server is the only voter. The
+     * fields @server, @address and @join are used only in a cluster. The
+     * network must be open but not yet started. The caller keeps it valid, and
+     * stops it before meta_close. */
     struct net *net;
     uint32_t server;     /* this server's id, from 1 */
     const char *address; /* this server's address on the cluster port */
@@ -128,9 +130,10 @@ struct meta_proposal {
     /* The id of the content that OBJECT_PUT, OBJECT_COPY or UPLOAD_COMPLETE
      * stored (see struct meta_object). */
     uint64_t body;
-    /* The version that the command created, as a number or a META_VERSION_*
-     * value. The bit META_VERSION_MARKER is set if a delete marker was created
-     * or removed. The field is 0 if the bucket was never versioned. */
+    /* The id of the version that the command created, in its 64-bit form
+     * (version_name.h), or a META_VERSION_* value. The bit META_VERSION_MARKER
+     * is set if a delete marker was created or removed. The field is 0 if the
+     * bucket was never versioned. */
     uint64_t version;
     /* For OBJECTS_DELETE, this array receives a result code for each key. The
      * caller supplies META_DELETE_MAX bytes, or NULL. */
@@ -157,9 +160,10 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
 int meta_barrier(struct meta *m, struct err *err);
 
 /* Gets the current log position of partition @m, or of the first partition if
- * @m is the whole catalogue. Compare it with the field @order of struct
- * meta_list_entry: versions acknowledged before this call have a lower value,
- * and versions written afterwards have an equal or higher one. */
+ * @m is the whole catalogue. The position shows which versions were written
+ * before this call. A version that was acknowledged before the call has an
+ * @order (struct meta_list_entry) below the position. A version that is written
+ * afterwards has an @order at or above it. */
 int meta_position(struct meta *m, uint64_t *out, struct err *err);
 
 /* ---- members: the servers that replicate the catalogue ---- */
@@ -206,8 +210,9 @@ struct meta_bucket {
     char *owner;
     uint64_t created_ms;
     /* Listings of buckets do not fill in these fields: */
-    /* The id of the expiry rules for which the expiry index (meta_due.h) was
-     * built; see command_due_rules. */
+    /* Identifies the expiry rules that the bucket's expiry index (meta_due.h)
+     * was built for. It is META_DUE_FILLING while the index is being built.
+     * command_due_rules sets it. */
     uint64_t due;
     struct meta_config config[META_CONFIG_END]; /* by enum meta_config_kind */
 };
@@ -220,8 +225,8 @@ int meta_buckets(struct meta *m, const char *after, size_t max,
                  struct meta_bucket **out, size_t *count, struct err *err);
 
 /* Like meta_buckets, but lists only buckets that have their own setting for
- * erasure coding, compression or zones. These are the META_CONFIG_* kinds
- * ERASURE, COMPRESSION, RECODED and STORE_POLICY. */
+ * erasure coding, compression or zones. That means any of META_CONFIG_ERASURE,
+ * META_CONFIG_COMPRESSION, META_CONFIG_RECODED and META_CONFIG_STORE_POLICY. */
 int meta_buckets_told(struct meta *m, const char *after, size_t max,
                       struct meta_bucket **out, size_t *count, struct err *err);
 
@@ -240,8 +245,8 @@ struct meta_object {
      * multipart, or stored in the catalogue itself. */
     uint8_t *manifest;
     size_t manifest_len;
-    /* The S3 version id in its 64-bit form, which version_name.h calls the
-     * "name". It is 0 if the bucket was never versioned. */
+    /* The S3 version id, converted to a 64-bit integer as version_name.h
+     * describes. It is 0 if the bucket was never versioned. */
     uint64_t version;
     /* The number that orders the versions of this key, or META_VERSION_NULL. */
     uint64_t number;
@@ -259,7 +264,9 @@ struct meta_object {
     bool hold_said;
     enum meta_lock_mode lock;
     uint64_t retain_ms;
-    uint8_t *tags; /* as passed to OBJECT_TAGS; NULL if none */
+    /* The object's tags, encoded as for the command OBJECT_TAGS, or NULL if it
+     * has none. */
+    uint8_t *tags;
     size_t tags_len;
 };
 /* Gets the current version of an object. With @with_content it also reads the
@@ -361,8 +368,8 @@ struct meta_list_entry {
     /* If the version id came from another store, this is its text, and @version
      * is a hash of it. Otherwise this is NULL. */
     char *id;
-    /* A value that increases in the order in which the versions of a partition
-     * were created. This does not hold for a replicated version that arrived
+    /* The creation order of the version: within a partition, a later version
+     * has a higher value. The exception is a replicated version that arrived
      * after a newer version of the same key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
@@ -397,20 +404,22 @@ struct meta_garbage {
     uint8_t *manifest;
     size_t manifest_len;
 };
-/* Lists up to @max garbage runs that lost their last reference before
- * @before_ms. A run is the set of chunks that one upload wrote. */
+/* Lists up to @max runs that are garbage, because the last reference to them
+ * was removed before @before_ms. A run is the set of chunks that one upload
+ * wrote. */
 int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct meta_garbage **out, size_t *count,
                       struct err *err);
 void meta_garbage_free(struct meta_garbage *g);
 
-/* Returns true if any object, part or garbage row refers to a run (the chunks
- * that one upload wrote). @hi and @lo are the id of any of its chunks, with the
- * low 24 bits cleared. It also returns true on an error, so that the caller
+/* Returns true if the catalogue knows a run (the chunks that one upload wrote),
+ * because an object, a part or the garbage list refers to it. To name the run,
+ * pass the id of any of its chunks in @hi and @lo, with the low 24 bits
+ * cleared. The function also returns true on an error, so that the caller
  * deletes nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
-/* Like meta_run_known, but ignores garbage rows. So it returns true if the
- * bytes are still needed. */
+/* Like meta_run_known, but ignores the garbage list. So it returns true if the
+ * run's bytes are still needed. */
 bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn
@@ -426,9 +435,10 @@ int meta_each_manifest(struct meta *m,
 int meta_layout(struct meta *m, uint32_t *epoch, struct buf *out,
                 struct err *err);
 
-/* Runs SQLite's integrity check and checks the references between rows: each
- * body's reference count is right, every part has a body, and every run is
- * known. Calls @report for each defect, and returns the number of defects. */
+/* Runs SQLite's integrity check and checks the references between rows. For
+ * example, the reference counts of object contents and of their chunks must be
+ * right, and every part must belong to an object or upload. Calls @report for
+ * each defect, and returns the number of defects. */
 uint64_t meta_verify(struct meta *m,
                      void (*report)(void *arg, const char *what), void *arg);
 
@@ -456,8 +466,8 @@ struct meta_stats {
     /* True while free pages are being returned to the file system
      * (meta_shrink.h). */
     bool shrinking;
-    /* The cluster time, which is the time that a majority of the catalogue's
-     * servers have reached; 0 if not yet set. */
+    /* The cluster time, which is the latest time that the clocks of a majority
+     * of the catalogue's servers have reached. It is 0 if not yet set. */
     uint64_t clock_ms;
     /* The highest cluster time so far. It exceeds @clock_ms if clocks were set
      * back or a machine's clock was reset. */
@@ -467,8 +477,8 @@ struct meta_stats {
 void meta_stats(struct meta *m, struct meta_stats *out);
 /* Releases the database's free pages to the file system, now or as soon as the
  * disk has enough space to do so. This also happens automatically when many
- * pages are free. If there is a leader, the call first waits until earlier
- * deletions have been applied here. */
+ * pages are free. If the catalogue has a leader, the call first waits until
+ * this server has applied all earlier deletions. */
 void meta_shrink(struct meta *m);
 /* Returns the cluster time without waiting. */
 uint64_t meta_clock_ms(struct meta *m);

@@ -74,21 +74,22 @@ struct meta_backup_info {
 };
 
 /* Copies the database at @from, which may be in use, to the new file @to, using
- * SQLite itself. Fails with ERR_FULL, ERR_IO or ERR_CORRUPT. @r is an open
- * catalogue's pool of read connections, or NULL. If meta_leave is called on
- * that catalogue, the copy stops with ERR_CLOSED. */
+ * SQLite itself. Fails with ERR_FULL, ERR_IO or ERR_CORRUPT. @r is optional. If
+ * it is an open catalogue's pool of read connections, the copy stops with
+ * ERR_CLOSED when meta_leave is called on that catalogue. If it is NULL, the
+ * copy cannot be interrupted. */
 int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
                      struct err *err);
 /* Gets the index of the last Raft log entry that was applied to the database
  * file at @path. */
 int meta_backup_applied(const char *path, uint64_t *out, struct err *err);
 
-/* Makes a backup of @db, whose bytes meta_backup_read then returns. @db may be
- * in a read transaction. The database is copied to @temp_path, which is
- * unlinked before this returns. @who supplies only the cluster, server and
- * partition fields of the header. @root is the root key (ROOT_KEY bytes) that
- * encrypts the backup, or NULL for no encryption. @r is as in
- * meta_backup_copy. */
+/* Makes a backup of the database @db. Call meta_backup_read to get the backup's
+ * bytes. @db may be in a read transaction. The database is copied to
+ * @temp_path, which is unlinked before this returns. @who supplies only the
+ * cluster, server and partition fields of the header. @root is the root key
+ * (ROOT_KEY bytes) that encrypts the backup, or NULL for no encryption. @r is
+ * as in meta_backup_copy. */
 int meta_backup_open(struct meta_db *db, const char *temp_path,
                      const struct meta_backup_info *who, const uint8_t *root,
                      struct meta_readers *r, struct meta_backup **out,

@@ -9,9 +9,10 @@
  *        distributed among them.
  *
  * INVARIANT: the sum of the allowances never exceeds the limit. An interrupted
- * turn only leaves the allowances lower. If two turns overlap, step 1 of the
- * later turn either sees the allowance that the earlier turn raised, or makes
- * the partition refuse that raise.
+ * turn only leaves the allowances lower. If two turns overlap, the earlier turn
+ * may still try to raise an allowance. If the raise arrives before step 1 of
+ * the later turn, the later turn counts it. If it arrives afterwards, the
+ * partition refuses it.
  *
  * Threads: any except event loops and apply threads, unless noted otherwise.
  */
@@ -29,10 +30,10 @@ struct meta;
 struct meta_limit;
 struct meta_proposal;
 
-/* Continues the initial count of the buckets' usage, by counting up to @rows
- * more existing rows in each partition. Sets *@all once every row is counted.
- * Returns ERR_UNSUPPORTED if a server runs a version that does not count
- * usage. */
+/* Counts about @rows more rows in each partition toward the buckets' usage.
+ * This initial count covers the objects that were stored before usage counting
+ * began. Sets *@all once every row is counted. Returns ERR_UNSUPPORTED if a
+ * server runs a version of Godwit that does not count usage. */
 int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
 
 /* Divides the quota of @subject (a bucket or an account) among the partitions.
@@ -58,13 +59,14 @@ int meta_limit_judge(struct meta *m, bool local, const char *bucket,
                      const uint64_t amount[META_QUOTAS], struct err *err);
 
 /* Retries a write that failed only because one partition had used up its share
- * of a quota. @command writes to @key of @bucket, and @p holds its result. If
- * that is ERR_QUOTA although the whole quota is not used up, this function
- * enlarges the share of the key's partition and proposes @command again. @p
- * then holds the last result. */
+ * of a quota. @command is the write, @bucket and @key name its object, and @p
+ * holds its result. If the result is ERR_QUOTA but the quota as a whole still
+ * has room, this function enlarges the share of the key's partition and
+ * proposes @command again. @p then holds the result of the last attempt. */
 void meta_limit_retry(struct meta *m, const char *bucket, const char *key,
                       const struct buf *command, struct meta_proposal *p);
-/* Calls meta_propose_wait, then meta_limit_retry if necessary. */
+/* Proposes a write that is subject to quotas, and waits for the result. It
+ * calls meta_propose_wait and, if that returns ERR_QUOTA, meta_limit_retry. */
 int meta_propose_within(struct meta *m, const char *bucket, const char *key,
                         const struct buf *command, struct meta_proposal *p,
                         struct err *err);

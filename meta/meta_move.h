@@ -13,13 +13,14 @@
 struct err;
 struct meta;
 
-/* Makes all partitions record the deletions in @bucket or, if @on is false,
- * stop recording and forget them. */
+/* If @on is true, all partitions start to record the deletions in @bucket. If
+ * it is false, they stop and discard what they recorded. */
 int meta_move_watch(struct meta *m, const char *bucket, bool on,
                     struct err *err);
-/* Sets *@gone to whether a client has deleted a version in this store, so that
- * the migration must not copy it. @which and @modified_ms are the version's id
- * and modification time in the old store. */
+/* Checks whether a client of this store has deleted a version that the old
+ * store still has. If so, it sets *@gone to true, and the migration must not
+ * copy the version. @which and @modified_ms are the version's id and
+ * modification time in the old store. */
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err);

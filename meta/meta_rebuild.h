@@ -23,8 +23,8 @@ struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
     uint32_t server; /* 1 on a single server */
-    /* Set this if the server belongs to a cluster. The rebuilt catalogue must
-     * then list this server. */
+    /* Set this if the server belongs to a cluster. The rebuild then fails
+     * unless the catalogue lists this server. */
     bool member;
     /* The path of a backup, or NULL to rebuild from the catalogue in @dir. */
     const char *from;
@@ -64,7 +64,8 @@ int meta_find_aside(const char *dir, char **aside, struct err *err);
 
 /* Like meta_backup_open, but backs up all @partitions of a stopped server's
  * catalogue in @dir. With @log, the backup also includes the log entries that
- * were not yet applied. That is correct if this server is the only voter. */
+ * were not yet applied. Set @log only if this server is the only voter, because
+ * otherwise those entries may not be committed. */
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
                         unsigned partitions, bool log, const uint8_t *root,
                         struct meta_backup **out, struct err *err);

@@ -1,16 +1,24 @@
-/* meta_room.h: what a catalogue does when its disk has little room, or none.
+/* meta_room.h: decides which writes the catalogue refuses when its disk is full
+ * or nearly full.
  *
- *     META_ROOM       all is taken
- *     META_ROOM_LOW   less is free than the reserve: what adds something is
- *                     refused, and the rest, above all deleting, goes on. When
- *                     nothing is free it goes on with meta_reserve.h
- *     META_ROOM_NONE  that is used up, too, or the file system is read-only:
- *                     nothing is written, and all changes are refused. Reads
- *                     go on
+ * The disk is in one of three states:
  *
- * Each state ends by itself when there is room. In a cluster only who leads
- * refuses anything, and it lets another server lead (cluster/keeper.c). Who
- * follows stores, and acknowledges, what it has room for.
+ *     META_ROOM       There is enough free space. All commands are accepted.
+ *     META_ROOM_LOW   The free space is below meta_options.reserve_bytes.
+ *                     Commands that add data fail with ERR_FULL. The others,
+ *                     such as deletes, are accepted. If the disk fills up
+ *                     completely, they use the space that the reserve file
+ *                     holds for them (meta_reserve.h).
+ *     META_ROOM_NONE  The reserve file is used up too, or the file system is
+ *                     read-only. Nothing can be written, so all commands fail
+ *                     with ERR_FULL. Reads still work.
+ *
+ * The catalogue accepts writes again automatically when the disk has space.
+ *
+ * In a cluster, only the leader refuses commands. A leader that is short of
+ * space also tries to transfer leadership to another server (cluster/keeper.c).
+ * A follower stores and acknowledges log entries as long as they fit on its
+ * disk.
  */
 #ifndef GODWIT_META_META_ROOM_H
 #define GODWIT_META_META_ROOM_H
@@ -18,11 +26,15 @@
 struct err;
 struct meta;
 
-/* See how it is, and act on it. Each tick, on the loop; or before it runs. */
+/* Checks the free space on the catalogue's disk and updates the state. As
+ * needed, it also refills the reserve file, frees log space by taking a
+ * snapshot, or fails waiting proposals. Call it on each tick of the catalogue's
+ * event loop, or before that loop starts. */
 void meta_room_check(struct meta *m);
 
-/* May a command of this type be proposed? ERR_FULL, with the folder and what to
- * do. Any thread. */
+/* Returns 0 if a command of @type may be proposed in the current state of the
+ * disk. Otherwise it returns ERR_FULL, with a message that names the folder and
+ * says what to do. Any thread may call it. */
 int meta_room_admit(struct meta *m, int type, struct err *err);
 
 #endif

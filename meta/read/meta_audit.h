@@ -44,7 +44,7 @@ int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
                            struct audit_checkpoint **out, size_t *count,
                            struct err *err);
 /* Gets the entry number of the last checkpoint before @clock_ms, or 0 if there
- * is none. All entries from @clock_ms on have higher numbers. */
+ * is none. Every entry written at or after @clock_ms has a higher number. */
 int meta_audit_before(struct meta *m, uint64_t clock_ms, uint64_t *number,
                       struct err *err);
 

@@ -18,18 +18,20 @@
 struct err;
 struct meta;
 
-/* Counts the data that is kept in remote stores for one *place*, which is the
- * name that the data is accounted under, such as a storage class. A run here is
- * the content of one object or one part. Sealed runs are those that this store
- * encrypted and uploaded itself. */
+/* Counters for data that is stored in remote S3 stores. Each *place* has its
+ * own counters. A place is the name under which the data is counted, such as
+ * the name of a storage class. A *run* here is the content of one object or one
+ * part. */
 struct meta_away_count {
     /* The number and total size of the runs that object versions and multipart
      * uploads refer to. */
     uint64_t runs, bytes;
-    /* The number of this store's own uploads to the remote store that are
-     * unfinished or await deletion. */
+    /* The number of runs that this store encrypted and uploaded to a remote
+     * store, but that nothing refers to. Either the upload is unfinished, or
+     * the run awaits deletion. */
     uint64_t unused;
-    /* The number of this store's own uploads that the remote store has lost. */
+    /* The number of runs that this store uploaded and that the remote store has
+     * since lost. */
     uint64_t missing;
 };
 /* Gets the counts of remotely stored data, summed over all partitions. @place

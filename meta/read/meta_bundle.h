@@ -1,6 +1,6 @@
 /* meta_bundle.h: finds shared chunks that are worth compacting.
  *
-/* Several small objects can share one chunk, in which each has a slice. The
+ * Several small objects can share one chunk, in which each has a slice. The
  * slices of deleted objects are dead space until the chunk is rewritten.
  *
  * Threads: any that may wait for the catalogue.
@@ -22,9 +22,9 @@ struct meta_hollow {
     uint64_t share;
 };
 
-/* Lists up to @max shared chunks of the partition @one (meta_partition) in
- * which at least @share percent is deleted data, highest percentage first. Free
- * the array with free(). */
+/* Lists up to @max shared chunks that consist of at least @share percent
+ * deleted data, highest percentage first. @one is the partition to read
+ * (meta_partition). Free the array with free(). */
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err);
 

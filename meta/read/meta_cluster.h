@@ -23,7 +23,7 @@ struct meta;
 struct meta_cluster {
     uint8_t id[META_CLUSTER_ID];
     uint64_t created_ms;
-    uint64_t revision; /* raised when a server or drive changes */
+    uint64_t revision; /* increases when a server or drive changes */
 };
 
 struct meta_server {
@@ -96,7 +96,7 @@ int meta_registry_local(struct meta *m, struct meta_registry *out,
  * works on a single server too, which has no registry. */
 int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
                       struct err *err);
-/* @r may be zeroed or already freed. */
+/* Frees the contents of @r, which may be zeroed or already freed. */
 void meta_registry_free(struct meta_registry *r);
 
 /* Registers @fn to be called whenever this server applies a new layout. @fn

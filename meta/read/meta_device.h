@@ -83,8 +83,8 @@ void meta_device_group_free(struct meta_device_group *g);
 bool meta_knows_fleets(const struct meta *m);
 
 /* Returns true if the cluster's format (meta/format.h) supports conditional
- * changes of devices and groups. Offering agent updates to a group's devices
- * requires that support. */
+ * changes of devices and groups. Without them, the cluster cannot offer agent
+ * updates to a group's devices. */
 bool meta_knows_updates(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
@@ -98,10 +98,11 @@ int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err);
 
 /* Returns the floor of device @number, which is the lowest sequence number that
- * the device may still send. A delivery updates the floor only in the partition
- * of its key, so the partitions can disagree. The result is therefore the
- * maximum of @told, the floor that the caller knows, and the floors in the
- * local copies of all partitions. With only one partition, it is @told. */
+ * the device may still send. @told is the floor that the caller already knows.
+ * Each partition stores its own floor, and a delivery updates only the one in
+ * the partition of the object's key. So the function returns the maximum of
+ * @told and the floors in this server's copies of all partitions. If there is
+ * only one partition, it returns @told. */
 uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
 /* Sets *@yes to whether a device's @delivery to this key was already applied.

@@ -19,9 +19,9 @@
 
 #include "meta/meta.h"
 
-/* Gets the change number of the @count-th entry in the bucket's list of changed
- * keys. If the list is shorter, it gets that of the last entry, or 0 if the
- * list is empty. */
+/* Looks at the first @count entries in the bucket's list of changed keys, and
+ * sets *@number to the highest change number among them, or to 0 if the list is
+ * empty. A change number gives the order of a change within that list. */
 int meta_due_changes(struct meta *one, const char *bucket, size_t count,
                      uint64_t *number, struct err *err);
 
@@ -41,8 +41,9 @@ struct meta_due_place {
  *
  * META_DUE_BY_TIME selects the keys whose due time is at most @until, ordered
  * by that time. META_DUE_BY_CHANGE selects the keys whose change number is at
- * most @until, ordered by that number. A key that was written again is skipped
- * until the listing reaches that later change.
+ * most @until, ordered by that number. A key that was written again is not
+ * listed at its earlier change, but only when the listing reaches the later
+ * one.
  *
  * An empty list marks the end. @out->truncated is set if the last key has more
  * versions. */

@@ -29,7 +29,10 @@ struct meta_erase {
     uint64_t id; /* 1, 2, ... */
     char *bucket;
     enum meta_erase_selector selector;
-    char *key; /* this and @version are as in struct command_erase */
+    /* @key is the key or prefix to erase, or "". For META_ERASE_VERSION,
+     * @version is the version to erase. For the other selectors, it is the log
+     * position (meta_position) at the time of the request. */
+    char *key;
     uint64_t version;
     char *field, *value, *reason, *by;
     uint64_t created_ms;
@@ -40,7 +43,8 @@ struct meta_erase {
     /* The numbers of versions that the last pass had to keep because of a legal
      * hold, and because of a retention period. */
     uint64_t held, retained;
-    /* The earliest time at which the retention of a kept version ends, or 0. */
+    /* If retention prevented the erasure of some versions, this is when the
+     * first of their retention periods ends. Otherwise it is 0. */
     uint64_t until_ms;
     /* The last digest of a hash chain over the erased versions, in order. Each
      * step computes the SHA-256 of these fields, with integers in
@@ -53,8 +57,9 @@ struct meta_erase {
     uint64_t done_ms; /* when the request finished, in cluster time, or 0 */
     /* The index of the last Raft log entry that contains erased data, or 0. */
     uint64_t entry;
-    /* @entry applies to the first partition. This array holds the same value
-     * for each further partition, and is NULL if there are none. */
+    /* For each partition after the first, the index of its last Raft log entry
+     * that contains erased data. @entry holds that index for the first
+     * partition. This is NULL if there is only one partition. */
     uint64_t *shares;
     /* The log position at which each partition after the first recorded the
      * request. The first partition's position is in @version. */

@@ -39,8 +39,8 @@ struct meta_event {
     size_t len; /* the length of @content, which event_read decodes */
 };
 /* Lists the first @max events queued for @target, in order. @m must be a single
- * partition (meta_partition), as it must for the command EVENT_SENT. Free the
- * events with meta_events_free. */
+ * partition (meta_partition). The command EVENT_SENT has the same requirement.
+ * Free the events with meta_events_free. */
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);

@@ -87,10 +87,11 @@ int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 /* Returns the replication state of the version with the number @version:
- * whether any queue holds a pending or a failed change for it. If the scan of
- * existing objects has finished in the key's partition, *@walked is set to that
- * scan's id, and otherwise to 0. The function reads the local copy and does not
- * wait for other servers. */
+ * whether any queue holds a pending or a failed change for it. A scan queues
+ * the objects that existed before replication was turned on. If that scan has
+ * finished in the key's partition, *@walked is set to the scan's id, and
+ * otherwise to 0. The function reads the local copy and does not wait for other
+ * servers. */
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
                                   const char *key, uint64_t version,
                                   uint64_t *walked);
@@ -100,9 +101,10 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err);
 
-/* @site and @origin identify a version across all replicating sites (struct
- * command_replica). The stamps are the timestamps of the last changes to its
- * tags and to its legal hold. */
+/* The identity of a version across all sites that replicate to each other
+ * (struct command_replica). @site is the site that created the version, and
+ * @origin is its version number there. @tags_stamp and @hold_stamp are the
+ * timestamps of the last changes to its tags and to its legal hold. */
 struct meta_replica {
     /* The site that created the version; 0 if it was created in this bucket. */
     uint64_t site;
@@ -121,9 +123,9 @@ int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        const struct command_replica *r, bool *known,
                        struct err *err);
 
-/* Makes the new versions of @bucket get ids that are unique across sites, by
- * proposing BUCKET_SHARE to every partition. It does nothing if the cluster's
- * format (meta/format.h) is too old for that command. */
+/* Ensures that future versions in @bucket get ids that are unique across sites.
+ * To do so, it proposes BUCKET_SHARE to every partition. It does nothing if the
+ * cluster's format (meta/format.h) is too old for that command. */
 int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
                      struct err *err);
 

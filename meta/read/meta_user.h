@@ -35,7 +35,7 @@ struct meta_key {
     char user[META_USER_MAX + 1]; /* or META_ROOT_USER */
     uint64_t created_ms;
     char *terms;      /* NULL: none */
-    uint64_t used_ms; /* 0: no use is recorded */
+    uint64_t used_ms; /* time of the last use; 0 if none is recorded */
     /* The service for which the key was last used. */
     char service[META_SERVICE_MAX + 1];
 };
