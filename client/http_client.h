@@ -30,8 +30,8 @@ struct err;
 struct http_client;
 struct http_endpoint;
 
-/* The largest response body that is collected in memory. A listing of 1,000
- * keys has at most 5 MiB. */
+/* The largest response body that is collected in memory. It is enough for a
+ * listing of 1,000 keys, which takes at most 5 MiB. */
 #define HTTP_GATHER_MAX ((size_t)16 << 20)
 #define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies send Expect */
 /* After waiting this long for "100 Continue", the client sends the body
@@ -45,10 +45,14 @@ struct http_client_options {
      * trust store. If @insecure is set, any certificate is accepted. */
     const char *ca_file;
     bool insecure;
-    bool direct;                 /* ignore the proxy variables */
-    uint64_t connect_timeout_ms; /* includes the TLS handshake; 0: 10 s */
-    uint64_t stall_timeout_ms;   /* longest time without traffic; 0: 60 s */
-    uint64_t whole_timeout_ms;   /* limit for a whole request; 0: none */
+    bool direct; /* ignore the proxy variables */
+    /* The time limit for connecting, including the TLS handshake. If this is 0,
+     * the limit is 10 s. */
+    uint64_t connect_timeout_ms;
+    /* A request fails after this long without traffic. 0 means 60 s. */
+    uint64_t stall_timeout_ms;
+    /* The time limit for a whole request. 0 means no limit. */
+    uint64_t whole_timeout_ms;
 };
 
 /* Creates a client. Returns ERR_BAD_INPUT if the endpoint or the certificate

@@ -1,4 +1,4 @@
-/* http_response.h: what a server answered.
+/* http_response.h: the status, headers and body of an HTTP response.
  *
  * Threads: a response belongs to its caller.
  */

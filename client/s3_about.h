@@ -1,9 +1,9 @@
 /* s3_about.h: collects an object's metadata, in order to copy the object.
  *
  * It collects user metadata, tags, and the headers that S3 stores unchanged.
- * Content-Type is left out, because struct s3_put has a field for it. So are
- * the properties that apply only in the source store: version, dates,
- * retention, legal hold, ACL, storage class and encryption.
+ * Content-Type is left out, because struct s3_put has a field for it. The
+ * properties that apply only in the source store are also left out: version,
+ * dates, retention, legal hold, ACL, storage class and encryption.
  *
  * Source: AWS S3 API Reference, PutObject and GetObjectTagging.
  * Threads: the rules of s3_client.h apply.

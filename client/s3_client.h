@@ -45,10 +45,13 @@ struct s3_client_options {
     const char *ca_file;       /* or NULL */
     bool insecure;
     bool direct; /* ignore the proxy variables */
-    /* Attempts per request; 0 means 4. With 1, no write is ever sent twice. */
+    /* The maximum number of attempts per request; 0 means 4. If it is 1, no
+     * write is ever sent twice. */
     unsigned attempts_max;
-    uint64_t connect_timeout_ms; /* 0: the default of http_client.h */
-    uint64_t stall_timeout_ms;   /* 0: the default of http_client.h */
+    /* These two time limits are passed to the HTTP client. 0 selects the
+     * default that http_client.h gives. */
+    uint64_t connect_timeout_ms;
+    uint64_t stall_timeout_ms;
 };
 
 /* Creates a client and copies the option strings. Returns ERR_BAD_INPUT if the
@@ -160,7 +163,8 @@ void s3_versions_interleave(struct s3_versions *v);
 /* A request body of @size bytes. They come from @data, from the callback @read,
  * or from the file @fd at @offset. */
 struct s3_body {
-    const void *data; /* NULL: use @read or @fd */
+    /* The body in memory. If this is NULL, @read or @fd supplies the body. */
+    const void *data;
     int fd;
     uint64_t offset;
     uint64_t size;
@@ -179,8 +183,9 @@ struct s3_body {
 struct s3_put {
     const char *bucket;
     const char *key;
-    const char *content_type;          /* or NULL */
-    const struct http_header *headers; /* further headers, in lower case */
+    const char *content_type; /* or NULL */
+    /* Additional request headers, with names in lower case. */
+    const struct http_header *headers;
     size_t header_count;
     const char *if_match;      /* or NULL */
     const char *if_none_match; /* "*" or NULL */
@@ -292,7 +297,7 @@ struct s3_client_upload {
     const char *id;
     bool no_clobber;       /* fail if the object exists */
     const char *crc64nvme; /* expected checksum in base64, or NULL */
-    /* Further headers for UploadPart and CompleteMultipartUpload. */
+    /* Additional request headers for UploadPart and CompleteMultipartUpload. */
     const struct http_header *headers;
     size_t header_count;
 };
@@ -317,9 +322,11 @@ int s3_client_abort_upload(struct s3_client *c,
 /* ---- beside S3 ---- */
 
 /* s3_client_tell and s3_client_ask send a signed request for a path such as
- * "/-/status", and append the response body to @out. @pairs holds the query
- * parameters as alternating names and values, ending with a NULL name. A
- * parameter whose value is NULL is left out. @pairs itself may be NULL. */
+ * "/-/status", and append the response body to @out. s3_client_tell sends a
+ * POST with @body, and s3_client_ask sends @method without a body. @pairs holds
+ * the query parameters as alternating names and values, ending with a NULL
+ * name. A parameter whose value is NULL is left out. @pairs itself may be
+ * NULL. */
 int s3_client_tell(struct s3_client *c, const char *path,
                    const char *const *pairs, const void *body, size_t len,
                    struct buf *out, struct err *err); /* POST with @body */

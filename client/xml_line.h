@@ -1,5 +1,6 @@
-/* xml_line.h: returns the current line of an expat parser, for messages. expat
- * 2.9 has a new function for this, and warns if the old one is used. */
+/* xml_line.h: returns the line number that an expat XML parser has reached, for
+ * use in error messages. This wrapper exists because expat 2.9 has a new
+ * function for the line number, and warns if the old function is used. */
 #ifndef GODWIT_CLIENT_XML_LINE_H
 #define GODWIT_CLIENT_XML_LINE_H
 

@@ -77,10 +77,10 @@ bool broker_url_is_broker(const char *url);
 int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
 void broker_url_free(struct broker_url *u);
 
-/* Checks that the URL's user and the presence of a password suit the broker.
- * Returns ERR_BAD_INPUT if the URL names a user and the broker requires a
- * password, but there is none. It also does so if there is a password and the
- * broker requires a user, but the URL names none. */
+/* Checks that the login details are complete. Returns ERR_BAD_INPUT if the URL
+ * names a user but there is no password, unless the broker is MQTT or
+ * PostgreSQL. Also returns ERR_BAD_INPUT if there is a password but the URL
+ * names no user, unless the broker is NATS or Redis. */
 int broker_url_check_login(const struct broker_url *u, bool has_password,
                            struct err *err);
 

@@ -88,7 +88,8 @@ int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
 
 /* How long a read or write may wait. */
 struct protocol_wait {
-    uint64_t deadline_ms; /* a clock_mono_ms time; UINT64_MAX for none */
+    /* When the wait ends, as a clock_mono_ms time. UINT64_MAX means never. */
+    uint64_t deadline_ms;
     /* An optional callback that is polled during the wait. If it returns true,
      * the wait ends. */
     bool (*stops)(void *arg);

@@ -59,7 +59,8 @@ struct err;
 #define BATCH_OBJECTS_MAX 1000
 #define BATCH_SEGMENTS_MAX 64
 #define BATCH_SEGMENT_MAX 1024 /* crypto/seal_key.h needs 712 */
-/* Larger objects are uploaded separately, not in a batch. */
+/* The maximum size of an object in a batch. Larger objects are uploaded
+ * separately. */
 #define BATCH_OBJECT_MAX (256U * 1024)
 #define BATCH_OBJECT_HEAD_MAX (16U * 1024)
 #define BATCH_META_MAX 64

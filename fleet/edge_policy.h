@@ -11,10 +11,10 @@
  *     signature: ECDSA by the CA's key (P-256, SHA-256, in DER) of
  *                PKI_POLICY_DOMAIN (crypto/pki.h) and the document's bytes
  *
- * The document is valid only for the named device, and its version is higher
- * than all earlier ones. The optional "redact" holds the redaction rules of the
- * device's bucket, which name further fields that the device must remove from
- * objects.
+ * The document is valid only for the named device, and its version number is
+ * higher than that of every earlier document. The optional "redact" holds the
+ * redaction rules of the device's bucket, which name further fields that the
+ * device must remove from objects.
  *
  * Threads: any; a policy belongs to its caller.
  */
@@ -81,8 +81,9 @@ struct edge_policy_class {
 /* A limit on the traffic of a device. */
 struct edge_data_budget {
     uint64_t day, month; /* bytes; 0: unlimited */
-    /* The last @reserved percent of the daily and of the monthly budget are
-     * kept for objects whose priority is at least @priority. */
+    /* @reserved is a percentage of the daily and of the monthly budget. Once
+     * only that much is left, the device sends only objects whose priority is
+     * at least @priority. */
     uint8_t reserved;
     uint8_t priority;
 };
@@ -97,7 +98,8 @@ struct edge_data_budget {
 struct edge_gather {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t wait_ms, count, size;
-    /* How long the device may delay its acknowledgement of an item. */
+    /* How long the device may wait before it acknowledges an object or message,
+     * so that several of them can share one disk write. */
     uint64_t commit_delay_ms;
 };
 

@@ -4,10 +4,11 @@
  *
  *     godwit-edge-release-1 VERSION ARCH SIZE SHA256 SIGNATURE
  *
- * SIZE and SHA256 (hex) are the program's. SIGNATURE (hex) is the DER-encoded
- * ECDSA P-256 SHA-256 signature of the text before its last space. The key
- * belongs to the owner of the devices and is never on a server, so a server
- * can choose among the owner's releases but cannot make one.
+ * SIZE and SHA256 (hex) are the size and the digest of the program. SIGNATURE
+ * (hex) is the DER-encoded ECDSA P-256 SHA-256 signature of the line up to its
+ * last space. The signing key belongs to the owner of the devices and is never
+ * on a server. So a server can choose among the releases that the owner signed,
+ * but cannot create a release.
  *
  * A public key is written as "gwu1." and its coordinates X and Y in hex.
  *

@@ -29,8 +29,9 @@ struct buf;
 struct err;
 
 #define TAR_BLOCK 512
-#define TAR_PATH_MAX 4096          /* longer than any key */
-#define TAR_RECORDS_MAX (64 << 10) /* bytes of pax records or a long name */
+#define TAR_PATH_MAX 4096 /* longer than any key */
+/* The maximum size of a member's pax records, or of a GNU long name. */
+#define TAR_RECORDS_MAX (64 << 10)
 
 enum tar_type { TAR_FILE, TAR_FOLDER, TAR_OTHER };
 

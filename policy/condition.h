@@ -47,9 +47,10 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Returns a second value that conditions should also try in place of @value,
- * which comes from the request's context. If @value is the ARN of the
- * principal, the result is @q->root_as_user. Otherwise it is NULL. */
+/* Lets conditions match the root user under either of its two ARNs. If @value,
+ * a value from the request's context, is the principal's ARN, this returns
+ * @q->root_as_user, which the condition must also try. Otherwise it returns
+ * NULL. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as

@@ -80,9 +80,9 @@ struct iam_request {
      * requests. */
     const char *federated;
     /* True if the requester belongs to an account, but the requester's own
-     * identity policies do not allow the request. In that case, a statement
-     * whose principal is the whole account applies to the requester only if it
-     * is a Deny. */
+     * identity policies do not allow the request. An Allow statement whose
+     * Principal is the whole account then does not apply to the requester. A
+     * Deny statement still does. */
     bool unbacked;
 };
 
@@ -103,10 +103,10 @@ struct iam_text {
 int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
-/* Compiles @text as the new policy of @bucket. @there is the bucket's current
- * policy. Unlike iam_read, this function refuses misspelt actions and unknown
- * kinds of principal, because they would never match a request. It skips that
- * check if @text is identical to the current policy. */
+/* Compiles @text as the new policy of @bucket. The parameter @there holds the
+ * bucket's current policy. Unlike iam_read, this function refuses misspelt
+ * actions and unknown kinds of principal, because they would never match a
+ * request. It skips that check if @text is identical to the current policy. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

@@ -18,8 +18,10 @@
 #define METADATA_OWN "godwit-"        /* prefix reserved for the cluster */
 #define METADATA_HEADER "x-amz-meta-" /* prefix of the HTTP header */
 
-/* Returns true if @name has only a-z, 0-9, '-', '_' and '.', and is not
- * reserved for the cluster. */
+/* Returns true if @name is a valid metadata name, which may contain only a-z,
+ * 0-9, '-', '_' and '.'. The function also refuses a name that is empty, is
+ * longer than METADATA_NAME_MAX bytes, or begins with the reserved prefix
+ * METADATA_OWN. */
 bool metadata_name_ok(const char *name);
 /* Returns true if @value is valid UTF-8 and has no control characters. The same
  * check is used for metadata values and for content types. */

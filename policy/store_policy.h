@@ -132,10 +132,10 @@ struct store_policy {
      * names, or 0 if the list is empty (erasure/map.h). */
     struct store_zones data;
     uint32_t realm;
-    /* The zones to which all servers of the cluster are restricted. An empty
-     * list allows any zone. These are the zones that the policy's lists
-     * "catalogue", "keys" and "repair" have in common. Each of those lists
-     * restricts all servers, because every server has the whole catalogue and
+    /* The zones in which the cluster's servers are allowed to run. An empty
+     * list allows any zone. A zone is listed here only if the policy's lists
+     * "catalogue", "keys" and "repair" all allow it. Each of those lists
+     * restricts every server, because every server has the whole catalogue and
      * may take part in repairs. */
     struct store_zones servers;
     /* The name of the metadata field that identifies the person whose data an
@@ -203,8 +203,8 @@ enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 struct store_verdict {
     enum store_kept kept;
     uint64_t until_ms; /* end of the retention */
-    /* The mode of whichever retention ends last: the rule's or the version's
-     * own. */
+    /* The retention mode. A rule and the version's own Object Lock may both set
+     * a retention; this is the mode of the one that ends later. */
     enum store_mode mode;
     /* The rule that prevents the version's deletion, or NULL if the version's
      * own Object Lock settings prevent it. */
@@ -227,10 +227,11 @@ void store_policy_judge(const struct store_policy *p,
                         struct store_verdict *out);
 
 /* Returns the rule that sets the erasure code of a version of @key that is
- * @age_ms old. Each such rule applies from a certain age. If the version is old
- * enough for one or more of them, the result is the one with the highest age.
- * Otherwise it is the rule that will apply first. Returns NULL if no such rule
- * matches @key. */
+ * @age_ms old. Each rule that changes the erasure code applies from a certain
+ * age. Among the rules that already apply to the version, the function returns
+ * the one with the highest age. If the version is too young for all of them, it
+ * returns the rule that will apply first. Returns NULL if no such rule matches
+ * @key. */
 const struct store_rule *store_policy_recode(const struct store_policy *p,
                                              const void *key, size_t key_len,
                                              uint64_t age_ms);
@@ -259,10 +260,11 @@ const struct store_rule *store_policy_closed(const struct store_policy *p,
  * NULL for the default key.
  *
  * If any rule requires "at-rest" or "cluster" encryption, all uploads to the
- * bucket are encrypted, whatever their prefix, because that costs nothing. They
- * are also encrypted if the policy restricts data to certain zones. The reason
- * is that small unencrypted objects are stored in the catalogue, which is on
- * every server, while encrypted objects never are. */
+ * bucket are encrypted, whatever their prefix, because that costs nothing. All
+ * uploads are also encrypted if the policy restricts data to certain zones.
+ * Otherwise small objects would leave those zones, because a small unencrypted
+ * object is stored in the catalogue, which is on every server. An encrypted
+ * object is never stored there. */
 bool store_policy_seals(const struct store_policy *p, const char *key,
                         const char **master);
 /* Returns the audit level that the rules demand for requests on the object
