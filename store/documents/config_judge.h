@@ -17,11 +17,11 @@
 struct buf;
 struct err;
 
-/* Validates the configuration document of @len bytes at @p. If it is valid, the
- * function returns S3_OK and writes the form to store, without an XML
- * declaration, to @out. An empty @out means that the bucket's setting is to be
- * removed. If the document is invalid, the function returns the S3 error and
- * puts its message in @err. */
+/* Validates the configuration document of @len bytes at @p. If the document is
+ * valid, the function returns S3_OK and writes it to @out as it will be stored,
+ * without an XML declaration. If @out stays empty, the caller must remove the
+ * setting from the bucket. If the document is invalid, the function returns the
+ * S3 error and puts its message in @err. */
 typedef enum s3_error s3_config_judge(const void *p, size_t len,
                                       struct buf *out, struct err *err);
 
@@ -56,8 +56,9 @@ char *s3_logging_target(const void *p, size_t len);
 struct s3_logging {
     char target[META_BUCKET_MAX + 1];
     char prefix[S3_LOGGING_PREFIX_MAX + 1];
-    /* The keys of log objects use the format PartitionedPrefix. The date in
-     * them is always the time of delivery, never that of the event. */
+    /* True if the keys of log objects use S3's format PartitionedPrefix. The
+     * date in such a key is always when the log was delivered, never when the
+     * logged request was made. */
     bool partitioned;
 };
 /* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller

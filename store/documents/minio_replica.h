@@ -4,12 +4,13 @@
  * and the query parameter versionId, MinIO creates a version with the id, time
  * and ETag that the request gives. The id must be a UUID or "null".
  *
- * Source: the requests of a MinIO server that replicates to another one.
+ * Source: the requests that one MinIO server sends to replicate to another.
  */
 #ifndef GODWIT_STORE_MINIO_REPLICA_H
 #define GODWIT_STORE_MINIO_REPLICA_H
 
-#define MINIO_SERVER "MinIO" /* the start of MinIO's Server header */
+/* The Server header of a MinIO response begins with this text. */
+#define MINIO_SERVER "MinIO"
 #define MINIO_REPLICATION "x-minio-source-replication-request"
 #define MINIO_TIME "x-minio-source-mtime"
 #define MINIO_ETAG "x-minio-source-etag"
@@ -20,7 +21,8 @@
 /* These headers say when the tags and the legal hold were last set. */
 #define MINIO_TAGS_TIME "x-minio-source-replication-tagging-timestamp"
 #define MINIO_HOLD_TIME "x-minio-source-replication-legalhold-timestamp"
-/* With this header, the body is an SSE-C object in MinIO's encrypted format. */
+/* A request carries this header if its body is an SSE-C object in MinIO's own
+ * encrypted format. Godwit refuses such a request. */
 #define MINIO_SEALED_KEY "x-minio-replication-server-side-encryption-sealed-key"
 #define MINIO_STATUS "x-amz-replication-status"
 

@@ -77,7 +77,8 @@ struct move_walk {
     /* How many times the scan was started; 0 if it never ran. */
     uint64_t number;
     uint64_t began_ms, done_ms; /* 0: not yet */
-    uint64_t due_ms;            /* the scan pauses until then */
+    /* The scan pauses until this time. */
+    uint64_t due_ms;
     /* The last object key that the scan has processed and counted. */
     char reached[META_KEY_MAX + 1];
     /* Why the scan cannot continue, or "" if it can. */
@@ -104,10 +105,11 @@ struct move_state {
     uint64_t rate;
     enum move_order order;
     bool force;
-    struct move_walk pass, last; /* the current pass, and the one before */
+    /* The current scan of the old store's bucket, and the previous scan. */
+    struct move_walk pass, last;
     struct move_walk proof;
-    /* The proof (the comparison with the old store) also reads and compares the
-     * bytes of every version. */
+    /* True if the comparison with the old store (the "proof") also reads and
+     * compares the bytes of every version. */
     bool proof_bytes;
     /* The URL of the old store that the proof compares this bucket with. */
     char proof_url[META_REMOTE_URL_MAX + 1];

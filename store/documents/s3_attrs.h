@@ -58,8 +58,8 @@ void s3_attrs_copy_acl(const void *attrs, size_t len, struct buf *out);
 void s3_attrs_copy(const void *attrs, size_t len, bool with_checksum,
                    struct buf *out);
 
-/* Like s3_attrs_copy, but also leaves out encryption, storage class and website
- * redirect. */
+/* Like s3_attrs_copy, but does not copy the attributes for encryption, storage
+ * class and website redirect. */
 void s3_attrs_copy_plain(const void *attrs, size_t len, bool with_checksum,
                          struct buf *out);
 /* Copies only the storage class and the website redirect from @attrs to the

@@ -54,7 +54,9 @@ struct s3_inventory {
     char filter[META_KEY_MAX + 1]; /* only keys with this prefix are listed */
     /* The following fields say where the reports are written. */
     char bucket[META_BUCKET_MAX + 1];
-    char account[13]; /* the account that must own the bucket; "" for any */
+    /* The id of the account that must own the destination bucket, or "" if any
+     * account may own it. */
+    char account[13];
     char prefix[S3_INVENTORY_PREFIX_MAX + 1];
     struct s3_encryption encryption; /* SSE_NONE: the bucket's default */
 };

@@ -124,10 +124,10 @@ bool s3_lifecycle_is_class_name(const char *name);
  * transition. */
 bool s3_lifecycle_is_aws_class(const char *name);
 
-/* Returns true if any rule makes versions expire. */
+/* Returns true if any enabled rule makes versions or delete markers expire. */
 bool s3_lifecycle_ends(const struct s3_lifecycle *l);
 
-/* Returns true if any rule filters on tags. */
+/* Returns true if any enabled rule filters on tags. */
 bool s3_lifecycle_needs_tags(const struct s3_lifecycle *l);
 
 #endif

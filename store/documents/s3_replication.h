@@ -37,7 +37,8 @@ struct s3_replication_rule {
     bool enabled;
     bool markers;  /* also replicate delete markers */
     bool removals; /* also replicate deletes by version id */
-    bool existing; /* also replicate objects older than the rules */
+    /* Also replicate the objects that existed before replication was set up. */
+    bool existing;
     uint64_t priority;
     char *prefix; /* "" for none */
     /* The KMS key with which the remote encrypts the replicas of encrypted
@@ -56,9 +57,10 @@ struct s3_link_options {
      * replicates back to this bucket. */
     bool both;
     bool group; /* a site group manages this link (store/sites/site_state.h) */
-    /* This is "" unless the link belongs to a group of three sites. Those sites
-     * form a ring, and this field names the remote of the previous site in the
-     * ring. The bucket's second replication queue is sent to that remote. */
+    /* The sites of a three-site group replicate to each other in a ring. For a
+     * link of such a group, this field names the remote that connects to the
+     * previous site in the ring, and the changes in the bucket's second
+     * replication queue are sent there. In all other cases the field is "". */
     char previous[META_REMOTE_NAME_MAX + 1];
     uint64_t rate; /* bytes a second; 0: no limit */
     /* The link sends only from the start of @from_hour to the start of
@@ -71,8 +73,9 @@ struct s3_replication {
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when replication was set up for the bucket */
-    /* The id of the scan that finds the objects that existed before the rules
-     * did, so that they are replicated too. It is 0 if no scan is needed. */
+    /* A scan of the bucket finds the objects that are older than the
+     * replication rules, so that they are replicated too. This is the id of
+     * that scan, or 0 if no scan is needed. */
     uint64_t walk;
     bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
@@ -120,11 +123,12 @@ bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);
-/* Returns true if the deletion of a version of @key must be replicated. Only
- * the rules' prefixes are compared, because the version's tags no longer exist.
- * If @erased is true, the version was removed by an erasure request. Then any
- * rule counts, even a disabled one, because the version may have been
- * replicated earlier. */
+/* Returns true if the deletion of a version of @key must be replicated. The
+ * function checks only the rules' key prefixes and not their tag filters,
+ * because the deleted version no longer has tags. Pass true for @erased if an
+ * erasure request removed the version. In that case every rule with a matching
+ * prefix counts, even a disabled one, because it may have replicated the
+ * version earlier. */
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased);
 

@@ -12,8 +12,8 @@
  *
  * A target may also be a message broker. Its events are passed to a sender
  * program (event_process.h), and stay in the catalogue until the broker has
- * confirmed them. One such process runs for each target and catalogue partition
- * that has events to send.
+ * confirmed them. A separate sender process runs for each combination of target
+ * and catalogue partition that has events to send.
  *
  * Threads: the job's thread looks for queued events. Each target has its own
  * sending threads for as long as it has events to send.

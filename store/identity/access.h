@@ -34,16 +34,17 @@ struct store_policy;
 #define ACCESS_GROUP_MAX 128 /* IAM's limit for a group's name */
 /* Enough bytes for an ARN with a 512-byte path and a 255-byte name. */
 #define ACCESS_ARN_MAX 832
-#define ACCESS_DEVICE_PREFIX "device/" /* starts a device's user name */
+/* The user name of a device begins with this prefix. */
+#define ACCESS_DEVICE_PREFIX "device/"
 
 /* A reference count. The object is freed when the last holder releases it. */
 struct counted {
     atomic_uint refs;
 };
 
-/* The user who made a request. It is root, a user that is an account by itself,
- * or an IAM user within an account (iam_record.h). An IAM user may do only what
- * its policies allow. */
+/* The user who made a request. There are three kinds of user: root, a user that
+ * has its own account (`godwit user add`), and an IAM user within an account
+ * (iam_record.h). An IAM user may do only what its policies allow. */
 struct access_user {
     struct counted counted;
     bool root;
@@ -105,7 +106,8 @@ struct access_bucket {
     bool requester_pays;
     unsigned block; /* of enum access_block */
     enum access_ownership ownership;
-    struct acl acl; /* an ACL without grants means a private bucket */
+    /* The bucket's ACL. If it has no grants, the bucket is private. */
+    struct acl acl;
     struct s3_encryption encryption; /* the default for uploads */
     struct s3_logging *logging;      /* access logging; NULL: off */
     struct s3_website *website;      /* NULL: not a website */

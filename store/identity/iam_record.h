@@ -47,8 +47,10 @@ struct iam_text;
 
 /* Length of an id: "AIDA" and 17 digits or letters. */
 #define IAM_ID 21
-#define IAM_ID_MAX 64    /* long enough for an account's canonical id */
-#define IAM_ROLE "role:" /* prefix in a role's row name */
+/* The maximum length of a record's id. An account's canonical user id fits. */
+#define IAM_ID_MAX 64
+/* The catalogue row of a role is called ACCOUNT/role:NAME. */
+#define IAM_ROLE "role:"
 #define IAM_POLICY "policy:"
 #define IAM_PROVIDER "provider:" /* web_token.h */
 #define IAM_DEFAULT "default"
@@ -82,12 +84,12 @@ int iam_record_read(const void *p, size_t len, struct iam_record *out,
                     struct err *err);
 void iam_record_write(const struct iam_record *u, struct buf *out);
 void iam_record_free(struct iam_record *u);
-/* Appends the record's policy documents to the array @out, which has *@count
- * entries, and raises *@count. It appends at most IAM_TEXTS_MAX documents: the
- * inline policies, and the attached policies that AWS manages. Attached
- * policies that the account manages are left to user_policy.h. The texts belong
- * to @u. Returns ERR_BAD_INPUT if Godwit does not have an attached AWS
- * policy. */
+/* Appends the record's policy documents to the array @out, and increases
+ * *@count, the number of entries in @out. The documents are the inline policies
+ * and the attached AWS managed policies, at most IAM_TEXTS_MAX in all. Attached
+ * customer managed policies are not included; user_policy.h loads those. The
+ * texts belong to @u. Returns ERR_BAD_INPUT if an attached AWS managed policy
+ * is unknown to Godwit. */
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
 /* Compiles the record's own policies into one; free it with iam_free. Can

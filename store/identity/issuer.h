@@ -26,8 +26,9 @@ struct jwt;
 struct record_row;
 
 #define ISSUER_PAUSE_MS 10000
-#define ISSUER_WAITING_MAX 4 /* workers that may wait for one provider */
-#define ISSUERS_MAX 64       /* providers whose keys are cached */
+/* The maximum number of threads that may wait for one provider's keys. */
+#define ISSUER_WAITING_MAX 4
+#define ISSUERS_MAX 64 /* providers whose keys are cached */
 
 struct issuers *issuers_new(void);
 void issuers_free(struct issuers *s); /* accepts NULL */

@@ -33,15 +33,17 @@ struct buf;
 struct err;
 
 #define KEY_ENDLESS_MS ((uint64_t)1 << 53)
-/* The lowest cluster format version in which a key's terms may have the member
- * "configured". An older server would keep accepting such a key after it has
- * expired. */
+/* The lowest cluster format version in which root's access key from the server
+ * configuration can be given an expiry time (see "configured" above). An older
+ * server would keep accepting the key after it has expired. */
 #define KEY_CONFIGURED_FORMAT 8
 
 struct key_terms {
     char *policy, *name, *description, *original; /* NULL: none */
     uint64_t expires_ms;                          /* 0: never */
-    uint64_t lifetime_ms; /* 0 if the key was never rotated */
+    /* The key's original lifetime. It is saved when a key rotation shortens
+     * @expires_ms, and is 0 if the key was never rotated. */
+    uint64_t lifetime_ms;
     bool disabled, configured;
 };
 

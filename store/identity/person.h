@@ -27,20 +27,24 @@ struct err;
 struct store;
 
 #define PERSON_ROWS PROVIDER_ROWS "person:"
-/* A server's copy of the catalogue may not yet have the update of the person's
- * row that a sign-in made. The server still accepts the new session for this
- * long after the sign-in. */
+/* A sign-in updates the person's row in the catalogue, but another server may
+ * receive that update late. A server that does not have the update yet accepts
+ * the new session for this long after the sign-in. */
 #define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
 
-/* The entries of a person's row. */
+/* The names of the entries in the catalogue row of a person who has signed in
+ * through an LDAP directory. */
 #define PERSON_DIRECTORY "directory" /* the id of the provider's record */
 #define PERSON_DN "dn"               /* in canonical form */
-#define PERSON_LOGIN "login"         /* as typed at the last sign-in */
-/* The sign-in rules that any of the person's sessions rely on, as a grant
- * (provider.h). The entry is removed when the sessions are ended. */
+/* The login name that the person typed at the last sign-in. */
+#define PERSON_LOGIN "login"
+/* This entry lists the ids of the provider's rules that give the person's
+ * sessions their policies. It has the format of a grant (provider.h). The entry
+ * is removed when the sessions are ended. */
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
-#define PERSON_UNTIL "until_ms" /* no session expires after this time */
+/* All of the person's sessions expire by this time. */
+#define PERSON_UNTIL "until_ms"
 
 /* Returns true if @u is a person, whether the request was signed with a session
  * or with an access key. */
@@ -53,16 +57,19 @@ bool person_is(const struct access_user *u);
 int person_policy(const struct store *store, const char *name, char **out,
                   struct err *err);
 
-/* Fills in the fields @user and @grant of @out, the claims of a person's new
- * session. @subject identifies the person at the provider @p, and @login is the
- * name shown in logs. @grant lists the person's rules and policies
- * (provider.h). Returns ERR_DENIED if @grant is empty or too long. */
+/* Prepares the claims @out for the new session of a person who has signed in,
+ * by filling in the fields @user and @grant. @subject identifies the person at
+ * the provider @p, and @login is the name shown in logs. The argument @grant
+ * lists the provider's rules that match the person, and the policies that the
+ * person's token names (provider.h). Returns ERR_DENIED if that list is empty
+ * or too long. */
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err);
-/* Creates the user that a session acts as; release it with access_user_free.
- * Returns ERR_NOT_FOUND if the provider's current rules give the session no
- * policy, or a policy that no longer exists. */
+/* Builds the user that represents the person with the session @c; release it
+ * with access_user_free. The user gets its policies from the current rules of
+ * the provider @p. Returns ERR_NOT_FOUND if those rules give the session no
+ * policy, or if they name a policy that no longer exists. */
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
@@ -76,15 +83,15 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 
 /* ---- people of a directory ---- */
 
-/* Records the new session @c in its person's row, and sets the generation in
- * @c. It waits for the catalogue. */
+/* Records the new session @c in the catalogue row of the person who signed in,
+ * and copies the row's generation number to @c. It waits for the catalogue. */
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* Ends a person's sessions if they rely on a rule of the provider @p that no
- * longer matches the person. @grant lists the rules that match now. Returns
- * true if it ended the sessions; the caller must then store the changed row
- * @person. */
+/* Ends all sessions of a person if any of them got its policies from a rule
+ * that no longer matches the person. @grant lists the rules of the provider @p
+ * that match now. Returns true if the sessions were ended. This changes the
+ * person's row @person only in memory, so the caller must then store it. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

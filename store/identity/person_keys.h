@@ -2,8 +2,8 @@
  *
  * A person's keys belong to the row /provider:keys:ID, called the person's key
  * row. The row holds the rights that the provider last confirmed, either at a
- * sign-in or when the leader checked the person in an LDAP directory again. A
- * request signed with one of the keys gets these rights, evaluated with the
+ * sign-in or at the leader's periodic check of the person in an LDAP directory.
+ * A request signed with one of the keys gets these rights, evaluated with the
  * provider's current rules. The keys work only while the provider has the
  * setting "keys", and only for a limited time after the last confirmation.
  * Removing the row removes the keys.
@@ -58,28 +58,31 @@ int person_keys_check(const struct store *store, const struct session_claims *c,
 int person_keys_begin(struct store *store, const struct session_claims *c,
                       struct err *err);
 
-/* Updates a person's key row @row in memory, to say that the provider confirmed
- * the rights in @c at @now_ms. If @c is NULL, the person loses all rights.
- * Returns true if the row changed, so that the caller must store it. */
+/* Updates @row, the catalogue row that owns a person's access keys, in memory
+ * only. The row then says that the identity provider confirmed the rights in @c
+ * at @now_ms. If @c is NULL, the person loses all rights. Returns true if the
+ * row changed, in which case the caller must store it. */
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
-/* Updates and stores the key row of the person @subject at the provider @p, as
- * person_keys_revise describes. It does nothing if there is no such row.
- * @issued_ms is when the provider issued the token that the rights in @c come
- * from, or 0. If a newer token has already updated the row, nothing changes. It
- * waits for the catalogue. */
+/* Updates the rights of the access keys of the person @subject at the provider
+ * @p. It changes the row that owns the keys as person_keys_revise does, and
+ * stores it. @issued_ms is when the provider issued the token that the rights
+ * in @c come from, or 0. Nothing changes if the person has no such row, or if a
+ * newer token has already updated it. It waits for the catalogue. */
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
                         uint64_t issued_ms, uint64_t now_ms, struct err *err);
-/* Returns true if the provider last confirmed the person's rights so long ago
- * that the key row @row should be removed. */
+/* Returns true if @row, which owns a person's access keys, should be removed
+ * because the identity provider has not confirmed the person's rights for too
+ * long. */
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms);
 
-/* Creates the user that a person's access keys act as, from the key row
- * @row_name in the local copy of the catalogue. Release it with
- * access_user_free. The user's key_expires_ms is set to the time when the
- * provider's last confirmation of the person expires. Returns ERR_NOT_FOUND if
- * the keys have no rights. */
+/* Builds the user that represents a person who signs requests with an access
+ * key; release it with access_user_free. @row_name names the row that owns the
+ * person's keys. The row is read from the local copy of the catalogue. The keys
+ * work only for a limited time after the identity provider last confirmed the
+ * person's rights, and the user's key_expires_ms is set to the end of that
+ * time. Returns ERR_NOT_FOUND if the keys have no rights. */
 int person_keys_user(const struct store *store, const char *row_name,
                      struct access_user **out, struct err *err);
 

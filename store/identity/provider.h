@@ -53,7 +53,8 @@ struct web_token;
 
 /* Settings of both OpenID Connect providers and LDAP directories. */
 #define PROVIDER_NAME "name"
-#define PROVIDER_SECRET "secret" /* client secret or bind password, sealed */
+/* The client secret or the LDAP bind password, in encrypted form. */
+#define PROVIDER_SECRET "secret"
 /* CA certificates in PEM form, which are trusted instead of the system's. */
 #define PROVIDER_CA "ca"
 #define PROVIDER_TIMEOUT "timeout_ms"
@@ -84,9 +85,10 @@ int provider_check_format(const struct store *store, struct err *err);
 /* Returns true if @name is a valid provider name: 1 to PROVIDER_NAME_MAX
  * lower-case letters, digits and dashes. */
 bool provider_is_name(const char *name);
-/* Returns true if the row @row_name stores an LDAP directory, a person or ended
- * sessions. Listings of users and of IAM's identity providers must leave these
- * rows out. */
+/* Returns true if the row @row_name of the user table is for internal use: it
+ * describes an LDAP directory, a person who has signed in, or sessions that
+ * were ended early. Listings of users and of IAM's identity providers must
+ * leave these rows out. */
 bool provider_is_internal(const char *row_name);
 bool provider_is_directory(const struct record_row *p);
 /* Returns the provider's URL, or "" if the row is not a provider. */
@@ -138,8 +140,8 @@ void provider_list_add(struct buf *list, const char *item);
 struct provider_rule {
     char id[PROVIDER_RULE_ID + 1];
     char claim[PROVIDER_RULE_MAX + 1];
-    /* @match is the whole CLAIM=VALUE. This field and the next two point into
-     * the row. */
+    /* @match is the rule's whole condition, CLAIM=VALUE. @match, @value and
+     * @policies point into the provider's row. */
     const char *match;
     const char *value;
     const char *policies;
@@ -157,11 +159,11 @@ int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err);
 
 /* Matches the verified token @t against the rules of the provider @p, and
- * appends the ids of the matching rules to @grant. A rule's VALUE that ends in
- * '*' matches by prefix. If @p has the setting "policy_claim", the policy names
- * in that claim of the token are appended to @named. Returns ERR_DENIED if the
- * token says that the provider left out a needed claim because it was too
- * long. */
+ * appends the ids of the matching rules to @grant. If a rule's VALUE ends in
+ * '*', it matches by prefix. The provider's setting "policy_claim" may name a
+ * claim that lists policies; the names in that claim are appended to @named. A
+ * provider may omit a claim that is too long, and say so in the token. Returns
+ * ERR_DENIED if that happened to a claim that is needed here. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err);
 /* Appends to the list @out the names of the policies that a person with @grant

@@ -38,7 +38,8 @@ int record_row_read(const struct store *store, const char *name, bool local,
                     struct record_row *out, struct err *err);
 void record_row_free(struct record_row *row);
 
-/* Lists the readable rows whose names begin with @prefix. */
+/* Reads all rows whose names begin with @prefix. Rows that cannot be parsed are
+ * skipped. */
 int record_rows_read(const struct store *store, const char *prefix,
                      struct record_row **out, size_t *count, struct err *err);
 void record_rows_free(struct record_row *rows, size_t count);
@@ -58,9 +59,9 @@ bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
  * Returns ERR_BAD_INPUT if the row is too large. */
 int record_row_command(const struct record_row *row, uint64_t time_ms,
                        struct buf *out, struct err *err);
-/* Appends the command that removes @row and its access keys. The command fails
- * on a conflict as described for record_row_command, and with ERR_UNSUPPORTED
- * if the cluster's format is below 8. */
+/* Appends the command that removes @row and its access keys. Like the command
+ * of record_row_command, it fails if the row has changed since it was read. It
+ * fails with ERR_UNSUPPORTED if the cluster's format version is below 8. */
 void record_row_removal(const struct record_row *row, struct buf *out);
 /* Returns true if @rc means that the row changed since it was read. The caller
  * should then read it again and retry. */

@@ -39,9 +39,11 @@ struct session {
     uint8_t id[SESSION_ID];
     /* The two fields below cache the result of the last check that the session
      * is still valid. The mutex of the session cache guards them. */
-    /* meta_access_revision + 1 at the time of the last validity check. */
+    /* The value of meta_access_revision, plus 1, when the session was last
+     * found valid. The check is repeated when that revision changes. */
     uint64_t valid_at;
-    /* The person (person.h) that the last validity check found, or NULL. */
+    /* For the session of a person (person.h), the user that was built for that
+     * person when the session was last found valid. Otherwise NULL. */
     struct access_user *person;
 };
 
@@ -54,8 +56,8 @@ void sessions_free(struct sessions *s); /* wipes; accepts NULL */
 int session_find(struct store *store, const char *token, struct session **out,
                  struct err *err);
 void session_free(struct session *s); /* accepts NULL */
-/* Returns true if the session was requested by @u, and was requested with the
- * secret key that @u still has. */
+/* Returns true if the user @u requested the session @s, and @u's secret key has
+ * not changed since then. */
 bool session_is_of(const struct store *store, const struct session *s,
                    const struct access_user *u);
 

@@ -52,8 +52,9 @@ struct err;
 #define SESSION_POLICY_MAX 2048 /* AWS: AssumeRole, Policy */
 #define SESSION_CONTEXT_MAX 1024
 #define SESSION_PERSON_ID 32 /* hex digits */
-/* The size limit of a grant in bytes. The ids of all rules of a provider fit in
- * it. */
+/* The maximum size in bytes of a grant, the list of rules and policies that a
+ * person received at sign-in (provider.h). It is enough for the ids of all
+ * rules of a provider. */
 #define SESSION_GRANT_MAX 1024
 #define SESSION_TOKEN_MAX 6656 /* characters */
 
@@ -67,8 +68,10 @@ enum session_kind {
 
 /* The rights that a person received at sign-in. */
 struct session_grant {
-    char provider[META_USER_MAX + 1];   /* name of the provider's row */
-    char person[SESSION_PERSON_ID + 1]; /* hash of provider and subject */
+    char provider[META_USER_MAX + 1]; /* name of the provider's row */
+    /* Identifies the person. It is a hash of the provider's row name and the
+     * person's id at that provider. */
+    char person[SESSION_PERSON_ID + 1];
     /* The generation number that the person's row had at sign-in (person.h), or
      * 0 if the person has no row. */
     uint64_t generation;
@@ -91,7 +94,8 @@ struct session_claims {
     struct session_grant grant; /* of SESSION_PERSON */
 };
 
-/* The credentials that belong to a token. The caller wipes them. */
+/* The temporary access key and secret key of a session. The caller wipes
+ * them. */
 struct session_keys {
     char access_key[SESSION_ACCESS_KEY + 1];
     char secret_key[SESSION_SECRET + 1];

@@ -22,10 +22,10 @@ struct store;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
 
-/* Appends to @out the catalogue command that ends the session @s. The command
- * fails if the row of ended sessions changes first (record_row_command).
- * Returns ERR_BUSY if that row is full. It waits for the catalogue to read the
- * row. */
+/* Appends to @out the catalogue command that ends the session @s, by adding it
+ * to a row that lists ended sessions. The function waits for the catalogue to
+ * read that row, and returns ERR_BUSY if the row is full. The command fails if
+ * the row changes before the command is applied (record_row_command). */
 int sign_out_command(const struct store *store, const struct session *s,
                      uint64_t now_ms, struct buf *out, struct err *err);
 /* Returns ERR_NOT_FOUND if the local copy of the catalogue says that @s was

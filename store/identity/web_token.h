@@ -37,7 +37,8 @@ struct json_tree;
 /* The names of the entries in a provider's record. */
 #define WEB_URL "url"
 #define WEB_CLIENT "client:"
-#define WEB_CLIENT_MAX 255 /* bytes of a client id, or of the URL */
+/* The maximum length in bytes of a client id, and of a provider's URL. */
+#define WEB_CLIENT_MAX 255
 #define WEB_THUMBPRINT "thumbprint:"
 
 struct web_token {
@@ -47,10 +48,9 @@ struct web_token {
     const char *issuer, *subject;  /* these point into @claims */
     const char *audience;          /* likewise; set by web_token_judge */
     char provider[ACCESS_ARN_MAX]; /* the provider's ARN; the caller sets it */
-    struct iam_key
-        /* The claims as condition keys. The token owns their names and
-         * arrays. */
-        keys[WEB_KEYS_MAX];
+    /* The token's claims, as condition keys for policies. The keys' names and
+     * arrays of values are freed with the token. */
+    struct iam_key keys[WEB_KEYS_MAX];
     size_t key_count;
     size_t tag_count; /* number of session tags in the token */
 };
@@ -79,8 +79,8 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
 const char *web_scalar(const struct json_node *n);
 /* Returns the value of @claim, or "" if it is missing or is not a string. */
 const char *web_token_text(const struct web_token *t, const char *claim);
-/* Returns whether a claim can be trusted. That is false only for an "email"
- * that the token marks as unverified. */
+/* Returns true if the claim called @claim can be trusted. Every claim can,
+ * except an "email" that the token marks as unverified. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
 /* Appends to @out the condition keys that a role's session keeps from the token

@@ -49,9 +49,10 @@ struct master_keys;
 struct master_keys *master_keys_new(void);
 void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 
-/* Loads the root keys. If the store's own key file is missing and @make is
- * true, the file is created. If it is missing and @make is false, the call
- * succeeds, but nothing can be encrypted or decrypted. */
+/* Loads the root keys. If their source is the default file DATA/master.key and
+ * that file is missing, @make decides what happens. If @make is true, the file
+ * is created with a new key. If it is false, the call succeeds, but nothing can
+ * be encrypted or decrypted. */
 int master_keys_load(struct store *store, bool make, struct err *err);
 /* Creates the master key "s3" if needed, and checks that the root keys can
  * decrypt the stored master keys. Call it once the catalogue is readable. It

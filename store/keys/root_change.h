@@ -19,8 +19,8 @@
  * if the source is not DATA/master.key, the operator must add the new key and
  * remove the old one by hand.
  *
- * Encrypting DATA/master.key with a further key and rotating only that key
- * would be no substitute, because the root key itself would stay the same. A
+ * It would not be enough to encrypt DATA/master.key with a further key and
+ * rotate only that key, because the root key itself would stay the same. A
  * rotation also changes the keys for sessions, receipts and the audit log, so
  * that anyone who had the old root key can no longer sign.
  *
