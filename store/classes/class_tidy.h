@@ -19,11 +19,11 @@ int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);
 
-/* Cleans up after failed or interrupted uploads to remote storage classes:
- * their data is marked for deletion once the upload began more than
- * --orphan-age ago. It also records which of the classes that are being emptied
- * now hold no data. Call it only while this server is not uploading to a remote
- * class. */
+/* Deletes what failed or interrupted uploads have left in remote storage
+ * classes. It marks the data of such an upload for deletion if the upload began
+ * more than --orphan-age ago. For each class that is being emptied, it also
+ * checks whether any data is left, and records it if none is. Call it only
+ * while this server is not uploading to a remote class. */
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 

@@ -46,7 +46,8 @@ uint32_t audit_server(const struct store *store);
 /* These two functions return the store's audit settings. */
 enum audit_level audit_level(const struct audit *a);
 bool audit_hashes_keys(const struct audit *a);
-/* Applies settings that were just changed through this server. */
+/* Makes this server's audit job use the settings @set at once, without waiting
+ * for the job to read them from the catalogue. */
 void audit_obey(struct audit *a, const struct audit_settings *set);
 
 /* Commits the buffered entries, signs a checkpoint at the log's last entry, and

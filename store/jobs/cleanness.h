@@ -36,15 +36,17 @@ struct cleanness {
 int cleanness_read(struct store *store, struct cleanness *c, struct err *err);
 void cleanness_free(struct cleanness *c);
 
-/* Returns true if all servers have wiped every key that was destroyed up to the
- * Raft log index @entry of the first partition. @shares is NULL, or has the
- * corresponding index for each further partition. */
+/* Returns true if all servers have wiped from their files every encryption key
+ * that was destroyed up to a given point in the catalogue's Raft logs. @entry
+ * is that point as a log index of the first partition. @shares has the log
+ * index for each further partition, or is NULL to check only the first. */
 bool cleanness_all(const struct cleanness *c, uint64_t entry,
                    const uint64_t *shares);
-/* Appends three JSON members, without a final comma. "clean" is true if @done
- * is set and cleanness_all returns true. "unclean" lists the servers that still
- * have traces of destroyed keys. "aside" is the old catalogue folder that must
- * be removed before this server can become clean, or "". */
+/* Appends three JSON members that say whether the servers have wiped the
+ * destroyed encryption keys. No comma follows the last member. "clean" is true
+ * if @done is set and cleanness_all returns true. "unclean" lists the servers
+ * that still have traces of the keys. "aside" is the path of an old catalogue
+ * folder that must be removed before this server counts as clean, or "". */
 void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
                     const uint64_t *shares, bool done);
 

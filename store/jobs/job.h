@@ -33,7 +33,8 @@ enum job_place {
 
 struct job;
 
-/* Use this first in the initializer of a struct job_kind. */
+/* Sets a job's name and the labels of its metrics. Put it first in the
+ * initializer of a struct job_kind. */
 #define JOB_NAME(text) .name = (text), .labels = "job=\"" text "\""
 
 struct job_kind {
@@ -47,8 +48,8 @@ struct job_kind {
     void *(*open)(void *store, struct job *job);
     /* One round. Returns the milliseconds until the next one. */
     uint64_t (*round)(void *state);
-    /* Called when the job must stop. It must interrupt any wait of the round
-     * other than job_rest. May be NULL. */
+    /* Called when the job must stop. If a round can block anywhere other than
+     * in job_rest, this callback must wake it. May be NULL. */
     void (*leave)(void *state);
     void (*close)(void *state); /* after the thread has ended */
     /* True if the job flushes buffered entries. Such a job is stopped before

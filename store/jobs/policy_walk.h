@@ -25,17 +25,18 @@ struct policy_seen {
     /* True for a delete marker whose key has no older version. */
     bool alone;
     struct store_verdict verdict;
-    /* The rule whose encryption ("sealing") requirement the version or its name
-     * does not meet, or NULL if there is no such rule. */
+    /* The policy rule that requires encryption ("sealing") of the version's
+     * data or of its name, if the version violates that rule. Otherwise
+     * NULL. */
     const struct store_rule *unsealed_by;
     /* True if some of the version's data is stored outside the zones that the
      * policy allows. */
     bool elsewhere;
 };
 
-/* The position at which a walk resumes. A walk can stop between two versions of
- * a key, so this also holds what it has learned from that key's newer
- * versions. */
+/* The position at which a walk over a bucket resumes. A walk can stop between
+ * two versions of the same key, so the struct also holds facts about the
+ * versions of that key that were already visited. */
 struct policy_place {
     char *key; /* the last key seen, or NULL; the caller frees it */
     uint64_t version;
@@ -52,8 +53,8 @@ struct policy_walk {
      * it then reads only listings, so it does not check encryption, zones, or a
      * version's own legal hold and retention (policy_see_lock). */
     struct meta *part;
-    /* If true, the walk visits only the keys that meta_due_list returns for @by
-     * and @until. */
+    /* If true, the walk visits only the keys that the lifecycle job has to
+     * check. It selects them by passing @by and @until to meta_due_list. */
     bool due;
     enum meta_due_by by;
     uint64_t until;
@@ -74,8 +75,10 @@ struct policy_walk {
 int policy_walk(const struct policy_walk *w, struct err *err);
 
 /* Returns true if the version should be deleted now, because it has expired
- * under a rule and no hold or retention protects it. A current delete marker
- * that a rule would expire is due as soon as its key has no other version. */
+ * under a policy rule and no hold or retention protects it. A delete marker
+ * that is the current version is a special case. If an expiry rule covers it,
+ * it should be deleted as soon as its key has no other version, whatever its
+ * age. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
 /* Reads a version's own hold and retention, which listings do not include. */
@@ -87,9 +90,9 @@ int policy_read_lock(struct store *store, const char *bucket,
 int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
                     struct store_verdict *out, struct err *err);
 
-/* Returns true if the bucket's policy restricts its data to certain zones. A
- * copy to or from such a bucket never shares stored data with another
- * bucket. */
+/* Returns true if the bucket's policy restricts its data to certain zones. An
+ * object that is copied to or from such a bucket must then get its own copy of
+ * the bytes, instead of sharing them with the source in another bucket. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
 /* Returns a sentence for an error message, which says how the bucket's policy

@@ -3,10 +3,11 @@
  *
  * The job runs on the leader. When a bucket's erasure code or compression
  * changes, the job walks the bucket's objects in key order. It looks at each
- * run, which is the data that one upload wrote. A run with other settings is
- * read, written again with the new settings, and verified on every drive. Only
- * then does the new run replace the old one, and only if the object has not
- * changed meanwhile. Whichever run is left unused is garbage-collected.
+ * run, which is the data that one upload wrote. A run that was stored with
+ * different settings is read, written again with the new settings, and verified
+ * on every drive. Only then does the new run replace the old one, and only if
+ * the object has not changed meanwhile. Whichever run is left unused is
+ * garbage-collected.
  *
  * When the walk is complete, the job records that in the bucket's configuration
  * (RECODED). Until then, a restart or a change of leader makes the walk start

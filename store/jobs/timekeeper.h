@@ -44,11 +44,11 @@ void timekeeper_facts(struct store *store, struct time_facts *out);
 /* Appends the facts, description and advice as one JSON object. */
 void timekeeper_json(struct store *store, struct buf *out);
 
-/* Lets the cluster's time follow clocks that were set back while the server was
- * down. Otherwise the stored time would be too late, and things would expire
- * early. Call it before serving requests or applying rules. In a cluster it
- * waits up to a few seconds for the leader to correct the time, unless the
- * server is stopping. */
+/* Corrects the cluster's time at startup, in case the system clocks were set
+ * back while the server was down. Otherwise the time stored in the catalogue
+ * would be in the future, and objects would expire early. Call it before
+ * serving requests or applying lifecycle rules. In a cluster it waits up to 20
+ * seconds for the leader to correct the time, unless the server is stopping. */
 void timekeeper_begin(struct store *store);
 
 /* Returns the time of this machine's clock, capped so that it is never far

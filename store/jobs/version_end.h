@@ -31,9 +31,9 @@ struct version_end {
     const struct s3_lifecycle_rule *rule; /* NULL if no rule expires it */
 };
 
-/* Computes the expiry of a version that a policy_walk found in @bucket. @keeps
- * means that the bucket is versioned. Fails if a rule needs the version's tags
- * and they cannot be read. */
+/* Computes when the version @seen, which policy_walk found in @bucket, expires.
+ * Pass true for @keeps if the bucket is versioned. Fails if a rule needs the
+ * version's tags and they cannot be read. */
 int version_end(struct store *store, const char *bucket,
                 const struct s3_lifecycle *rules, bool keeps,
                 const struct policy_seen *seen, struct version_end *out,

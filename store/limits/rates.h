@@ -66,8 +66,9 @@ uint64_t rates_wait_ms(struct rates *r, const struct rate_subject *who,
 
 /* ---- limits and shares ---- */
 
-/* Replaces all limits. @limits must be sorted by their field subject. @servers
- * is the number of servers that accept requests, including this one. */
+/* Replaces all rate limits with @limits, which must be sorted by the field
+ * @subject. @servers is the number of servers that accept requests, including
+ * this one. */
 void rates_set(struct rates *r, const struct meta_limit *limits, size_t count,
                size_t servers, uint64_t now_us);
 /* Call this every RATES_TICK_MS. It recomputes this server's shares of the

@@ -40,8 +40,9 @@ struct link_shared {
      * the LINK_SITE_* values. */
     atomic_ullong site;
     atomic_bool ended; /* tells waiting transfers to give up */
-    /* Until this time, transfers do not ask the next site in the ring whether
-     * it has a version, because it recently failed to answer (link_ring.h). */
+    /* The next site in the replication ring (link_ring.h) has recently failed
+     * to answer. Until this time, transfers therefore do not ask that site
+     * whether it has a version. */
     atomic_ullong silent_until_ms;
     uint64_t own_site;              /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
@@ -51,13 +52,16 @@ struct link_shared {
     struct pace pace;
     /* Multipart uploads that a later attempt may resume. */
     struct link_upload {
-        uint64_t version; /* a digest of the key and the version's number */
+        /* Identifies the uploaded version. It is a hash of the object's key and
+         * the version's number. */
+        uint64_t version;
         uint64_t body;
         char *id; /* NULL: the slot is free */
     } uploads[LINK_UPLOADS];
 };
 void link_shared_init(struct link_shared *s);
-/* Forgets all that was learned of the remote. No transfer may be running. */
+/* Clears the state that @s has cached about the remote. Call it only while no
+ * transfer is running. */
 void link_shared_reset(struct link_shared *s);
 void link_shared_close(struct link_shared *s);
 
@@ -73,15 +77,17 @@ struct link_transfer {
     const char *bucket; /* the local bucket */
     struct link_shared *shared;
     const struct meta_owed *owed;
-    bool tried; /* the change may have been sent before */
+    /* True if an earlier attempt may already have sent this change. */
+    bool tried;
 
     /* The versions that this server is sending right now. It is NULL unless the
      * bucket is replicated in a group of three sites (link_ring.h). */
     struct link_claims *claims;
-    /* A client for the next site in the ring (link_ring.h), to ask whether that
-     * site has the version and will forward it. It is set only if @client
-     * connects to the previous site. It is NULL once the change has waited too
-     * long to be forwarded. */
+    /* Three sites that replicate to each other form a ring (link_ring.h).
+     * Before a site sends a version to the previous site, it uses this client
+     * to ask the next site whether that site has the version and so will
+     * forward it. The field is NULL if @client does not connect to the previous
+     * site, or if the change has already waited too long to be forwarded. */
     struct s3_client *next_site;
 };
 

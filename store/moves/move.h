@@ -35,9 +35,10 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 int move_away(struct store *store, const char *bucket,
               struct meta_away_count *out, struct err *err);
 
-/* Sets *@out to the text that the receipt of the erasure @e shows for copies in
- * an old store. The text is "not erased" if the bucket was ever migrated from
- * another store, "none" if it was not, and "unknown" if the bucket has been
+/* The receipt of the erasure request @e says whether copies of the erased
+ * objects may remain in a store that the bucket was migrated from. This
+ * function sets *@out to that text: "not erased" if the bucket was ever
+ * migrated, "none" if it was not, and "unknown" if the bucket has been
  * deleted. */
 int move_old_copies(struct store *store, const struct meta_erase *e,
                     const char **out, struct err *err);
@@ -61,7 +62,8 @@ enum move_verb {
     MOVE_DO_END,
     MOVE_VERBS
 };
-extern const char *const move_verbs[MOVE_VERBS]; /* the name of each verb */
+/* The name of each value of enum move_verb. */
+extern const char *const move_verbs[MOVE_VERBS];
 
 struct move_request {
     enum move_verb verb;

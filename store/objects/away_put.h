@@ -24,9 +24,9 @@ struct s3_client;
 struct storage_class;
 struct store;
 
-/* Returns the key prefix under which the storage class @c stores, at its
- * remote, the objects of the catalogue partition @partition. The caller frees
- * it. */
+/* Returns the prefix of the keys that the storage class @c uses in its remote
+ * bucket for the objects of the catalogue partition @partition. The caller
+ * frees it. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
 /* Uploads the stored bytes of @run to the remote of the class @c. @partition is
@@ -42,15 +42,17 @@ int away_put(struct store *store, const struct storage_class *c,
              const struct away_pace *pace, struct buf *manifest,
              struct err *err);
 
-/* Applies the state change @change to the @count uploads @ids, which the
- * catalogue partition @one tracks. It proposes the command AWAY_CHANGE and
- * waits for the result. */
+/* Changes the recorded state of uploads to a remote store, as @change says.
+ * @ids holds the ids of @count uploads, which the catalogue partition @one
+ * tracks. The function proposes the command AWAY_CHANGE and waits for the
+ * result. */
 int away_change(struct meta *one, const char *place,
                 enum meta_away_change change, const uint8_t *ids, size_t count,
                 struct err *err);
 
-/* Asks the remote to make archived bytes readable for some days. That may take
- * hours, and asking again does no harm. */
+/* Sends RestoreObject to the remote, so that the archived data @a becomes
+ * readable for some days. The restore may take hours, and repeating the request
+ * does no harm. */
 int away_thaw(struct store *store, const struct meta_away *a, struct err *err);
 /* Deletes one object from a remote, with all its versions if it has some. A
  * missing object is not an error. */

@@ -51,8 +51,9 @@ bool away_buffer_new(struct store *store, size_t least, size_t wanted,
                      struct object_bytes *out);
 void away_buffer_free(struct store *store, struct object_bytes *b);
 
-/* Counts @bytes as read by this server from @place, which is usually the name
- * of a storage class. Returns the total for @place on the current day (UTC). */
+/* Adds @bytes to the amount that this server has read from @place today (UTC),
+ * and returns the new total. @place is usually the name of a remote storage
+ * class. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
 /* Reports that the remote data @a was read, by calling the callback that was
  * registered with away_on_read (away.h), if there is one. */

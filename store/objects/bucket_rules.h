@@ -33,18 +33,21 @@ struct bucket_rule {
     /* Identifies the set of zones that may store the data (erasure/map.h). 0
      * allows all zones. */
     uint32_t realm;
-    /* A hash of the policy's rules that change the erasure code of older
-     * versions, or 0 if there are no such rules. */
+    /* The bucket's policy may have rules that give versions another erasure
+     * code when they reach a certain age. This is a hash of those rules, or 0
+     * if there are none. */
     uint32_t recodes;
-    /* True if the bucket's configuration sets @compress or @policy, and false
-     * if the default applies. */
+    /* Each of these is true if the bucket's configuration sets the
+     * corresponding field (@compress or @policy), and false if that field has
+     * its default value. */
     bool compress_set, policy_set;
 };
 
 struct bucket_rules *bucket_rules_new(void);
 void bucket_rules_free(struct bucket_rules *rules); /* accepts NULL */
 
-/* Computes the rule from the configuration of a loaded bucket. */
+/* Computes a bucket's storage rule (erasure code, compression and zones) from
+ * its configuration, which the caller has loaded into @bucket. */
 void bucket_rule_of(const struct store *store, const struct meta_bucket *bucket,
                     struct bucket_rule *out);
 /* Gets the storage rule of @bucket. If the bucket does not exist, the result is
@@ -56,7 +59,8 @@ void bucket_rules_get(struct store *store, const char *bucket,
  * rule is not in the cache. */
 bool bucket_rules_known(struct store *store, const char *bucket,
                         struct bucket_rule *out);
-/* Drops the cached rule after the bucket's configuration has changed. */
+/* Removes the storage rule of @bucket from the cache. Call it after the
+ * bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
 
 /* Returns true if the parts of the bucket's configuration that @kinds lists are

@@ -1,8 +1,8 @@
 /* class_plan.h: decides where the bytes of a version belong.
  *
- * A version belongs to the storage class that it was uploaded with or, once
- * lifecycle transitions are due, to the class of the latest one. There are
- * three exceptions:
+ * A version belongs to the storage class that it was uploaded with. Once
+ * lifecycle transitions are due, it belongs to the target class of the latest
+ * due transition. There are three exceptions:
  *
  * - A lifecycle rule never moves a version from a remote (another S3 store) to
  *   a class on the drives.
@@ -86,7 +86,9 @@ struct class_plan {
     enum class_action action;
     /* Where the bytes belong; NULL means the bucket's own drives. */
     const struct storage_class *to;
-    struct class_marks marks; /* the version's marks after the action */
+    /* The version's storage class attributes, as they will be after the
+     * action. */
+    struct class_marks marks;
     /* If the action is CLASS_STAY, this is the time at which the version should
      * be planned again, or S3_LIFECYCLE_NEVER. */
     uint64_t again_ms;

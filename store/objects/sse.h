@@ -118,8 +118,10 @@ uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len);
 /* Computes the ETag of an encrypted object from the MD5 of its plaintext. */
 void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33]);
 void sse_attrs(const struct sse *s, struct buf *attrs);
-/* Returns a copy of a part's checksum @check, prefixed with the salt of the
- * part's key. If @s is NULL, no prefix is added. The caller frees the copy. */
+/* Returns the checksum @check of a multipart upload's part in its stored form,
+ * which begins with the salt from which the part's encryption key was derived.
+ * If @s is NULL, the result is a plain copy of @check. The caller frees the
+ * result. */
 char *sse_salted(const struct sse *s, const char *check);
 
 /* ---- bytes that another store has encrypted with SSE-C ---- */
@@ -133,14 +135,16 @@ bool sse_is_sealed_size(uint64_t sealed);
  * its stored checksum @check. The caller frees the results. */
 char *sse_envelope_text(const void *attrs, size_t len);
 char *sse_salt_text(const char *check);
-/* Prepares to store bytes that another store has already encrypted. With the
- * result, sse_seal leaves the bytes unchanged, and sse_key returns no usable
- * key. @text comes from sse_salt_text if @is_part is true, and otherwise from
- * sse_envelope_text. Returns NULL if @text is invalid. */
+/* Prepares to store bytes that another store has already encrypted. Given the
+ * returned struct, sse_seal leaves the bytes unchanged, and sse_key returns no
+ * usable key. @text is the result of sse_salt_text if @is_part is true, and
+ * otherwise the result of sse_envelope_text. Returns NULL if @text is
+ * invalid. */
 struct sse *sse_make_sealed(const char *text, bool is_part);
-/* For an object of which @given bytes are passed to sse_seal, sse_stored_size
- * returns how many bytes are stored, and sse_plain_size returns the size that
- * clients see. @s may be NULL. */
+/* These two functions compute the sizes of an object from @given, the number of
+ * bytes that are passed to sse_seal. sse_stored_size returns how many bytes are
+ * stored, and sse_plain_size returns the size that clients see. @s may be
+ * NULL. */
 uint64_t sse_stored_size(const struct sse *s, uint64_t given);
 uint64_t sse_plain_size(const struct sse *s, uint64_t given);
 

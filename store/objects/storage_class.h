@@ -48,8 +48,8 @@ struct storage_class {
     char zones[CLASS_ZONES_MAX + 1];
     /* The label of the drives that are reserved for the class, or "". */
     char label[MAP_LABEL_MAX + 1];
-    /* A number that stands for @zones or @label in the layout
-     * (erasure/map.h). */
+    /* The number by which the layout (erasure/map.h) identifies the drives that
+     * @zones or @label selects. */
     uint32_t realm;
 
     /* The following fields apply to a class at a remote. For a class on the

@@ -8,8 +8,8 @@
  * small unencrypted object is stored in its catalogue row instead. After
  * store_put_commit the bytes are durable, and the caller puts the returned
  * struct meta_content into a catalogue command. The caller then tells
- * store_put_close whether the catalogue may refer to the bytes. If it cannot,
- * they are deleted.
+ * store_put_close whether the catalogue may refer to the bytes. If the
+ * catalogue cannot refer to them, they are deleted.
  *
  * Threads: one at a time. Every call except close may block until a deadline,
  * so use them on workers and in jobs.
@@ -38,11 +38,11 @@ struct store_put_how {
      * encryption. */
     struct sse *sse;
     uint64_t size_bytes; /* the exact size, or STORE_PUT_UNKNOWN */
-    /* The object's key, or NULL. Setting it allows store_put_commit_then to
-     * store the bytes in a chunk shared with other objects. Set it only for a
-     * whole object (the command OBJECT_PUT) that either arrives in a single
-     * call of store_put_chunk or is small enough for its catalogue row. The
-     * string must stay valid until the put is closed. */
+    /* The object's key, or NULL. If it is set, store_put_commit_then may store
+     * the bytes in a chunk shared with other objects. Set it only for a whole
+     * object (the command OBJECT_PUT). That object must also arrive in a single
+     * call of store_put_chunk, or be small enough to be stored in its catalogue
+     * row. The string must stay valid until the put is closed. */
     const char *key;
     /* If this is not NULL, these options replace the bucket's settings, and the
      * bytes are written to drives even if they would fit in the catalogue

@@ -25,15 +25,16 @@ struct store;
 size_t layout_moves_left(const struct store *store,
                          const struct map_list *maps);
 
-/* Moves placement group slots to their new drives. One call handles only the
- * first placement map in the layout that needs moves. Returns true if any slot
- * was moved. The caller should then call object_settle to clean up the old
- * drives, and call this function again. The work stops early if @go_on, which
- * receives @arg and the number of bytes copied, returns false.
+/* Moves slots (positions in placement groups) and their shards to the drives
+ * that the layout now assigns them to. One call handles only the first
+ * placement map in the layout that needs moves. Returns true if any slot was
+ * moved. The caller should then call object_settle to clean up the old drives,
+ * and call this function again.
  *
- * When no move can be made, *@done_epoch is set to the layout's epoch, and
- * later calls do nothing until the layout changes. Set *@done_epoch to 0 to
- * retry failed moves. */
+ * The function calls @go_on with @arg and the number of bytes copied, and stops
+ * early if that returns false. When it can move nothing more, it sets
+ * *@done_epoch to the layout's epoch, so that later calls do nothing until the
+ * layout changes. Set *@done_epoch to 0 to retry failed moves. */
 bool layout_move(struct store *store, uint32_t *done_epoch,
                  bool (*go_on)(void *arg, uint64_t bytes), void *arg);
 

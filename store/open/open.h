@@ -32,8 +32,9 @@ struct store;
  * has the lock. */
 int store_lock(struct store *store, struct err *err);
 /* These two functions read and write the file DATA/cluster. Its two lines are
- * "godwit 1" and the cluster id in hex. Reading returns ERR_NOT_FOUND if the
- * data folder is new. */
+ * "godwit 1" and the cluster id in hex. If the catalogue has several
+ * partitions, the first line is "godwit 2", and a third line says "partitions
+ * N". Reading returns ERR_NOT_FOUND if the data folder is new. */
 int store_read_cluster(struct store *store, struct err *err);
 int store_write_cluster(const struct store *store, struct err *err);
 /* Returns true if DATA belongs to a server of a cluster. */

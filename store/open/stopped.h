@@ -28,7 +28,8 @@ int store_verify(const struct server_options *options, bool repair,
 
 /* Writes a backup of the catalogue to the file @output. The backup is encrypted
  * with the root key, unless the option --master-key is "none". Returns
- * ERR_PRECONDITION if it is unclear which root key is current. */
+ * ERR_PRECONDITION if there is no root key to encrypt it with, or more than
+ * one. */
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
 /* Rebuilds the catalogue from the backup @r->from. If no backup is given, it

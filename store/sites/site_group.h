@@ -43,9 +43,10 @@ struct site_join {
 /* Joins the group of another cluster, or forms a new group with that
  * cluster. */
 int site_join(struct store *store, const struct site_join *j, struct err *err);
-/* Appends this cluster's items (site_state.h) in encoded form, so that a
- * cluster that wants to join can check them for conflicts. Fails if no cluster
- * can join this one, for example because the group is full. */
+/* Appends this cluster's users, buckets and other shared items (site_state.h)
+ * in encoded form. A cluster that wants to join checks them for conflicts with
+ * its own. Fails if this cluster cannot accept another site, for example
+ * because the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
 /* Handles step 2 of another cluster's join: checks that the joining cluster is
  * reachable, and creates its access key here. @p is the encoded item that

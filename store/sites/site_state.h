@@ -60,8 +60,9 @@ enum site_kind {
     SITE_BUCKET,
     SITE_SETTING,
     SITE_SITE,
-    /* Also stands for any kind that this release does not know. An item of such
-     * a kind is passed on to other sites, but has no effect here. */
+    /* The number of kinds. This value also stands for any kind that this
+     * release does not know. An item of such a kind is passed on to other
+     * sites, but has no effect here. */
     SITE_KINDS
 };
 enum site_kind site_kind_of(const char *name);
@@ -98,7 +99,8 @@ void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
     struct site_items stored;
-    /* This cluster's actual state. It has no items of the kind SITE_SITE. */
+    /* The items that describe this cluster's actual state. Items that describe
+     * the sites themselves (SITE_SITE) are not included. */
     struct site_items present;
     struct site *sites; /* ordered by id; includes former sites */
     size_t site_count, members;
@@ -123,27 +125,32 @@ struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
 /* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes an item's field @seen, by which the next comparison detects local
- * changes. The field holds 32 bits from each of two digests: that of the
- * @present value, and that of the value about to be applied (@applying). After
- * a crash the cluster may have either value, and neither must be mistaken for a
- * local change. */
+/* Computes the value for an item's field @seen, which the job "sites" later
+ * uses to detect whether the item was changed in this cluster. The result
+ * combines 32 bits from each of two digests. @present is the digest of the
+ * item's current value, and @applying is the digest of the value that the job
+ * is about to apply. Both are needed because after a crash the cluster may have
+ * either value, and neither must be mistaken for a local change. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
-/* Appends a copy of the name, stamp and value of @item. */
+/* Appends a new item to @out, with a copy of the name, timestamp and value of
+ * @item, and returns it. */
 struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out);
 
-/* Compares the stored items with this cluster's actual state. It appends to
- * @wanted the stored items that must be applied to this cluster. It appends to
- * @record the items that must be stored: each local change, with a stamp of
- * @now_ms or later, and each item whose field @seen has changed. */
+/* Compares the stored items, which describe the desired state, with this
+ * cluster's actual state. Items that must be applied to this cluster are
+ * appended to @wanted. Items that must be written to the catalogue are appended
+ * to @record. These are the changes that were made in this cluster, which get a
+ * timestamp of @now_ms or later, and the items whose field @seen has
+ * changed. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
 /* ---- site_root.c ---- */
 
-/* Converts the result of meta_site_present, in place, to the form that the
- * sites exchange. It drops the items that are not shared with other sites. */
+/* Converts @present, the items that meta_site_present has read from the
+ * catalogue, in place to the form that the sites exchange. It drops the items
+ * that are not shared with other sites. */
 void site_export(const struct store *store, struct site_items *present);
 /* Appends the value of @item, with the placeholders for root replaced by this
  * cluster's root account. */
