@@ -44,11 +44,12 @@ uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
-/* clock_vouch_ms returns the wall-clock time, but ignores forward jumps of the
- * clock. Its result never exceeds the wall-clock time at the first call, plus
- * the time elapsed since then, plus CLOCK_VOUCH_SLACK_MS. The one exception is
- * the first correction by a time server, which is accepted because a machine
- * without a battery-backed clock starts in the past. */
+/* clock_vouch_ms returns the wall-clock time, but does not follow sudden
+ * forward jumps, because a clock that jumps may be wrong. The limit on its
+ * result is the wall-clock time at the first call, plus the time elapsed since
+ * then, plus CLOCK_VOUCH_SLACK_MS. Only one larger jump is accepted: the first
+ * correction by a time server. That is needed because a machine without a
+ * battery-backed clock boots with a time in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 

@@ -7,8 +7,8 @@
  * other threads share lane 0.
  *
  * Cached users, bucket policies and signing keys are kept per lane, as are the
- * connections to the catalogue. After a change, each loop therefore reloads its
- * own copy. Each copy still has a lock, which is cheap as long as only one
+ * connections to the catalogue. When such data changes, each loop has to reload
+ * its own copy. Each copy still has a lock, which is cheap as long as only one
  * thread takes it.
  *
  * Threads: any.
@@ -18,9 +18,11 @@
 
 #define LANES 33 /* further loops share lanes */
 
-/* Gives the calling thread a lane of its own. */
+/* Assigns the calling thread its own lane, that is, its own copy of the
+ * per-thread state. */
 void lane_take(void);
-/* Returns the calling thread's lane, a number below LANES. */
+/* Returns the calling thread's lane: the index, below LANES, of the copy of
+ * per-thread state that it uses. */
 unsigned lane_of_thread(void);
 
 #endif

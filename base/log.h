@@ -7,8 +7,8 @@
  * with spaces, quotes, '=' or control bytes are quoted and escaped. Lower
  * layers return errors; only the layer that handles an error logs it. Use the
  * level "error" when a person must act, "warn" when the server has recovered by
- * itself, "info" for starts and stops, and "debug" for the rest. Never log keys
- * or object data.
+ * itself, "info" for starts and stops, and "debug" for the rest. Never log
+ * secret keys or object data.
  *
  * log_line(LOG_INFO, "serving", "listen", addr, "drives", "6", NULL);
  *

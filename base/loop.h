@@ -44,8 +44,8 @@ struct loop *loop_new(void);
 void loop_free(struct loop *l); /* the loop must not be running */
 
 /* Runs the loop until loop_stop. @before_wait, which may be NULL, is called
- * before each wait. It may lower *@timeout_ms (-1 means no timeout) to be
- * called again sooner. */
+ * before each wait. The callback can shorten that wait by lowering
+ * *@timeout_ms, where -1 means no timeout. */
 void loop_run(struct loop *l, void (*before_wait)(void *arg, int *timeout_ms),
               void *arg);
 void loop_stop(struct loop *l);

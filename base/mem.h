@@ -28,8 +28,9 @@ char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
  * page-aligned and not zeroed. Returns NULL if none is available. Free it with
  * mem_pages_free. */
 void *mem_pages(size_t size_bytes);
-/* Like mem_pages, for memory that will be filled at once. One system call maps
- * all pages, which avoids a page fault for each. */
+/* Like mem_pages, but maps all pages in advance with one system call, which
+ * avoids a page fault per page. Use it for memory that will be filled
+ * immediately. */
 void *mem_pages_present(size_t size_bytes);
 void mem_pages_free(void *ptr, size_t size_bytes);
 

@@ -41,7 +41,8 @@ void metric_set(struct metric *m, int64_t v);
 void metric_observe_us(struct metric_histogram *h, uint64_t us);
 uint64_t metric_value(const struct metric *m);
 #define METRIC_BUCKETS 18
-/* For each bucket i of @h, adds the bucket's count to @counts[i]. */
+/* Adds the count of each bucket of the histogram @h to the corresponding
+ * element of the array @counts. */
 void metric_histogram_add(const struct metric_histogram *h,
                           uint64_t counts[METRIC_BUCKETS]);
 /* Returns the upper bound of bucket @i, or UINT64_MAX for the last bucket. */

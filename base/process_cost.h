@@ -11,9 +11,9 @@
 struct process_cost {
     double cpu_s;       /* CPU time of all threads, even exited ones */
     uint64_t rss_bytes; /* current resident memory */
-    /* True if @written_bytes, the number of bytes that the process wrote to
-     * disks, is known. Linux shows that number only to the process itself, its
-     * user and root. Writes to tmpfs do not count. */
+    /* True if @written_bytes is valid. That field counts the bytes that the
+     * process wrote to disks, and Linux shows this count only to the process
+     * itself, its user and root. Writes to tmpfs do not count. */
     bool written_known;
     uint64_t written_bytes;
 };

@@ -16,14 +16,14 @@
 struct buf;
 struct err;
 
-/* Pass this for @comments if the file format has no comments. Otherwise, the
- * @comments parameter of the functions below lists the characters that start a
- * comment at the beginning of a line or after a space. Invalid UTF-8 is
- * tolerated inside comments. */
+/* The functions below have a parameter @comments, which lists the characters
+ * that start a comment in the file, such as "#". A comment can start at the
+ * beginning of a line or after a space, and may contain invalid UTF-8. Pass
+ * TEXT_FILE_NO_COMMENTS if the file format has no comments. */
 #define TEXT_FILE_NO_COMMENTS ""
-/* Pass this for @comments to allow invalid UTF-8 anywhere, as in certificate
- * files and lists of file names. Byte-order marks and UTF-16 are still
- * converted. */
+/* Pass this as the @comments argument of the functions below to allow invalid
+ * UTF-8 anywhere in the file. It is meant for certificate files and lists of
+ * file names. Byte-order marks and UTF-16 are still converted. */
 #define TEXT_FILE_ANY_BYTES NULL
 
 /* Converts @text, the contents of a whole file, to UTF-8 without a byte-order

@@ -3,23 +3,23 @@
  *     hex-size[;chunk-signature=64 hex]\r\n bytes \r\n ... 0[;...]\r\n
  *     [name:value\r\n]... [x-amz-trailer-signature:64 hex\r\n] \r\n
  *
- * The input may be split anywhere. Framing is checked strictly: lines end in
- * CRLF and have at most AWS_CHUNKED_LINE_MAX bytes, and a chunk's size has at
- * most 16 hex digits and does not exceed AWS_CHUNKED_CHUNK_MAX. A chunk's data
- * is returned before its signature is checked, so the caller must commit
- * nothing until the body is complete. A trailer is accepted only if
- * x-amz-trailer declared it, and only once. The caller checks that the trailers
- * it needs have arrived.
+ * The input may arrive in pieces of any size. Framing is checked strictly:
+ * lines end in CRLF and have at most AWS_CHUNKED_LINE_MAX bytes, and a chunk's
+ * size has at most 16 hex digits and does not exceed AWS_CHUNKED_CHUNK_MAX. A
+ * chunk's data is returned before its signature is checked, so the caller must
+ * commit nothing until the body is complete. Each trailer must be declared in
+ * the x-amz-trailer header, and may appear only once. The decoder does not
+ * report missing trailers, so the caller must check for those that it needs.
  *
- * Only trailer lines may end in something other than CRLF. AWS's own example
- * and minio-go (mc) end them with a bare LF:
+ * As an exception, trailer lines may end in a bare LF instead of CRLF, because
+ * AWS's own example and minio-go (mc) send them that way:
  *
  *     name:value\n ... \r\n x-amz-trailer-signature:64 hex\r\n \r\n
  *     name:value\n ... \r\n \r\n                                  (unsigned)
  *
- * The decoder accepts this form if an extra CRLF follows the last such line.
- * The final empty line is always required; awscli, boto3, the SDKs, rclone and
- * mc all send it.
+ * In this form, an extra CRLF must follow the last line that ends in a bare LF.
+ * In both forms, the body must end with an empty line; awscli, boto3, the SDKs,
+ * rclone and mc all send it.
  *
  * Source: as crypto/sigv4.h; AWS "Signature calculations for trailing headers".
  * Threads: only one thread at a time may use a given decoder.

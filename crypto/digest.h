@@ -62,12 +62,16 @@ bool digest_kind_parse(const char *name, enum digest_kind *out);
 size_t digest_of(enum digest_kind kind, const void *p, size_t len,
                  uint8_t *out);
 
-/* These let md5_queue.c hash whole blocks of a DIGEST_MD5 digest with its own
- * SIMD code. digest_md5_gap returns the number of bytes up to the next block
- * boundary. digest_md5_skip adds @len to the digest's byte count without
- * hashing anything, and returns the MD5 state; the caller must then hash those
- * bytes into that state. The bytes must be whole blocks that start at a block
- * boundary. */
+/* These two functions let md5_queue.c bypass digest_update and hash whole MD5
+ * blocks with its own SIMD code.
+ *
+ * digest_md5_gap returns how many more bytes the DIGEST_MD5 digest @d needs to
+ * reach a block boundary.
+ *
+ * digest_md5_skip counts @len bytes as hashed without hashing them. It returns
+ * the internal MD5 state, which the caller must then update with those bytes.
+ * The digest must be at a block boundary, and @len must be a whole number of
+ * blocks. */
 size_t digest_md5_gap(const struct digest *d);
 uint32_t *digest_md5_skip(struct digest *d, size_t len);
 

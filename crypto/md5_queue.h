@@ -5,17 +5,21 @@
  *     md5_begin    queues the bytes
  *     md5_end      returns when they are hashed
  *
- * Hashing never waits for all lanes to fill. A thread that calls md5_end starts
- * to hash the queued buffers, beginning with its own, and adds buffers that
- * arrive meanwhile. It waits instead if another thread has already taken its
- * buffer, or if the limit on hashing threads (half the number of processors) is
- * reached. A hashing thread returns when its own buffer is done, and the thread
- * that queued the next buffer takes over. A single stream is therefore as fast
- * as it would be without the queue.
+ * There is no dedicated hashing thread. Instead, a thread that calls md5_end
+ * hashes its own buffer together with other queued buffers, including those
+ * that arrive meanwhile. It returns as soon as its own buffer is done, and the
+ * thread that queued the next buffer continues the work. Hashing never waits
+ * for all lanes to fill, so a single stream is as fast as it would be without
+ * the queue.
  *
- * INVARIANT: the queue never stalls. Whenever buffers are waiting and one more
- * thread may start hashing, a thread that queued one of them is either about to
- * call md5_end or has been woken inside md5_end.
+ * A thread in md5_end sleeps instead of hashing in two cases: another thread is
+ * already hashing its buffer, or the maximum number of threads (half the number
+ * of processors) are hashing.
+ *
+ * INVARIANT: the queue never stalls. If buffers are waiting and fewer than the
+ * maximum number of threads are hashing, then the owner of some waiting buffer
+ * will start to hash: it is either about to call md5_end, or has been woken
+ * inside md5_end.
  *
  * Threads: any; only md5_end and md5_cancel block.
  */
@@ -52,8 +56,8 @@ void md5_end(struct md5_bytes *b);
  * a few microseconds if another thread is hashing the bytes. */
 void md5_cancel(struct md5_bytes *b);
 
-/* Updates several different digests in parallel on this thread. Only the first
- * three fields of each entry need to be set. */
+/* Updates several different digests in parallel on this thread. In each entry
+ * of @bytes, only the fields digest, data and len need to be set. */
 void md5_update_each(struct md5_bytes *bytes, size_t count);
 
 #endif

@@ -7,12 +7,16 @@
  * certificate expires, it is replaced by a new one for the same key
  * (cluster/ca.c).
  *
- * Clocks may be wrong when a certificate is issued or checked. So the CA is
- * valid from the year 2000, and other certificates from 90 days before they are
- * issued. If the clock is earlier than PKI_FLOOR_S, expiry is calculated from
- * PKI_FLOOR_S. When they verify a peer, servers and devices ignore the CA's end
- * date (x509_dates.h). They also ignore all start dates, which add no security
- * when only one CA is trusted.
+ * Clocks may be wrong when a certificate is issued or checked. So the CA's
+ * certificate is backdated to the year 2000, and other certificates are
+ * backdated by 90 days. If the issuer's clock shows a time before PKI_FLOOR_S,
+ * the expiry date is calculated from PKI_FLOOR_S instead. When servers and
+ * devices verify a peer, the only date that they check is the expiry date of
+ * the peer's own certificate (x509_dates.h). They ignore the CA's expiry date.
+ * They also ignore all start dates, which add no security when only one CA is
+ * trusted.
+ *
+ * The CA issues three kinds of certificate:
  *
  *     holder    subject                                    TLS role
  *     server    O = <cluster id in hex>, CN = server-<id>  client or server
@@ -23,9 +27,10 @@
  * the key usage are checked. A device is identified by its number and key; the
  * catalogue says whether it has been revoked.
  *
- * A join token contains the fingerprint of the CA, so a joining server need not
- * trust the network. A device's enrolment code has the same form, with the
- * prefix gwe1 instead of gwj1:
+ * A new server joins the cluster with a join token. The token contains the CA's
+ * fingerprint, so the server can authenticate the cluster over an untrusted
+ * network. A device enrols with a code of the same form, but with the prefix
+ * gwe1 instead of gwj1:
  *
  *     gwj1.<43 base64url: SHA-256 of the CA's certificate in DER>
  *         .<22 base64url: 16 bytes of secret>
@@ -171,9 +176,9 @@ int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
 void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
                        char out[PKI_SECRET_TEXT]);
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
-/* pki_names_format formats the key that encrypts object names
- * (crypto/seal_name.h) as text. The text is appended to an enrolment code after
- * a '.', and is never sent to a server. */
+/* pki_names_format writes out, as text, the key that a device uses to encrypt
+ * object names (crypto/seal_name.h). The text is appended to the device's
+ * enrolment code after a '.', and is never sent to a server. */
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);
 

@@ -4,9 +4,14 @@
  * own nonce (the construction of Tink's AES-GCM-HKDF streaming). So a range can
  * be decrypted on its own, and truncated, reordered or mixed data fails to
  * decrypt. The encrypted ("sealed") object is called an envelope. It is
- * self-contained, so a store keeps it as one opaque object. From the envelope's
- * segment header and link number, a recipient derives the object's key ("key i"
- * below; see crypto/seal_key.h).
+ * self-contained, so a store keeps it as one opaque object.
+ *
+ * Each object has its own key, called "key i" below. The keys come from a hash
+ * chain, and a series of objects that share one chain is called a segment
+ * (crypto/seal_key.h). The envelope contains the segment header, which holds
+ * the chain's secret encrypted for each recipient, and the link number i, which
+ * is the object's position in the chain. From these two, a recipient derives
+ * the object's key.
  *
  *     envelope = head, segment header (crypto/seal_key.h), body
  *     head     0  4  "GWSE"
@@ -23,9 +28,9 @@
  * the whole plaintext is empty. So an envelope for one recipient is 124 bytes
  * longer than its plaintext, plus 16 bytes per chunk.
  *
- * Objects that were sealed in the same segment have the same segment header, so
- * it can be stored once for all of them. Joining head, header and body later
- * gives the original envelope.
+ * All objects of a segment have the same segment header, so it can be stored
+ * once for all of them. Concatenating the head, the segment header and the body
+ * restores the original envelope.
  *
  * An envelope does not hide the plaintext's length (unless it is compressed),
  * the recipients' ids, or the object's name.
@@ -140,9 +145,9 @@ int seal_reader_update(struct seal_reader *r, const void *in, size_t len,
 int seal_reader_final(struct seal_reader *r, uint8_t *out, size_t *out_len,
                       struct err *err);
 
-/* An opener decrypts a whole envelope as a stream. Of the identities (private
- * keys) passed to seal_opener_new, it uses the first that the envelope lists as
- * a recipient. */
+/* An opener decrypts a whole envelope as a stream. seal_opener_new takes a list
+ * of identities (private keys), and the opener uses the first one that matches
+ * a recipient of the envelope. */
 struct seal_opener;
 struct seal_opener *seal_opener_new(const struct seal_identity *identities,
                                     size_t count); /* copies the identities */

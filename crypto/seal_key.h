@@ -1,12 +1,13 @@
 /* seal_key.h: recipients of sealed objects, and the derivation of object keys.
  *
  * A device can encrypt ("seal") objects, but only their recipients can decrypt
- * them. For each segment of its spool (its on-disk queue of objects), the
- * device creates a random secret, the "root", and encrypts it to each recipient
- * with HPKE. From the root it derives a hash chain, the "ratchet", and keeps
- * only the chain's first link. For each object it derives a key from the
- * current link, moves to the next link, and wipes the old one. So objects need
- * no public-key operation, and a stolen device reveals nothing that was sealed
+ * them. The device queues objects on disk in a spool, which is divided into
+ * segments. For each segment, it creates a random secret, the "root", and
+ * encrypts that for each recipient with HPKE (RFC 9180). The root starts a hash
+ * chain, the "ratchet", of which the device keeps only the current link. To
+ * seal an object, the device derives a key from the current link, computes the
+ * next link, and wipes the old one. So sealing an object needs no public-key
+ * operation, and a stolen device cannot decrypt anything that it sealed
  * earlier.
  *
  *     root    = 32 random bytes, stored encrypted in the segment header
@@ -126,9 +127,9 @@ struct seal_header {
  * for an unknown version, and ERR_UNSUPPORTED for an unknown algorithm. */
 int seal_header_parse(const void *header, size_t len, struct seal_header *out,
                       struct err *err);
-/* Returns true if the header lists @r as a recipient. The list is not
- * authenticated here; only decrypting with the recipient's private key proves
- * that it is correct. */
+/* Returns true if the header lists @r as a recipient. This function does not
+ * authenticate the header, so the entry could be forged. Only decrypting it
+ * with the recipient's private key proves that it is genuine. */
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 

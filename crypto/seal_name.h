@@ -1,9 +1,12 @@
 /* seal_name.h: encrypts object names (S3 keys) but still allows listing them.
  *
  * Each path component is encrypted separately and deterministically. So the
- * owner can list a prefix of whole components by encrypting it:
+ * owner can list a folder by encrypting its path and using the result as the
+ * prefix:
  *
- *     sealed "a/b/" is the beginning of sealed "a/b/c"
+ *     the encrypted "a/b/" is a prefix of the encrypted "a/b/c"
+ *
+ * Component i of a name is encrypted ("sealed") as follows:
  *
  *     tag 0   = 16 zero bytes
  *     tag i   = first 16 bytes of HMAC(mac key, tag i-1 || component i)
@@ -16,10 +19,9 @@
  * SEAL_NAME_LEN(n) bytes long.
  *
  * The scheme uses only HMAC, so the agent needs no further cipher. The key is
- * symmetric, so a device that seals names can also read them. Sealed
- * (encrypted) names reveal the length and number of their components, and
- * whether two names are equal. They do not sort in the same order as the
- * original names.
+ * symmetric, so a device that seals names can also read them. Sealed names
+ * reveal the length and number of their components, and whether two names are
+ * equal. They do not sort in the same order as the original names.
  *
  * Threads: any.
  */

@@ -1,6 +1,7 @@
-/* sealed_body.h: the encrypted bodies of MinIO's admin API.
+/* sealed_body.h: encrypts and decrypts HTTP bodies of MinIO's admin API.
  *
- * A body that holds secrets is encrypted with the caller's secret key:
+ * In that API, a body that holds secrets is encrypted with a key derived from
+ * the client's secret access key. The encrypted body has this format:
  *
  *     32 bytes  salt; the key is Argon2id(secret, salt), with 1 pass,
  *               64 MiB and 4 lanes
@@ -10,9 +11,9 @@
  *
  * The nonce of a piece is the 8-byte nonce above, followed by the piece's
  * number as a little-endian u32. Pieces are numbered from 1. The associated
- * data of a piece is one flag byte (0x80 for the last piece, otherwise 0),
- * followed by the tag that results from encrypting an empty piece with the
- * number 0.
+ * data of a piece has two parts. The first is a flag byte, which is 0x80 for
+ * the last piece and 0 otherwise. The second is the same for all pieces: it is
+ * the tag of an empty plaintext, encrypted as piece number 0.
  *
  * Source: RFC 9106; bodies recorded from mc and the Python package minio.
  * Threads: any thread except an I/O loop. Only one key is derived at a time,
@@ -46,8 +47,9 @@ int sealed_body_open(const char *secret, const void *p, size_t len,
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 
-/* These use a key that is already derived. sealed_body_open_by appends the
- * plaintext to @out, and sealed_body_seal_by appends the encrypted body. */
+/* These decrypt and encrypt a body with a key that has already been derived
+ * from the secret. sealed_body_open_by decrypts, and sealed_body_seal_by
+ * encrypts. Both append their result to @out. */
 int sealed_body_open_by(const uint8_t key[PRIM_KEY], const void *p, size_t len,
                         struct buf *out, struct err *err);
 void sealed_body_seal_by(const uint8_t key[PRIM_KEY],

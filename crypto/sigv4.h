@@ -112,11 +112,11 @@ static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
 /* Finds and parses the signature of @r. An error message names the invalid
  * field and the reason.
  *
- * A presigned URL normally signs "UNSIGNED-PAYLOAD" in place of the body's
- * hash. It signs the value of X-Amz-Content-Sha256 instead if that is in the
- * query or in a signed header. If the header is present but not signed, the
- * body must still match the hash in it, and its STREAMING-* values are
- * refused. */
+ * The signature of a presigned URL normally covers the text "UNSIGNED-PAYLOAD"
+ * instead of the body's hash. However, if X-Amz-Content-Sha256 is a query
+ * parameter or a signed header, the signature covers its value. That header may
+ * also be sent unsigned. In that case the body must still match the hash in the
+ * header, and the values STREAMING-* are refused. */
 enum sigv4_status sigv4_parse(const struct sigv4_request *r,
                               struct sigv4_auth *out, struct err *err);
 

@@ -42,7 +42,7 @@ int tls_context_new(const struct buf *ca, const struct buf *cert,
                     struct err *err);
 /* Creates the client context for a server that is joining a cluster and has no
  * certificate yet. The context trusts only the CA certificate whose fingerprint
- * is @ca. The peer sends that CA certificate in the handshake, together with
+ * is @ca. The peer supplies that CA certificate in the handshake, together with
  * its own certificate. */
 int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
                          struct tls_context **out, struct err *err);

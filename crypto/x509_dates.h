@@ -1,20 +1,27 @@
-/* x509_dates.h: of all dates in a chain, the end of the certificate at its
- * front counts.
+/* x509_dates.h: makes certificate verification ignore all dates in a chain
+ * except the expiry date of the leaf certificate.
  *
- * Servers and devices of a cluster believe one CA alone, and its key signs when
- * it signs: "not before" protects from nothing. But a machine whose clock went
- * on where it had stopped would let in nobody whose certificate was made
- * meanwhile. And the CA is believed for its key (RFC 5280, 6.1.1: the dates of
- * a trust anchor are no part of the check), so all goes on while its
- * certificate is exchanged (cluster/ca.c).
+ * Start dates ("not before") are ignored because a machine's clock may be
+ * behind, for example if it stood still while the machine was off. That machine
+ * would otherwise reject every certificate issued in the meantime. Ignoring
+ * them is safe: servers and devices trust only their cluster's CA, and that CA
+ * never issues a certificate that is meant to become valid later.
  *
- * For X509_STORE_CTX_set_verify_cb of libcrypto. Threads: any; no state.
+ * The CA's expiry date is ignored because the CA is trusted for its key. RFC
+ * 5280, section 6.1.1, does not check the dates of a trust anchor either. So
+ * connections keep working while the CA's certificate is being replaced
+ * (cluster/ca.c).
+ *
+ * Threads: any; no state.
  */
 #ifndef GODWIT_CRYPTO_X509_DATES_H
 #define GODWIT_CRYPTO_X509_DATES_H
 
 #include <openssl/x509_vfy.h>
 
+/* A callback for libcrypto's X509_STORE_CTX_set_verify_cb. It clears the error
+ * if a certificate is not yet valid, or if an issuer's certificate has expired.
+ * Otherwise it returns libcrypto's verdict @ok unchanged. */
 static inline int x509_dates(int ok, X509_STORE_CTX *ctx)
 {
     int why = X509_STORE_CTX_get_error(ctx);
