@@ -11,8 +11,9 @@
  * group is lost once in 10^11 years. So the simulation adds up the time during
  * which a group would lose data if one more of its n slots (shard positions)
  * failed, and multiplies that time by the failure rate of slots. If no group
- * ever comes that close to a loss, the time is extrapolated with this rule: a
- * group that is missing j slots for a time t loses another one with probability
+ * ever gets within one failure of losing data, that time is extrapolated from
+ * the worst state that did occur. The extrapolation assumes that a group that
+ * is missing j slots for a time t loses another slot with probability
  * (n - j) * rate * t.
  *
  * Damaged blocks, the loss of whole sites and human error are not modelled.
@@ -51,14 +52,16 @@ struct durability_input {
 struct durability {
     struct map_survival survival; /* with all drives up */
     uint64_t drives_lost, nodes_lost;
-    /* Groups that lost data. The simulation restores each one and continues. */
+    /* The number of times that a placement group lost data. After each loss,
+     * the simulation treats the group as intact again and continues. */
     uint64_t groups_lost;
-    /* Expected losses per group and year; 0 if there were too few failures to
-     * estimate it. */
+    /* The expected number of data losses per placement group per year. It is 0
+     * if there were too few failures to estimate it. */
     double loss_rate;
-    /* How far @loss_rate is extrapolated: the number of simultaneous failures
-     * that were calculated beyond the worst case that occurred in the
-     * simulation. */
+    /* The number of failures by which @loss_rate was extrapolated. It is 0 if
+     * some group got within one failure of losing data during the simulation.
+     * Otherwise it is the number of further failures that the worst-hit group
+     * would have needed to get that close. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* The mean and the longest time until a lost slot was rebuilt. */

@@ -86,15 +86,15 @@ bool ec_policy_is_valid(struct ec_policy policy);
 unsigned ec_policy_tolerates(struct ec_policy policy);
 
 /* Returns how many shards must be durable before a write is acknowledged. If
- * the code tolerates t lost shards (ec_policy_tolerates), the write may leave
- * out t / 2 shards, rounded down. So an acknowledged chunk can still lose at
- * least half of t.
+ * the code tolerates t lost shards (ec_policy_tolerates), up to t / 2 shards,
+ * rounded down, may still be missing at that point. An acknowledged chunk can
+ * therefore still lose t / 2 shards, rounded up. For Reed-Solomon, the result
+ * is the number of data shards plus ceil(m / 2).
  *
- * For Reed-Solomon the result is pieces + ceil(m / 2). For a code with local
- * groups, t is 2 or 3, so the write may leave out only one shard. If it left
- * out more, some combinations of later losses could not be decoded. For
- * example, if two of exactly ten drives are down, 6+2+2 refuses writes, while
- * 6+4 accepts them. */
+ * For a code with local groups, t is 2 or 3, so only one shard may be missing.
+ * If more were missing, some combinations of later losses could not be decoded.
+ * For example, in a cluster of ten drives of which two are down, the code 6+2+2
+ * refuses writes, while 6+4 accepts them. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,

@@ -1,4 +1,5 @@
-/* lrc.h: local reconstruction codes: the matrix, and which shards to read.
+/* lrc.h: builds the matrix of a local reconstruction code, and chooses the
+ * shards to read for a repair.
  *
  * The k data shards form l local groups of k/l shards each. They are followed
  * by l local parity shards, each the XOR of one group, and by g = 1 or 2 global
@@ -6,27 +7,32 @@
  * Data shard i of group j has the coefficient c = 2^(j + 17 i). In the matrix
  * row of global parity shard r (r = 1, 2), that data shard has the entry c^r.
  *
- * The powers of 2^17 are the nonzero elements of the subfield GF(16). So the
- * coefficients of each group lie in a different one of the 17 multiples of
- * GF(16), and these multiples have only 0 in common. That makes the code
- * maximally recoverable: it decodes every pattern of losses that any code with
- * the same k, l and g could decode. Proof: in such a pattern, at most g losses
- * remain after each group has repaired one loss with its local parity.
- * - If the remaining losses are in one group, their columns (1, c, c^2) form a
- *   Vandermonde matrix. So does any choice of its rows, because squaring is one
- *   to one.
- * - If they are in two groups, their columns are (s, s^2) and (t, t^2). Here s
- *   is the coefficient of the first group's lost shard, or the sum of the
- *   coefficients if that group lost two; t is the same for the second group.
- *   Neither s nor t is 0, and they differ, because they lie in different
- *   multiples of GF(16).
+ * These coefficients make the code maximally recoverable: it decodes every
+ * pattern of losses that any code with the same k, l and g could decode.
  *
- * So to decide whether a chunk can be decoded, count its available shards, but
- * at most k/l in each local group, and include the global parity shards. The
- * chunk can be decoded exactly when this count reaches k. The only way to
- * rebuild a shard from fewer than k others is to use its local group. Such a
- * repair reads only that group, so it can verify each shard's own checksums,
- * but not the checksum of the whole chunk.
+ * Proof: the powers of 2^17 are the nonzero elements of the subfield GF(16). So
+ * the coefficients of group j all lie in the set 2^j * GF(16). There are 17
+ * such sets, and any two have only 0 in common. In a pattern that some code can
+ * decode, at most g losses remain after each group has repaired one loss with
+ * its local parity. There are two cases, and in both the matrix columns of the
+ * lost shards are linearly independent:
+ * - The remaining losses are in one group. Their columns (1, c, c^2) form a
+ *   Vandermonde matrix. Any subset of its rows is a Vandermonde matrix too,
+ *   because distinct coefficients have distinct squares.
+ * - The remaining losses are in two groups. Their columns then have the form
+ *   (s, s^2) and (t, t^2). Here s is the coefficient of the first group's lost
+ *   shard, or the sum of the coefficients if that group lost two, and t is
+ *   defined likewise for the second group. Neither s nor t is 0, and they
+ *   differ, because they lie in different sets 2^j * GF(16).
+ *
+ * A simple count therefore tells whether a chunk can be decoded. Count the
+ * available shards of each local group, including its parity shard, up to a
+ * maximum of k/l per group. Add the available global parity shards. The chunk
+ * can be decoded if and only if the total is at least k.
+ *
+ * The only way to rebuild a shard from fewer than k others is to use its local
+ * group. Such a repair reads only that group, so it can verify each shard's own
+ * checksums, but not the checksum of the whole chunk.
  *
  * Sources: C. Huang et al., "Erasure Coding in Windows Azure Storage", USENIX
  * ATC 2012 (the codes, and coefficients from two subfields); P. Gopalan et al.,

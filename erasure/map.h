@@ -13,13 +13,16 @@
  *     u8 version (2), u8 k, u8 m, u8 l, u32 epoch, u32 groups,
  *     then for each group, by id: u32 id, u32 epoch, n x u16 drive id
  *
- * Version 4 is for a map that is restricted to some zones. After the field
- * "groups" it also has u32 realm (see struct map_zones), u16 count, and count x
- * u16 zone in ascending order.
+ * Version 4 is for a map that is restricted to some zones. It inserts these
+ * fields after "groups", where the realm is a hash that identifies the allowed
+ * drives (see struct map_zones):
  *
- * Version 6 is for a map on labelled drives (map_label.h). After the field
- * "groups" it also has u32 realm, u8 reserves (0 or 1), u8 length, and the
- * label.
+ *     u32 realm, u16 count, count x u16 zone in ascending order
+ *
+ * Version 6 is for a map on labelled drives (map_label.h). It inserts these
+ * fields after "groups":
+ *
+ *     u32 realm, u8 reserves (0 or 1), u8 length, the label
  *
  * Version 1 was written by single-server stores. Its drive ids are 0..drives-1.
  * It stores no epoch for the map, so the decoder uses the highest epoch of any
@@ -82,10 +85,11 @@ struct map_drive {
 #define MAP_LABEL_MAX 32 /* maximum length of a drive's label */
 
 /* The set of drives that a placement map may use: either the drives in certain
- * zones, or the drives with a certain label. @realm identifies the set. It is a
- * hash of the zone names or of the label and erasure code, so a caller can
- * compute it without having the map. A map without a label never uses drives
- * that a storage class has reserved. */
+ * zones, or the drives with a certain label. The field @realm is a hash that
+ * identifies the set. For zones it is computed from the zone names, and for a
+ * label from the label and the erasure code. So a caller can compute it without
+ * having the map. A map without a label never uses drives that a storage class
+ * has reserved. */
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
@@ -115,9 +119,10 @@ struct map_move {
     uint32_t wave;
 };
 
-/* How many zones, how many nodes, or how many drives can fail at once without
- * data loss, whichever ones they are. The numbers are those of the weakest
- * placement group. Shards on lost or unknown drives count as already lost. */
+/* The failures that a map survives without data loss. @zones is how many zones
+ * can fail at once, whichever ones they are. @nodes and @drives are the same
+ * for nodes and for drives. Each number is the minimum over all placement
+ * groups. Shards on lost or unknown drives count as already lost. */
 struct map_survival {
     unsigned zones, nodes, drives;
     uint32_t groups_degraded; /* readable, but missing a slot */

@@ -20,7 +20,8 @@
 
 #include "erasure/map_list.h"
 
-/* A storage class on labelled drives. */
+/* A storage class that keeps its data on the drives with the label @label,
+ * using the erasure code @policy. */
 struct map_class {
     const char *label;
     struct ec_policy policy;
@@ -34,7 +35,8 @@ uint32_t map_class_realm(const struct map_class *c);
 const char *map_label_of(const struct map_list *l, uint16_t drive);
 /* Returns true if a class has reserved the drives with @label. */
 bool map_label_is_reserved(const struct map_list *l, const char *label);
-/* Returns true if a class has ever reserved drives. */
+/* Returns true if any storage class has ever reserved drives in the layout @l,
+ * even if that reservation has since ended. */
 bool map_label_was_reserved(const struct map_list *l);
 /* Sets the field reserved_for in each of the @drives, according to the labels
  * and reservations in the layout @l. */
@@ -53,10 +55,9 @@ int map_label_set(struct map_list *l, const uint16_t *ids, size_t id_count,
 /* Updates the reservations in the layout @l to match @classes, the complete
  * list of storage classes that use labels. It adds a placement map for each
  * class that has none, and ends the reservations of classes that are not
- * listed. Returns ERR_PRECONDITION if a new class has fewer than the k + m
- * drives that its erasure code needs, or if the change would reduce the drives
- * of an existing map to fewer than that map needs. It may also return an error
- * of map_list_add. */
+ * listed. Returns ERR_PRECONDITION if a new class, or an existing map that
+ * loses drives, would have fewer than the k + m drives that its erasure code
+ * needs. It may also return an error of map_list_add. */
 int map_label_reserve(struct map_list *l, const struct map_class *classes,
                       size_t class_count, const struct map_drive *drives,
                       size_t count, struct err *err);

@@ -1,5 +1,6 @@
-/* map_list.h: the layout, which is the list of all placement maps (map.h). Each
- * combination of an erasure code and allowed zones that is in use has a map.
+/* map_list.h: the layout, which is the list of all placement maps (map.h).
+ * There is a map for each erasure code in use, and a separate one for each set
+ * of zones to which that code is restricted.
  *
  * The first map is for the code that the store was created with. A map is added
  * when a bucket gets another code, or when the cluster has grown so much that a
@@ -9,9 +10,10 @@
  * group i of a map has the number map_list_first() + i.
  *
  * Each map is balanced separately (map_plan.h), which also balances the total
- * load on the drives. Even a code with few shards gets its own map. It could
- * instead use the first few drives of each group of a wider code, but those
- * drives are not always in different zones, and drives would fill unevenly.
+ * load on the drives. Maps are not shared between codes. In principle, a code
+ * with few shards could reuse the map of a wider code by taking the first few
+ * drives of each group. But those drives are not always in different zones, and
+ * the drives would fill unevenly.
  *
  * A list of one map is encoded as that map (map.h). A longer list has version
  * 3:

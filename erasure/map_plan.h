@@ -3,24 +3,27 @@
  * A plan is a list of moves, each of which takes one slot of a placement group
  * to another drive. It leads to a map that meets three goals:
  * 1. No slot is on a drive that is draining, gone or unknown.
- * 2. No zone, node or drive holds more of a group's slots than its cap allows
- *    (map_shares.h), so each group spans as many failure domains as possible.
+ * 2. Each placement group spans as many failure domains as possible. To ensure
+ *    this, there is a cap on how many of a group's slots one zone, node or
+ *    drive may hold (map_shares.h).
  * 3. Each drive holds about its fair share of all slots. It may differ from the
  *    rounded share by MAP_SLACK_PERCENT percent or by one slot, whichever is
  *    more.
  *
- * A plan moves only the slots that have to move. For goals 1 and 2, it keeps
- * slots in place for as long as they obey the caps. That gives the fewest
- * moves, because zones, nodes and drives are nested, so their caps form a
- * laminar matroid: all maximal sets of a group's slots that obey the caps have
- * the same size, and each can be extended to a full group. For goal 3, a slot
- * moves directly from a drive that has too many slots to one that has too few.
- * If the caps forbid that, the load is shifted through a third drive.
+ * A plan moves only the slots that have to move. For goals 1 and 2, it greedily
+ * keeps as many slots in place as the caps allow. This greedy choice gives the
+ * fewest moves. The reason is that zones, nodes and drives are nested, so their
+ * caps form a laminar matroid. In such a matroid, all maximal sets of a group's
+ * slots that obey the caps have the same size, and each can be extended to a
+ * full group. For goal 3, a slot moves directly from a drive that has too many
+ * slots to one that has too few. If the caps forbid that, the load is shifted
+ * through a third drive.
  *
- * A plan is divided into numbered rounds, called waves. Each group makes at
- * most one move per wave, and the mover must finish a group's moves in wave
- * order. Then at most one slot of a group is in transit. Slots on lost drives
- * move first, then those on draining drives, then the rest.
+ * A plan is divided into numbered rounds, called waves. Slots on lost drives
+ * move first, all in the first wave. Slots on draining drives follow, and then
+ * the rest. Apart from the slots on lost drives, each group moves at most one
+ * slot per wave. The mover (cluster/mover.c) must finish a group's moves in
+ * wave order, so that at most one readable slot of the group is in transit.
  *
  * The same map and the same drives always give the same plan, whatever the
  * order in which the drives are listed.
@@ -44,7 +47,9 @@ struct map_plan {
     struct map_move *moves; /* sorted by wave, urgency, group and slot */
     size_t count;
     uint32_t waves;
-    size_t evacuated; /* moves off draining, lost or unknown drives */
+    /* The number of moves that take a slot off a draining, lost or unknown
+     * drive. */
+    size_t evacuated;
     /* What the plan could not fix. @homeless is the number of slots that must
      * move but cannot, because all other drives are full. @uneven is the total
      * number of slots by which drives still exceed or fall short of their fair

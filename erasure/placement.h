@@ -5,10 +5,10 @@
  * given group, each drive gets a score, which is computed from the drive's
  * weight and a 64-bit hash of the group and the drive. The drives with the
  * highest scores are chosen, preferring distinct zones, then distinct nodes,
- * then distinct drives. When a drive is added, only the slots for which it is
- * now chosen move. When a drive is removed, only its own slots move. Slots are
- * assigned in the order of the scores, so every drive holds both data and
- * parity.
+ * then distinct drives. So adding a drive moves only the slots that the new
+ * drive wins, and removing a drive moves only the slots that it held. The
+ * chosen drives fill a group's slots in the order of their scores. That order
+ * differs from group to group, so every drive holds both data and parity.
  *
  * Source: D. Thaler, C. Ravishankar, "Using Name-Based Mappings to Increase
  * Hit Rates", IEEE/ACM ToN 6(1), 1998; weights: score = -w / ln(u).
@@ -39,7 +39,9 @@ struct placement_group {
     uint32_t id;
     uint32_t epoch; /* raised at each change */
     struct ec_policy policy;
-    uint32_t realm; /* identifies the allowed zones (map.h); 0: any zone */
+    /* A hash that identifies the zones or labelled drives to which the group is
+     * restricted (struct map_zones in map.h), or 0 for no restriction. */
+    uint32_t realm;
     uint16_t slots[GEOMETRY_SLOTS_MAX]; /* drive ids; k+m of them */
 };
 
