@@ -1,4 +1,5 @@
-/* gateway.h: a whole server: a store (store/store.h) and its HTTP interface.
+/* gateway.h: starts and stops a complete server, which consists of a store
+ * (store/store.h) and its HTTP interface.
  *
  * Threads: one thread starts and stops it; any may call the rest.
  */
@@ -15,8 +16,8 @@ struct server_options;
  * valid. An error says which part could not start, and why. */
 int gateway_start(const struct server_options *options, struct gateway **out,
                   struct err *err);
-/* Reloads the HTTPS certificate, if any, and root's keys, without closing
- * connections. The result is logged. */
+/* Reloads the HTTPS certificate, if any, and the root user's access keys,
+ * without closing connections. The result is logged. */
 void gateway_reload(struct gateway *g);
 /* Prepares a graceful stop. From now on the readiness check /-/ready fails, so
  * that load balancers send requests to other servers. Each connection is closed

@@ -8,18 +8,19 @@
  *
  * Each frame is addressed to a service (enum net_service). The NET_SHARD
  * service has its own connections and its own threads (the "bulk threads"), so
- * that it can use several cores and does not delay other services. NET_SHARD
- * frames keep their order only if they have the same @stream. The frames of
- * every other service arrive in the order in which they were sent.
+ * that it can use several cores and does not delay other services. Two
+ * NET_SHARD frames are sure to arrive in order only if their calls have the
+ * same value in the field @stream. The frames of every other service arrive in
+ * the order in which they were sent.
  *
  * A connection without a certificate may make only NET_JOIN calls. A removed
  * server is refused by its id, even with a valid certificate (net_forbid).
  *
  * Limits: there are at most NET_STRANGERS_MAX unauthenticated connections, and
- * each is closed after NET_STRANGER_MS. A frame has at most NET_HEAD_MAX bytes
- * of head and NET_BODY_MAX bytes of body. At most NET_QUEUE_MAX bytes are
- * queued per connection; beyond that, calls fail with ERR_BUSY and messages are
- * dropped.
+ * each is closed after NET_STRANGER_MS. A frame carries a head (the service's
+ * own fields) of at most NET_HEAD_MAX bytes, and a body (bulk data) of at most
+ * NET_BODY_MAX bytes. At most NET_QUEUE_MAX bytes are queued per connection;
+ * beyond that, calls fail with ERR_BUSY and messages are dropped.
  *
  * Threads: call net_open and net_close from one thread, and net_serve before
  * net_start; any thread may call the rest. Callbacks run on this module's own
@@ -59,8 +60,8 @@ enum net_service {
     NET_META = 3,
     NET_SHARD = 4,   /* the shard protocol */
     NET_CLUSTER = 5, /* heartbeats, status, the map */
-    /* Messages in which servers report their demand on the shared rate
-     * limits. */
+    /* The service with which servers tell each other how much of the
+     * cluster-wide rate limits they need. */
     NET_RATES = 6,
     NET_SERVICES = 8
 };
@@ -115,8 +116,8 @@ void net_forbid(struct net *n, uint32_t server);
 /* ---- calls ---- */
 
 struct net_call {
-    /* The caller fills in the request: the fields from here to @done. The
-     * request's buffers must stay valid until done() is called. */
+    /* The fields from here to @done describe the request, and the caller sets
+     * them. The request's buffers must stay valid until done() is called. */
     uint8_t service, type;
     const void *head; /* the service's own header */
     size_t head_len;
@@ -128,8 +129,8 @@ struct net_call {
     uint32_t body_crc;
     unsigned stream; /* NET_SHARD: chooses the connection */
     uint64_t timeout_ms;
-    /* The reply's body goes to @into if it fits in @into_max bytes, and
-     * otherwise to reply_body. */
+    /* An optional buffer of @into_max bytes for the reply's body. A body that
+     * does not fit is stored in @reply_body instead. */
     void *into;
     size_t into_max;
     void (*done)(struct net_call *c);

@@ -44,7 +44,9 @@ void peers_add(struct peers *p, struct shard_store *s, uint16_t drive);
 struct peers_net_options {
     uint64_t timeout_ms; /* per request; 0: PEERS_TIMEOUT_MS */
     uint64_t refresh_ms; /* between STATS; 0: PEERS_REFRESH_MS */
-    uint64_t lost_ms;    /* timeout of a STATS request; 0 means PEERS_LOST_MS */
+    /* How long to wait for a server to answer the periodic status poll (STATS).
+     * 0 means PEERS_LOST_MS. */
+    uint64_t lost_ms;
 };
 /* Uses @n, which must be running and stay valid, to reach other servers. Call
  * it once. */
@@ -78,9 +80,9 @@ struct peer_info {
  * to @out, and returns their total number, which may exceed @max. */
 size_t peers_all(struct peers *p, struct peer_info *out, size_t max);
 
-/* Notes that @server sent a request and so is reachable. Its drives are used
- * again at once, without waiting for the next STATS. Any thread may call it; it
- * does not block. */
+/* Marks @server as reachable, because a request has just arrived from it. Its
+ * drives are used again at once, without waiting for the next periodic status
+ * poll (STATS). Any thread may call it; it does not block. */
 void peers_heard(struct peers *p, uint32_t server);
 
 /* ---- how a drive is ---- */

@@ -19,10 +19,11 @@
  *   1. When a put gets done(0), its record is on stable media.
  *   2. A block is never overwritten while it holds a live, acknowledged record.
  *   3. A get never returns bytes whose checksum does not match.
- *   4. A shard disappears only through a delete. A delete that failed may still
- *      take effect at a later start, unless the key was put again.
- *   5. A crash may undo an acknowledged delete. No manifest refers to the shard
- *      then, so garbage collection deletes it again.
+ *   4. A shard disappears only through a delete. A delete that returned an
+ *      error may still take effect after a restart, unless the same key was put
+ *      again in the meantime.
+ *   5. A crash may undo an acknowledged delete. This is harmless, because no
+ *      manifest refers to the shard, so garbage collection deletes it again.
  *
  * While the writer's batches are small, new segment files are pre-filled with
  * zeros, because overwriting existing bytes needs no update of the file
@@ -65,9 +66,11 @@ struct shard_store_options {
     uint8_t cluster[16];
     /* The size of new segments. With 0, it is chosen from the disk's size. */
     uint64_t segment_bytes;
-    uint64_t reserve_bytes;     /* free space below which puts are refused */
-    unsigned reader_threads;    /* 0: 2 */
-    uint64_t scrub_interval_ms; /* period of a full scrub; 0: never */
+    uint64_t reserve_bytes;  /* free space below which puts are refused */
+    unsigned reader_threads; /* 0: 2 */
+    /* How often the background scrub checks each shard. The value 0 disables
+     * the scrub. */
+    uint64_t scrub_interval_ms;
     /* The rate limit of compaction. 0 means 64 MiB/s. */
     uint64_t compact_bytes_per_s;
     /* The size from which a batch of writes counts as large; 0 means 256 KiB.
@@ -118,8 +121,8 @@ struct shard_get {
     uint32_t offset; /* within the shard */
     uint32_t length;
     void *out; /* filled before done(0) */
-    /* If true, shard_store_get_now does not verify the bytes, because the
-     * caller does. */
+    /* Set this to true if the caller verifies the bytes itself.
+     * shard_store_get_now then skips its own checksum test. */
     bool unchecked;
     void (*done)(struct shard_get *g, int status, const struct err *err);
     struct list_node node;

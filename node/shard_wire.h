@@ -49,8 +49,9 @@ enum shard_verb {
 
 #define SHARD_ASK_BYTES_MAX 40
 
-/* A request of the shard protocol. Where a field's comment names operations,
- * such as PUT or LIST, it describes the field's use in those requests. */
+/* A request of the shard protocol. Not every operation uses every field. The
+ * comments on the fields name the operations, such as PUT or LIST, that use
+ * them. */
 struct shard_ask {
     enum shard_verb verb;
     uint16_t drive; /* unused by STATS */
@@ -102,12 +103,13 @@ void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
                       struct shard_info *out, struct err *err);
 
-/* The reply to LIST: one page of a drive's shards. Even a short or empty page
- * is not the last one unless @end is true. To get the next page, list the
- * shards after the key @last. */
+/* The reply to LIST: one page of a drive's shards. @end is true on the last
+ * page. If it is false, more pages follow, even if this one is short or empty.
+ * To get the next page, list the shards after the key @last. */
 struct shard_page {
     bool end;
-    /* The last key examined; undefined on the final page. */
+    /* The last key that the server examined for this page. The next page starts
+     * after it. It is undefined on the final page. */
     struct shard_key last;
     uint16_t count;
     struct shard_info *shards; /* @count elements */

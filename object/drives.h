@@ -1,4 +1,4 @@
-/* drives.h: the drives of this server, opened together.
+/* drives.h: opens and closes all of this server's drives as one set.
  *
  * Threads: open and close from one thread; any may call the rest.
  */
@@ -70,8 +70,9 @@ void drives_note_removed(struct drives *d, uint16_t id, bool removed);
 /* Returns true if the @i-th drive has been removed from the cluster. */
 bool drives_removed(const struct drives *d, size_t i);
 
-/* Returns the weight of the drive at @paths[i]: its disk's size in MiB, divided
- * among the folders that share the disk. */
+/* Returns the weight of the drive in the folder @paths[i], which determines its
+ * share of the data. The weight is the size of its disk in MiB, divided by the
+ * number of @paths that are on that disk. */
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i);
 /* Returns the current weight of drive @id. */
 uint32_t drives_weight(struct drives *d, uint16_t id);

@@ -16,7 +16,8 @@
  *      24    4  count of chunks, 1..MANIFEST_CHUNKS_MAX
  *      28   12  for each chunk: u32 bytes, u64 CRC64NVME of the bytes
  *
- * Version 2 from offset 28 on:
+ * Version 2 is for a run with compressed chunks. A chunk is compressed in
+ * blocks (pack.h). The fields from offset 28 on are:
  *
  *      28    1  shift: a block has 1 << shift uncompressed bytes, 16..20
  *      29   ..  for each chunk: u32 bytes, u64 CRC64NVME of the bytes, u32
@@ -25,7 +26,8 @@
  *
  * Version 3 is for a small object that shares one chunk (a bundle) with other
  * objects. The object's bytes are one slice of that chunk. The manifests of the
- * objects in a bundle differ only in bytes 28 to 43. From offset 28 on:
+ * objects in a bundle differ only in bytes 28 to 43. The fields from offset 28
+ * on are:
  *
  *      28    4  offset of the slice in the uncompressed chunk
  *      32    4  its length
@@ -53,9 +55,9 @@
  *   7. in version 3, the count is 1, and the slice is not empty and lies within
  *      the chunk.
  *
- * How a chunk is split and coded follows from k, m, l and its length
- * (geometry.h). The catalogue stores a manifest as opaque bytes, protected by
- * its own checksums.
+ * The manifest need not list shards, because k, m, l and a chunk's length
+ * determine how the chunk is split and coded (geometry.h). The catalogue stores
+ * a manifest as opaque bytes, protected by its own checksums.
  *
  * Threads: any.
  */

@@ -48,8 +48,9 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
                    void *arg, struct err *err);
 
 /* Checks that all chunks in @manifest are readable, by sending one request per
- * shard. If too many shards of a chunk are missing from their assigned drives,
- * it also tries to read the chunk, because the shards may be on other drives.
+ * shard. If a chunk seems to have too few shards, the function also tries to
+ * read it, because the missing shards may be on drives other than their
+ * assigned ones.
  *
  * Returns ERR_UNAVAILABLE if a chunk is unreadable. In that case *@silent is
  * true if the missing shards may still exist on an unreachable drive. Returns

@@ -17,11 +17,12 @@
  * sent, and stays listed until the catalogue has accepted or rejected its
  * manifest.
  *
- * So no referenced shard is deleted. Consider a shard that is listed in step 1,
- * and whose manifest is committed later. If its put is still in flight at step
- * 3, the shard is skipped. Otherwise the manifest is already committed, so step
- * 4 finds it. This holds however long a put lasts and however much clocks
- * differ.
+ * The invariant ensures that a shard is never deleted if a manifest refers to
+ * it, now or later. Suppose that step 1 finds a shard whose manifest is not yet
+ * committed. If the put is still in flight at step 3, the shard is skipped. If
+ * it is no longer in flight, the manifest has been committed by then, so step 4
+ * sees the reference. This holds however long a put lasts and however much
+ * clocks differ.
  *
  * There is one exception. If a server dies just after it has sent a manifest to
  * the Raft leader, the put is no longer in flight, but the manifest may still
@@ -58,9 +59,11 @@ bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
 /* Deletes orphans (shards that no manifest refers to) from all local drives,
  * and returns how many it deleted. It skips shards that are younger than
- * orphan_age_ms or whose put is still open. For the others, it calls @known
- * with the id of their run, and deletes them if @known returns false. A run's
- * id is the id of any of its chunks with the low 24 bits of lo cleared. */
+ * orphan_age_ms or whose put is still open. For each remaining shard, it calls
+ * @known to ask whether the catalogue refers to the shard's run (the chunks of
+ * one upload), and deletes the shard if not. @known receives the run's id,
+ * which is the shard's chunk id with the low 24 bits of lo cleared
+ * (manifest.h). */
 uint64_t object_collect_orphans(struct object_store *s,
                                 bool (*known)(void *arg, uint64_t hi,
                                               uint64_t lo),

@@ -1,13 +1,17 @@
 /* object_mend.h: automatically rebuilds shards that drives have lost. This
- * supports the promises P3 and P5 in docs/ARCHITECTURE.md.
+ * helps to keep two promises in docs/ARCHITECTURE.md: objects survive the loss
+ * of drives (P3), and damaged blocks are rebuilt (P5).
  *
- * A drive may come up empty or miss recent writes, and a scrub may find damage.
- * Only the manifests say which shards should exist, so finding the missing
- * shards takes a pass over all manifests, called a walk. The background job
- * "mender" polls object_mend_wanted. When that returns true, the job passes
- * every manifest to object_mend, and then calls object_mend_ended.
+ * Shards need rebuilding if a drive comes back empty, if it missed writes while
+ * it was down, or if a scrub finds damage. Only the manifests say which shards
+ * should exist, so finding the missing shards takes a pass over all manifests,
+ * called a walk. The background job "mender" polls object_mend_wanted. When
+ * that returns true, the job passes every manifest to object_mend_urgent and,
+ * if that skipped any chunks, to object_mend. Finally it calls
+ * object_mend_ended.
  *
- * Threads: any, but one at a time. The go_on callback may start another walk.
+ * Threads: any, but one at a time. A new walk may be started from inside the
+ * go_on callback of object_mend.
  */
 #ifndef GODWIT_OBJECT_OBJECT_MEND_H
 #define GODWIT_OBJECT_OBJECT_MEND_H
@@ -32,11 +36,13 @@ bool object_mend_wanted(struct object_store *s);
 void object_mend_ended(struct object_store *s, bool whole);
 
 /* Queues repairs for the shards in @manifest that are missing from a working
- * local drive, or that a scrub found damaged. If the repair queue is long, the
- * call waits for it to shrink. Repairs that are on hold for an unavailable
- * drive do not count toward that length. While waiting, it calls @go_on(arg),
- * unless @go_on is NULL, and gives up if the result is false. A damaged
- * manifest is skipped, because object_verify reports it. */
+ * local drive, or that a scrub found damaged. A damaged manifest is skipped,
+ * because object_verify reports it.
+ *
+ * If the repair queue is long, the call waits for it to shrink. (Repairs that
+ * are waiting for an unavailable drive are not counted.) During the wait it
+ * repeatedly calls @go_on(arg), and skips the rest of the manifest if that
+ * returns false. @go_on may be NULL. */
 void object_mend(struct object_store *s, const void *manifest, size_t len,
                  bool (*go_on)(void *arg), void *arg);
 
@@ -62,9 +68,9 @@ struct object_owed {
 
 /* Reports which slots on this server's drives may still lack shards. These
  * include slots that were taken over from a lost drive, and slots on a drive
- * that has just come up. A slot is reported until a later pass over all
- * manifests has finished, along with the repairs that it queued. Any thread may
- * call it. */
+ * that has just come up. A slot is reported until all manifests have been
+ * checked for its missing shards, and the resulting repairs have finished. Any
+ * thread may call it. */
 void object_owed_look(struct object_store *s, struct object_owed *out);
 
 #endif

@@ -20,11 +20,11 @@
  * If a drive does not answer, a put stores its shard on another drive. That
  * shard is a stray too, and step 4 later moves it to its proper drive.
  *
- * One race remains. Two servers with different layouts may each regard their
- * own copy of a shard as a stray, and both delete it at the same moment. Then
- * the shard is missing until the job "mender" or a read rebuilds it. To make
- * this unlikely, the job "strays" fetches the newest layout before each scan of
- * the drives.
+ * Step 4 has a known race. Two servers with different layouts may each regard
+ * their own copy of a shard as a stray, and both delete it at the same moment.
+ * Then the shard is missing until the job "mender" or a read rebuilds it. To
+ * make this unlikely, the job "strays" fetches the newest layout before each
+ * scan of the drives.
  *
  * Threads: any, but only one at a time in object_settle. Calls may block until
  * they time out.
@@ -69,10 +69,11 @@ struct object_arrival {
  * drive. Call this only when the local layout is at least as new as that of the
  * other servers.
  *
- * Before it deletes strays, it calls @ask. The callback must list the moves in
- * progress in @out (at most OBJECT_ARRIVALS_MAX), and must update the local
- * layout so that it includes all completed moves. If @ask returns false, the
- * strays are kept. @ask may be NULL if no moves take place. */
+ * A shard that is being copied to a local drive looks like a stray, so the
+ * function calls @ask before it deletes anything. The callback must store the
+ * moves in progress in @out (at most OBJECT_ARRIVALS_MAX). It must also update
+ * the local layout to include all completed moves. If @ask returns false, the
+ * strays are kept. @ask may be NULL if slots never move between drives. */
 uint64_t object_settle(struct object_store *s,
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),

@@ -55,11 +55,12 @@ struct object_put *object_put_open_as(struct object_store *s,
  * the drives fail to store it, a later call reports that. At most two chunks
  * are in flight at a time.
  *
- * @buffer holds the chunk. It must come from the store's pool and have the size
- * object_buffer_bytes(@buffer_for), where @buffer_for >= @bytes. On success the
- * put owns the buffer and later returns it to the pool. On failure the caller
- * keeps the buffer, but its contents may have changed, because chunks are
- * compressed in place.
+ * @buffer holds the chunk. It must come from the store's pool. @buffer_for is
+ * the chunk size for which it was allocated, and is at least @bytes; the
+ * buffer's size must be object_buffer_bytes(@buffer_for). On success the put
+ * owns the buffer and later returns it to the pool. On failure the caller keeps
+ * the buffer, but its contents may have changed, because chunks are compressed
+ * in place.
  *
  * Returns:
  * - ERR_UNAVAILABLE or ERR_FULL if an earlier chunk missed its write quorum;
@@ -84,9 +85,10 @@ int object_put_write_summed(struct object_put *p, void *buffer,
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);
 
-/* Frees a committed put. Pass a nonzero @stored if the manifest is in the
- * catalogue, or may still get there. Pass 0 only if it never will, because the
- * shards are then deleted. */
+/* Frees a committed put. @stored says whether to keep its shards. Pass a
+ * nonzero value if the manifest was stored in the catalogue, or if the outcome
+ * is unknown. Pass 0, which deletes the shards, only if the manifest will
+ * certainly never be stored. */
 void object_put_close(struct object_put *p, int stored);
 
 /* Deletes what was written and frees @p. Call it before commit, or after commit

@@ -49,10 +49,11 @@ struct object_store_options {
      * time, up to a minute. */
     uint64_t retry_ms;
     /* A callback that returns true if the run (the chunks of one upload) with
-     * the id @hi, @lo is still needed. The store calls it when a chunk is
-     * unreadable, so that the chunks of a deleted object are neither rebuilt
-     * nor reported as lost. If the callback is NULL, chunks are rebuilt where
-     * possible and never reported as lost. */
+     * the id @hi, @lo is still needed. The store calls it when it cannot read a
+     * chunk, because the object may simply have been deleted. Chunks that are
+     * no longer needed are neither rebuilt nor reported as lost. If the
+     * callback is NULL, chunks are rebuilt where possible and never reported as
+     * lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
     /* If true, object_verify skips shards on drives that this store does not
@@ -98,12 +99,13 @@ void object_store_leave(struct object_store *s);
 
 struct object_store_stats {
     uint64_t chunks_written;
-    /* Shards that were not yet stored when their chunk reached its quorum. */
+    /* The number of shards that a successful write did not store on their
+     * assigned drives, and that were therefore queued for repair. */
     uint64_t shards_missed;
     /* Chunk reads that had to reconstruct data from parity. */
     uint64_t reads_degraded;
     uint64_t reads_hedged;
-    uint64_t shards_repaired; /* shards rewritten after a bad read */
+    uint64_t shards_repaired; /* shards that were rebuilt and stored */
     uint64_t orphans_collected;
     /* Queued repairs, including the one in progress. */
     uint64_t repairs_waiting;
