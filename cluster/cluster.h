@@ -117,14 +117,15 @@ const uint8_t *cluster_id(const struct cluster *c); /* 16 bytes */
 unsigned cluster_partitions(const struct cluster *c);
 const char *cluster_address(const struct cluster *c);
 /* Returns true if this server must create the catalogue, and false if it must
- * fetch the catalogue from its peers (meta_options.join). The server that
- * founded the cluster also gets false once it has peers, so that it does not
- * create a second catalogue after losing its own copy. Call this before
- * cluster_start. */
+ * fetch the catalogue from its peers (meta_options.join). Only the server that
+ * founded the cluster creates it, and only while that server has no peers. This
+ * keeps the founder from creating a second catalogue after losing its own copy.
+ * Call this before cluster_start. */
 bool cluster_founds(const struct cluster *c);
 
-/* Records which server has each drive of the registry @r, so that the object
- * store can be opened with the layout in @r. Any thread may call this after
+/* Updates the table of drives (cluster_use_drives) with the other servers'
+ * drives, as listed in the registry @r. The object store needs this before it
+ * can be opened with the layout in @r. Any thread may call this after
  * cluster_use_drives. */
 void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
 /* Gives the cluster the table of local and remote drives. The cluster then
@@ -176,10 +177,10 @@ void cluster_close(struct cluster *c);
 
 /* Returns the epoch of the layout in use, or 0 if there is none yet. */
 uint32_t cluster_epoch(struct cluster *c);
-/* Waits for the leader, and switches this server to the newest layout at once.
- * Servers also switch in the background, but a report on shard locations needs
- * a layout that is at least as new as the request for the report. Can return
- * ERR_UNAVAILABLE. */
+/* Reads the newest layout from the catalogue, and switches this server to it at
+ * once. Servers normally switch in the background, a little later. Call this
+ * before reporting where shards are, so that the report does not use an
+ * outdated layout. Can return ERR_UNAVAILABLE. */
 int cluster_follow_now(struct cluster *c, struct err *err);
 
 /* Returns true if @server has answered within the last few seconds. */
@@ -189,8 +190,9 @@ bool cluster_hears(struct cluster *c, uint32_t server);
  * from the others yet. */
 bool cluster_is_starting(const struct cluster *c);
 
-/* Returns true if @server has not answered yet and a recent start explains
- * this: either @server or this server has only just started. */
+/* Returns true if @server has not answered yet, but it is too early to count it
+ * as down. That is the case if this server has only just started, or has only
+ * just learned that @server exists. */
 bool cluster_awaits(struct cluster *c, uint32_t server);
 
 /* Gets the Godwit version that @server runs, or "" if it has not answered yet.
@@ -199,8 +201,8 @@ void cluster_version(struct cluster *c, uint32_t server,
                      char out[CLUSTER_VERSION_MAX + 1]);
 
 /* Sets *@servers to the number of other servers, and *@silent to the number of
- * those that do not answer. A server does not count as silent if a recent start
- * explains the missing answer (cluster_awaits). */
+ * those that do not answer. A server is left out of *@silent while it is too
+ * early to count it as down (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 
 /* Returns true if another server is still writing the run (the chunks of one
@@ -209,11 +211,11 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
  * of its chunks, with the low 24 bits of @lo cleared. The call blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
-/* Lists the shard moves in progress: the placement group slots whose shards are
- * being copied to a new drive that the layout does not show yet. @out needs
- * room for OBJECT_ARRIVALS_MAX entries. An earlier move that is no longer
- * listed was either committed or abandoned. After an error, the caller must not
- * assume that no moves are in progress. The call blocks. */
+/* Lists the shard moves in progress. A move copies the shards of one slot of a
+ * placement group to a new drive, and the layout shows that drive only once the
+ * move is committed. @out needs room for OBJECT_ARRIVALS_MAX entries. If a move
+ * that an earlier call listed is missing, it was either committed or abandoned.
+ * After an error, moves may still be in progress. The call blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 

@@ -19,14 +19,14 @@ struct cluster;
 struct err;
 
 struct cluster_forecast {
-    /* The failures that the data survives with the drives that are reachable
-     * now. */
+    /* How many failures the data can survive, given the drives that are
+     * reachable now. */
     struct map_survival now;
-    /* The further failures that the data would survive if the server or drive
-     * failed now, before any repair. */
+    /* How many more failures the data would survive if the server or drive
+     * failed now and nothing had been repaired yet. */
     struct map_survival stopped;
-    /* The failures that the data would survive after the shards of the server
-     * or drive had moved to other drives. */
+    /* How many failures the data would survive once the shards of the server or
+     * drive had moved to other drives. */
     struct map_survival moved;
     /* The number of placement group slots that could not move, because no other
      * drive could take them. */

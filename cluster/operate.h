@@ -102,7 +102,8 @@ struct cluster_drive {
     bool awaited;
     bool up, failed;
     char reason[160]; /* why the drive is not up */
-    /* The reason why the drive can be removed only with --force, or "". */
+    /* Says what prevents removing the drive without --force, for example "still
+     * accepts new data". It is "" if nothing prevents that. */
     char holds[96];
     uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
 };
