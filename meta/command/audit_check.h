@@ -4,9 +4,10 @@
  *   1. the first line is the header, and every line is in a form that
  *      audit_entry.h writes;
  *   2. the entry numbers are consecutive;
- *   3. the entries start at 1 or, if older entries have expired, a checkpoint
- *      directly follows the header and the entries continue from it. The last
- *      CUT entry, which records the expiry, must name that checkpoint's number;
+ *   3. no entry is missing at the start. Normally the first entry is number 1.
+ *      If the entries up to number N have expired, a signed checkpoint for
+ *      entry N must directly follow the header, and the last entry of the kind
+ *      CUT (which records an expiry) must name N too;
  *   4. each entry's hash continues the chain, and cluster time never decreases;
  *   5. every checkpoint has the number and hash of the preceding entry;
  *   6. every checkpoint is signed by a trusted key or, if the caller gives no
@@ -36,7 +37,9 @@ struct audit_check {
     /* The next fields are the results of the check. */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* the numbers of the first and the last entry */
-    uint64_t lost; /* access decisions that servers counted but could not log */
+    /* The number of access decisions that servers could not write to the
+     * log. */
+    uint64_t lost;
     /* The remaining fields are private to the check. */
     bool named; /* the caller supplied the keys */
     uint8_t cluster[16];

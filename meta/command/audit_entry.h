@@ -1,7 +1,8 @@
 /* audit_entry.h: the encoding, hash and JSON form of an audit log entry.
  *
- * An entry records one access decision, or one change to the data on which such
- * decisions are based. It is encoded as follows, with little-endian integers:
+ * An entry records either a decision to allow or deny a request, or a change to
+ * something that such decisions depend on, such as a user or a policy. It is
+ * encoded as follows, with little-endian integers:
  *
  *     0   u64   entry number, counting from 1 without gaps
  *     8   u64   cluster time in ms; 0: not yet set

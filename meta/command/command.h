@@ -99,7 +99,7 @@ struct meta_master_key; /* values.h */
 #define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
 #define META_SERVERS_MAX 256       /* active servers in a cluster */
 #define META_DRIVES_MAX 10000      /* active; placement's limit */
-#define META_SERVER_ID_MAX 0xffffu /* placement uses 16-bit server ids */
+#define META_SERVER_ID_MAX 0xffffu /* the layout stores ids in 16 bits */
 #define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
 #define META_ZONE_ID_MAX 0xffffu
 
@@ -172,8 +172,9 @@ void command_master_key_state(struct buf *out, const char *name, bool disabled);
  * keys, encrypted with the new root key. Afterwards, adding a master key that
  * is encrypted with any other root key fails with ERR_MISMATCH.
  *
- * @revision is the registry revision at which all servers had the new key, or 0
- * on a standalone server. Fails with ERR_PRECONDITION if the master keys, the
+ * The proposer must first send the new key to the servers in the registry.
+ * @revision is the revision of the registry that it used for this, or 0 on a
+ * standalone server. Fails with ERR_PRECONDITION if the master keys, the
  * registry or the root key have changed meanwhile. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
@@ -245,8 +246,9 @@ void command_device_remove(struct buf *out, const char *name);
  * is not enrolled or was revoked. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
                            size_t len, uint64_t time_ms);
-/* Records that the device number @number is no longer valid. The command is for
- * the partitions other than the first, which do not store the devices. */
+/* Tells a partition that the device number @number is no longer valid, so that
+ * the partition refuses deliveries with that number. Only the first partition
+ * stores the devices, so all other partitions need this command. */
 void command_device_end(struct buf *out, uint64_t number);
 
 /* The If-Match and If-None-Match conditions on a key's current object. Each is
@@ -284,7 +286,7 @@ enum meta_erase_selector {
     META_ERASE_PREFIX,      /* all versions of all keys with a prefix */
     META_ERASE_SUBJECT,     /* versions with a given metadata value */
     META_ERASE_DEVICE,      /* versions that a given device delivered */
-    META_ERASE_POLICY,      /* versions that the bucket's policy has expired */
+    META_ERASE_POLICY,      /* versions expired under the bucket's policy */
     META_ERASE_SELECTORS
 };
 struct command_erase {
@@ -292,11 +294,12 @@ struct command_erase {
     enum meta_erase_selector selector;
     const char *key; /* the key or prefix to erase, or "" */
     /* For META_ERASE_VERSION, this is the version to erase. For the other
-     * selectors, it is the current log position (meta_position). */
+     * selectors, it is the current position in the Raft log (meta_position);
+     * versions that are written after that position are not erased. */
     uint64_t version;
     /* For META_ERASE_SUBJECT, these are the metadata field and the value to
-     * match. For META_ERASE_DEVICE, @value is the device. Unused fields are
-     * "". */
+     * match. For META_ERASE_DEVICE, @value is the device's name. Unused fields
+     * are "". */
     const char *field, *value;
     const char *reason, *by; /* the reason and the requester */
 };
@@ -316,8 +319,10 @@ enum meta_erased_how {
 };
 struct command_erased {
     const char *key;
-    uint64_t version;                 /* a number or META_VERSION_NULL */
-    uint64_t modified_ms, size_bytes; /* the values that the proposer saw */
+    uint64_t version; /* a number or META_VERSION_NULL */
+    /* The version's modification time and size, as the proposer read them. The
+     * version is skipped if they have changed since. */
+    uint64_t modified_ms, size_bytes;
     enum meta_erased_how how;
 };
 
@@ -352,9 +357,10 @@ struct command_more {
      * command fails with ERR_DENIED if the device is unknown or revoked, and
      * with ERR_LIMIT if @sequence - @floor >= META_DELIVERED_MAX. */
     uint64_t device, sequence, floor;
-    /* A fingerprint of the object that the device delivers, or 0. It needs
-     * format 7. If a device repeats a sequence number with a different
-     * fingerprint, the command fails with ERR_MISMATCH. */
+    /* A fingerprint of the object that the device delivers, or 0. It can be set
+     * only once the cluster uses data format 7 or later. If a device repeats a
+     * sequence number with a different fingerprint, the command fails with
+     * ERR_MISMATCH. */
     uint64_t mark;
     struct command_replica replica;
 };
@@ -439,12 +445,14 @@ void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
                         const void *attrs, size_t attrs_len, uint64_t time_ms);
-/* Switches an object's data to @content, a re-encoded copy of the same bytes.
- * @body is the id of the data; @part selects one of its parts, or is 0. @hi and
- * @lo (with its low 24 bits cleared) identify the run that holds the old bytes,
- * and are both 0 if those bytes are inline. The old run becomes garbage unless
- * it is shared. Fails with ERR_PRECONDITION if the body was replaced, deleted
- * or re-encoded meanwhile. */
+/* Replaces an object's stored data with @content, which is a re-encoded copy of
+ * the same bytes. @body is the id of the object's data. @part is the number of
+ * the part to replace, or 0 if the object has no parts.
+ *
+ * @hi and @lo are the id of the run of chunks that holds the old bytes; the low
+ * 24 bits of @lo must be cleared. Both are 0 if the old bytes are inline. The
+ * old run becomes garbage unless it is shared. Fails with ERR_PRECONDITION if
+ * the data was replaced, deleted or re-encoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
@@ -459,8 +467,8 @@ void command_object_delete(struct buf *out, const char *bucket, const char *key,
  * ETag that key i must have, or NULL. The answer has one byte for each key,
  * which holds a status (META_CODE_STATUS) and the two flags below. */
 
-/* This flag says that deleting key i created a delete marker. The marker's
- * version is the answer's @version + i, or the null version. */
+/* This flag says that deleting key i created a delete marker. Unless the marker
+ * is the key's null version, its version is the answer's @version + i. */
 #define META_CODE_MADE_MARKER 0x80
 #define META_CODE_WAS_MARKER 0x40 /* the removed version was a marker */
 #define META_CODE_STATUS 0x3f
@@ -525,8 +533,9 @@ void command_upload_complete(
 void command_upload_abort(struct buf *out, const char *bucket, const char *key,
                           const uint8_t upload[META_UPLOAD_ID],
                           uint64_t time_ms);
-/* Removes rows from the table of garbage, after the runs of chunks that they
- * list have been deleted from the drives. */
+/* Removes the rows @ids from the garbage table, which lists the runs of chunks
+ * that are waiting to be deleted. Propose it after deleting those chunks from
+ * the drives. */
 void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
 
 /* Sets the layout (store/open/layout.h), which apply stores without parsing it.
@@ -667,9 +676,9 @@ void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
  * cluster is full.
  *
  * If a server with the same fingerprint has already joined, the command changes
- * nothing and answers with that server's id. Such a repeated join still needs
- * an unexpired token: either the one that the server first joined with, or any
- * token that has a use left. */
+ * nothing and answers with that server's id. Such a repeated join still needs a
+ * token that has not expired. The token must also have a use left, unless it is
+ * the one that the server first joined with. */
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
@@ -729,22 +738,30 @@ struct command_expiry {
 void command_expire(struct buf *out, const char *bucket,
                     const struct command_expiry *items, size_t count,
                     uint64_t time_ms);
-/* command_due_rules sets the state of a bucket's expiry index (meta_due.h).
- * @rules is META_DUE_FILLING while the index is being built, and afterwards an
- * id of the rules that it was built for. @position is the log position
- * (meta_position) at which the build started. Fails with ERR_NO_BUCKET, or with
- * ERR_PRECONDITION if another build has begun or the bucket was recreated.
+/* command_due_rules sets the state of a bucket's expiry index, which tells the
+ * lifecycle job when to check each key (meta_due.h). @rules is one of three
+ * values.
  *
- * With META_DUE_NONE, the command deletes up to META_DELETE_MAX rows of the
- * index, and the answer's @body is 1 if more rows remain. */
+ * META_DUE_FILLING says that the index is being built.
+ *
+ * The id of the bucket's expiry rules says that the index is complete for those
+ * rules. @position is then the log position (meta_position) at which the build
+ * started. The command fails with ERR_PRECONDITION if another build has begun
+ * or the bucket was recreated since then.
+ *
+ * META_DUE_NONE removes the index. One command deletes up to META_DELETE_MAX
+ * rows, and the answer's @body is 1 if more rows remain.
+ *
+ * The command fails with ERR_NO_BUCKET if there is no such bucket. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
                        uint64_t position);
-/* command_due_times updates a bucket's expiry index (meta_due.h) for up to
- * META_DELETE_MAX keys. Each key is checked again at @at_ms or, if that is 0,
- * only when the key changes. The command also marks the bucket's changes up to
- * number @changes as processed.
+/* command_due_times stores in a bucket's expiry index (meta_due.h) when the
+ * lifecycle job must next check each of up to META_DELETE_MAX keys. This struct
+ * gives that time, @at_ms, for one key. If it is 0, the key is checked again
+ * only when it changes. The index also has a numbered list of changed keys, and
+ * the command marks its entries up to number @changes as processed.
  *
  * @position is the log position (meta_position) at which the caller began to
  * read the keys. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if another
@@ -762,14 +779,14 @@ void command_due_times(struct buf *out, const char *bucket, uint64_t position,
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
 /* Permanently removes up to META_DELETE_MAX versions for the erasure @request,
- * skipping any that have changed. A version under legal hold is kept and
- * counted as held. Any other version under retention, in either mode, is kept
- * and counted as retained.
+ * skipping any that have changed. Versions under legal hold or under retention
+ * (governance or compliance) are kept. The request counts them as "held" or as
+ * "retained"; a version with both counts as held.
  *
- * Set @begin in the first command of a pass over the bucket, which resets these
- * counts. Set @end in the last, which completes the request unless a version
- * was kept. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if the request
- * is already complete or cancelled. */
+ * One pass over the bucket can take many commands. Set @begin in the first
+ * command, to reset the two counts. Set @end in the last command, to complete
+ * the request if no version was kept. Fails with ERR_NOT_FOUND, or with
+ * ERR_PRECONDITION if the request is already complete or cancelled. */
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
@@ -794,11 +811,14 @@ void command_erase_cancel(struct buf *out, uint64_t request);
 /* Records that the catalogue files on @server no longer hold any data that was
  * erased up to log index @upto. */
 void command_erase_clean(struct buf *out, uint32_t server, uint64_t upto);
-/* The reading of one server's clock. command_clock_vote takes these readings,
- * sorted by server id, and advances the cluster time to the latest time that a
- * majority of the active meta servers have reached. It fails with
- * ERR_PRECONDITION if it has readings from fewer than a majority. A standalone
- * server may use any id. */
+/* The time on one server's clock. command_clock_vote uses these readings to
+ * advance the cluster time, which is the shared clock that decides when locks
+ * and objects expire. The new cluster time is the latest time that the clocks
+ * of a majority of the active meta servers have reached.
+ *
+ * @votes must be sorted by server id; a standalone server may use any id. The
+ * command fails with ERR_PRECONDITION if it has readings from fewer than a
+ * majority. */
 struct command_clock {
     uint32_t server;
     uint64_t time_ms;
@@ -810,9 +830,11 @@ void command_clock_vote(struct buf *out, const struct command_clock *votes,
  * highest cluster time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* Resets the highest cluster time so far to the current cluster time. It is
- * proposed after an operator has confirmed that the clocks are right now.
- * @latest_ms is the wrong time that the cluster had reached. */
+/* Confirms that the cluster time was wrong before it moved back
+ * (command_clock_follow). Until then, new retention periods start from the
+ * highest time that the cluster has ever reached; afterwards they start from
+ * the current cluster time. An operator requests this command. @latest_ms is
+ * that highest time, and is used only for the audit log. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
 /* Like command_layout_set, but also fails with ERR_PRECONDITION if the registry
@@ -854,21 +876,26 @@ struct command_shadow {
     const char *owner; /* NULL leaves it unchanged */
 };
 void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
-/* Takes or releases the lock that the first partition holds while a bucket is
- * being deleted. If @ticket is 0, the command takes the lock and answers with a
- * ticket that identifies it, or fails with ERR_BUSY if another deletion holds
- * the lock. Otherwise it releases the lock with that @ticket; releasing it
- * twice is harmless. */
+/* Takes or releases a bucket's deletion lock, which the first partition stores.
+ * The lock allows only one deletion of the bucket at a time.
+ *
+ * If @ticket is 0, the command takes the lock and answers with a new ticket
+ * that identifies the holder. It fails with ERR_BUSY if the lock is already
+ * taken. If @ticket is not 0, the command releases the lock that was taken with
+ * that ticket; releasing it twice is harmless. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
 /* Copies the BUCKET_DELETE command at @p to @out, and adds the @ticket from
  * command_bucket_close. The deletion fails with ERR_BUSY if the ticket is
  * wrong. */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
-/* Marks an AUDIT_APPEND command as forwarding the audit entries @after + 1 to
- * @upto from @partition. The command must be the last one in @out, and begin at
- * offset @start. It then fails with ERR_PRECONDITION unless @after is the last
- * entry forwarded so far, so no entry is appended twice. */
+/* Marks an AUDIT_APPEND command as forwarding audit entries from @partition to
+ * the audit log in the first partition. The entries have the numbers @after + 1
+ * to @upto. The command must be the last one in @out, and begin at offset
+ * @start.
+ *
+ * So that no entry is appended twice, the command fails with ERR_PRECONDITION
+ * unless @after is the last entry forwarded so far. */
 void command_of_partition(struct buf *out, size_t start, unsigned partition,
                           uint64_t after, uint64_t upto);
 /* Copies the OBJECTS_DELETE, EXPIRE or GARBAGE_DONE command at @p to @out,
@@ -902,7 +929,7 @@ struct command_bytes {
 
 enum command_content { COMMAND_EMPTY, COMMAND_INLINE, COMMAND_MANIFEST };
 
-/* The size in bytes of the start of a manifest, which identifies its run. */
+/* The first COMMAND_RUN_SIZE bytes of a manifest identify its run of chunks. */
 #define COMMAND_RUN_SIZE 24
 
 struct command {
@@ -1001,10 +1028,11 @@ struct command {
     /* For AUDIT_APPEND, this is the partition that forwards the entries, or 0
      * if they come from a gateway. */
     unsigned partition;
-    /* For AUDIT_APPEND, these give the range of entries forwarded from
-     * @partition. For DUE_TIMES and DUE_RULES, @after holds the argument
-     * @position, and for CLOCK_SET_BACK it holds @latest_ms. For DUE_TIMES,
-     * @upto holds the argument @changes. */
+    /* The meaning of these two fields depends on the command. For AUDIT_APPEND,
+     * the entries @after + 1 to @upto are forwarded from @partition. For
+     * DUE_TIMES and DUE_RULES, @after holds the encoder's argument @position,
+     * and for DUE_TIMES @upto holds its argument @changes. For CLOCK_SET_BACK,
+     * @after holds the argument @latest_ms. */
     uint64_t after, upto;
 };
 

@@ -1,10 +1,10 @@
 /* command_away.h: bytes that are stored in a remote store, and storage classes.
  *
  * The data of an object or part is *away* if it is in a remote store. Its
- * manifest then has version 4, which names an object in the remote's bucket
- * instead of chunks on the drives (docs/DISK.md gives the encoding). Once the
- * cluster has reached the data format META_FORMAT_AWAY, every command that
- * takes a manifest accepts this version. Such data has one of two forms:
+ * manifest then uses version 4 of the manifest encoding (docs/DISK.md), and
+ * names an object in the remote's bucket instead of chunks on the drives.
+ * Commands accept such manifests once the cluster has reached the data format
+ * META_FORMAT_AWAY. Data in a remote store has one of two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
  *            This store never deletes them from the remote.
@@ -50,9 +50,10 @@ struct meta_away {
      * drives. It is random, except that bytes 8 to 10 are zero. */
     uint8_t id[META_AWAY_ID];
     uint64_t bytes; /* size of this body or part, at least 1 */
-    /* The name under which the usage of these bytes is counted (meta_away.h).
-     * If @sealed is set, it is the name of their storage class. Otherwise it
-     * may be any name that contains a '/'. */
+    /* The label under which these bytes are counted in the usage totals
+     * (meta_away.h). For bytes that this store encrypted and uploaded
+     * (@sealed), it is the name of their storage class. For other bytes, it may
+     * be any name that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
@@ -82,13 +83,13 @@ struct meta_away {
     struct command_bytes copy;
 };
 
-/* Returns true if @manifest describes bytes in a remote store, which means that
- * it has version 4. @manifest may be NULL. */
+/* Returns true if @manifest describes bytes in a remote store, that is, if it
+ * uses version 4 of the manifest encoding. @manifest may be NULL. */
 bool command_is_away(const void *manifest, size_t len);
 /* Encodes @a as a manifest, and appends it to @out. */
 void command_away_encode(const struct meta_away *a, struct buf *out);
 /* Decodes a manifest of bytes in a remote store. Returns false if @manifest is
- * invalid or does not have version 4. */
+ * invalid or is another kind of manifest. */
 bool command_away_decode(const void *manifest, size_t len,
                          struct meta_away *out);
 
@@ -98,8 +99,8 @@ enum meta_away_state {
     /* The bytes are being uploaded, and no object refers to them yet. */
     META_AWAY_BEGUN = 1,
     META_AWAY_USED,
-    /* No object refers to the bytes any more, but they are kept because a
-     * backup of the catalogue may. */
+    /* No object refers to the bytes any more. They are kept for now, because a
+     * backup of the catalogue may still refer to them. */
     META_AWAY_RELEASED,
     META_AWAY_DOOMED, /* to be deleted now */
 };
@@ -141,9 +142,9 @@ struct command_place {
     uint64_t body;
     /* The version's attributes before and after the change. */
     struct command_bytes read_attrs, attrs;
-    /* The part whose manifest changes, or 0 for the body's own manifest.
-     * @manifest replaces @read_manifest there. If @manifest is empty, no
-     * manifest changes. */
+    /* The command replaces the manifest @read_manifest with @manifest. @part is
+     * the number of the part that the manifest belongs to, or 0 if it belongs
+     * to the whole object. If @manifest is empty, no manifest changes. */
     uint32_t part;
     struct command_bytes read_manifest, manifest;
     /* The event notification to record with the change, or NULL. The proposer

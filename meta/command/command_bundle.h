@@ -24,13 +24,14 @@ struct meta_content;
  * takes up to 20 ms, during which no other command is applied. */
 #define META_BUNDLE_BODIES_MAX 1000
 
-/* Shared chunks are compacted in the order of their percentage of dead space. A
- * chunk that holds erased data gets this value as its percentage, so that it is
- * compacted first. */
+/* The shared chunks with the highest percentage of dead space are compacted
+ * first. A chunk that holds erased data is recorded with this percentage, which
+ * is above 100, so that it comes before all others. */
 #define META_HOLLOW_ERASED 101
 /* When an object in a shared chunk is re-encoded, its old bytes stay behind.
- * The chunk then counts as having at least this percentage of dead space, which
- * is enough for the hourly compaction but not for an immediate one. */
+ * The chunk's recorded percentage of dead space is then raised to at least this
+ * value. It is just below the threshold for immediate compaction
+ * (BUNDLE_HOLLOW), so the chunk is compacted in the next hourly pass. */
 #define META_HOLLOW_RECODED 49
 
 struct command_slice {
@@ -54,10 +55,11 @@ struct command_bundled {
     struct command_slice slice; /* the body's slice of the new chunk */
 };
 
-/* Records that @bodies were copied into one new shared chunk. A body is skipped
- * if it is no longer in the run that its entry names. @content holds the new
- * manifest of any one of the bodies. All bodies must be in the same partition.
- * Fails with ERR_PRECONDITION if every body was skipped. */
+/* Records that the data of several small objects (@bodies) was copied into one
+ * new shared chunk. The command skips a body that is no longer stored in the
+ * run given by its @run_hi and @run_lo. @content describes the new chunk: pass
+ * the new manifest of any one of the bodies. All bodies must be in the same
+ * partition. Fails with ERR_PRECONDITION if every body was skipped. */
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);

@@ -17,9 +17,9 @@
 
 struct buf;
 
-/* Computes one digest over two texts. A conditional command carries this digest
- * of the values that its sender read, and fails if the stored values have a
- * different digest. */
+/* Computes one digest over two texts, such as a device's policy and its
+ * settings. A conditional command carries the digest of the values that the
+ * proposer read, and fails if the stored values have a different digest. */
 void command_device_digest(const void *first, size_t first_len,
                            const void *second, size_t second_len,
                            uint8_t out[META_FINGERPRINT]);

@@ -23,11 +23,12 @@
  *   than that of the last change. OBJECT_RETAIN takes effect only if it makes
  *   the retention stricter. All three succeed even if the version is missing.
  *
- * If the struct has an S3 version id, the version gets that id, unless another
- * version of the key has it. A version from another kind of store
- * (REPLICA_SITE_FOREIGN) is inserted after any versions with the same time, and
- * is accepted even if versioning is suspended. If its id is "null", any bucket
- * accepts it, and it replaces an older null version.
+ * If the struct command_replica has an S3 version id, the version gets that id,
+ * unless another version of the key already has it. Versions from stores other
+ * than Godwit (REPLICA_SITE_FOREIGN) have three special rules. They are
+ * inserted after any versions with the same time. They are accepted even if
+ * versioning is suspended. A version with the id "null" is accepted even by an
+ * unversioned bucket, and replaces an older null version.
  *
  * As a result, sites that exchange the same changes end up with the same
  * versions in the same order, even if the changes are reordered or repeated.
@@ -66,10 +67,10 @@ enum meta_owed_what {
     META_OWED_WALK = 8,
     META_OWED_ERASED = 16,  /* an erasure request removed the version */
     META_OWED_REPLICA = 32, /* the removed version came from another site */
-    /* The next two flags are for a version that was removed. They describe its
-     * name, which is the internal form of its S3 version id
+    /* The next two flags are set when the removal of a version is queued. They
+     * let the sender reconstruct the S3 version id of the removed version
      * (version_name.h). */
-    META_OWED_SHARED = 64,   /* the name had the bit META_VERSION_SHARED */
+    META_OWED_SHARED = 64,   /* its 64-bit id has META_VERSION_SHARED set */
     META_OWED_BROUGHT = 128, /* another site chose the version's id */
     /* This flag is used only together with META_OWED_WALK. It says that the
      * version was a delete marker or a noncurrent version. */
@@ -80,9 +81,9 @@ enum meta_owed_what {
  * other rows, and does not delay them if the remote store refuses the
  * removal. */
 #define META_OWED_REMOVAL ((uint64_t)1 << 62)
-/* When the replication queue holds the removal of a version, the version's
- * modification time is stored above the META_OWED_* flags, shifted left by this
- * many bits. */
+/* A row of the replication queue that records the removal of a version also
+ * holds that version's modification time. The time shares one integer with the
+ * META_OWED_* flags, and is shifted left by this many bits. */
 #define META_OWED_TIME_SHIFT 8
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
@@ -90,8 +91,9 @@ enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
  * for each of the two other sites. This macro gives the id of such a queue in
  * the tables "link" and "owed". */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
-/* A command selects a bucket's second replication queue by setting this bit in
- * its version number or its walk id. The bit needs data format 8. */
+/* To refer to a bucket's second replication queue instead of its first, set
+ * this bit in the version number for command_owed_told, or in the @id for
+ * command_owed_walk. The bit needs data format 8. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
@@ -99,9 +101,10 @@ enum command_replica_how {
     REPLICA_REMOVE,     /* remove the version */
     REPLICA_ERASE,      /* remove the version for an erasure request */
 };
-/* A stamp decides which of two replicated changes to tags or a legal hold wins.
- * It holds the time of the change, shifted left by this many bits. The low bits
- * are a hash of the new value, which breaks ties. */
+/* If two sites change the same version's tags or legal hold, the change with
+ * the higher stamp wins. A stamp is the time of the change, shifted left by
+ * this many bits. Its low bits are a hash of the new value, which breaks
+ * ties. */
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
@@ -129,8 +132,9 @@ void command_remote_remove(struct buf *out, const char *name);
 /* The result of one attempt to replicate a queued change. command_owed_told
  * records it, and can fail with ERR_NO_BUCKET.
  *
- * @number is the number that the queue's row had when the sender read it. If
- * the version has changed again since then, the row stays in the queue.
+ * @number is the change number that the sender read from the queue's row. If
+ * the row has a different number by now, the version has changed again, and so
+ * the row stays in the queue.
  *
  * @again_ms is 0 if the remote store confirmed the change. Otherwise it is the
  * time of the next attempt, and @trouble says why this attempt failed. @trouble
@@ -149,9 +153,10 @@ void command_owed_told(struct buf *out, const char *bucket,
                        const struct command_owed *o);
 
 /* command_owed_walk queues versions that existed before replication was set up.
- * A scan of the bucket (a "walk") finds them, and this struct names one. The
- * command takes up to META_DELETE_MAX versions, all in one partition. It skips
- * noncurrent versions unless @history is set, which needs data format 8.
+ * The caller finds them with a scan of the bucket (a "walk"), and describes
+ * each version with this struct. The command takes up to META_DELETE_MAX
+ * versions, all in one partition. It skips noncurrent versions unless @history
+ * is set, which needs data format 8.
  *
  * It also records that the walk @id has reached the key @reached or, if @end is
  * set, the end of the bucket. It fails with ERR_NO_BUCKET, or with
@@ -178,9 +183,10 @@ void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
  * the configuration document. The start consists of the time when replication
  * was set up (u64), the length of the remote's name (u8), and that name. */
 void command_link_begin(struct buf *out, const char *remote);
-/* Returns true if the META_CONFIG_REPLICATION @value turns on ordered
- * replication (BUCKET_ORDERED in meta/db/meta_db.h). This is true of all values
- * except those written in data formats 5 and 6. */
+/* Returns true if the replication configuration @value uses ordered
+ * replication, which keeps a key's versions in the same order on all sites
+ * (BUCKET_ORDERED in meta/db/meta_db.h). Only configurations that were written
+ * in data formats 5 and 6 do not. */
 bool command_link_is_ordered(const void *value, size_t len);
 /* Gets the remote's name from the META_CONFIG_REPLICATION @value. Returns the
  * offset of the configuration document in @value, or 0 if @value is

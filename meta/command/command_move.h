@@ -2,17 +2,18 @@
  * into this one.
  *
  * A migration lists the old store repeatedly, and must not bring back objects
- * that clients have deleted here. So each partition records these deletions in
- * the table "gone", even for versions that have not been copied yet. Storing a
- * migrated version (command_link.h) fails with ERR_EXISTS if that table has its
- * id. A null version fails only if it is not newer than the deletion. The
- * migration's own removals are not recorded.
+ * that clients have deleted in this store. So each partition records the
+ * clients' deletions in the table "gone", even for versions that have not been
+ * copied yet. Removals that the migration itself makes are not recorded.
+ * Storing a migrated version (command_link.h) fails with ERR_EXISTS if its id
+ * is in that table. The exception is a null version that is newer than the
+ * recorded deletion, which is accepted.
  *
- * A migrated version must not escape an erasure request that was made while it
- * was being copied. So the proposer sets the command's stamp to the lowest
- * erasure id that it has not seen. The command fails with ERR_PRECONDITION if
- * the bucket has an erasure with that id or a higher one. A stamp of 0 turns
- * this check off.
+ * An erasure request that is made while a version is being copied must apply to
+ * that version too. To detect such a request, the proposer sets
+ * command_replica.stamp to one more than the highest erasure id that it has
+ * seen. The command fails with ERR_PRECONDITION if the bucket has an erasure
+ * with that id or a higher one. A stamp of 0 turns this check off.
  *
  * A removed version also keeps its row in the table "replica" for a week. That
  * row keeps a later migration from bringing the version back.
@@ -26,8 +27,8 @@
 
 /* Marks a version that a migration removed because it had been deleted in the
  * old store. Unlike a version that a client deleted here, it may be migrated
- * again. The table "replica" stores this value in place of the stamp of the
- * version's tags. */
+ * again. The mark is stored in the version's row of the table "replica", in the
+ * column that otherwise says when its tags last changed. */
 #define META_MOVE_WITHDRAWN 1
 
 /* If @on is set, makes one partition record the deletions in @bucket, so that a

@@ -30,8 +30,9 @@ struct site_item {
     /* The remaining fields describe this cluster's own state. A command stores
      * @seen and @trouble only if @local is true. */
     bool local;
-    /* A digest of the value that this cluster had when it last compared its own
-     * state with the item (site_seen). It is used to detect local changes. */
+    /* Detects local changes to the user, bucket or setting that the item
+     * describes. It is a digest of the local value at the time when this
+     * cluster last compared that value with the item (site_seen). */
     uint64_t seen;
     char *trouble; /* why the value could not be applied here, or NULL */
     /* A number that increases whenever a new value is stored. It is not part of

@@ -25,8 +25,9 @@ struct buf;
 /* One command counts at most this many rows, because other commands must wait
  * while it runs. */
 #define META_COUNT_ROWS_MAX 10000
-/* The initial count of usage records which bucket it has reached. It records
- * this value once it has counted all buckets. */
+/* Existing objects are counted once, bucket by bucket (command_usage_count),
+ * and the catalogue stores which bucket the count has reached. This value is
+ * stored instead once all buckets have been counted. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */
@@ -58,10 +59,11 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */
 
-/* Continues the initial count of usage in one partition, by counting about
- * @rows more rows (1..META_COUNT_ROWS_MAX). Once a key has been counted, every
- * change to it updates the counters. The answer's @body is 1 when all rows have
- * been counted.
+/* Takes one step of the one-time scan that adds a partition's existing objects
+ * to the usage counters. The step counts about @rows more rows
+ * (1..META_COUNT_ROWS_MAX). Once a key has been counted, every change to it
+ * updates the counters. The answer's @body is 1 when all rows have been
+ * counted.
  *
  * Older releases do not count usage, so they refuse to open the database after
  * the first such command. */
@@ -74,14 +76,15 @@ void command_limit_set(struct buf *out, const char *subject,
                        const uint64_t value[META_LIMIT_KINDS],
                        uint64_t time_ms);
 
-/* The first step of redistributing a quota among the partitions; @turn numbers
- * the redistribution (meta/meta_limit.h). The command lowers one partition's
- * allowance, its share of the quota of @subject, to at most @amount.
+/* The first step of redistributing the quota of @subject among the partitions
+ * (meta/meta_limit.h). @turn is the number of this redistribution. The command
+ * lowers one partition's share of the quota (its "allowance") to at most
+ * @amount.
  *
- * It answers with the new allowance, or with the usage if that is higher. The
- * answer's @body has the bytes, and its @version has the objects. Fails with
- * ERR_NO_BUCKET, or with ERR_PRECONDITION if this turn or a later one has
- * already begun. */
+ * It answers with the new allowance, or with the partition's usage if that is
+ * higher. The answer's @body is the number of bytes, and its @version is the
+ * number of objects. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if a
+ * redistribution with this number or a higher one has already begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
 /* The second step of redistributing a quota, after command_allowance_lower. It
@@ -102,9 +105,10 @@ void command_add_upload(struct buf *out, size_t start,
 uint64_t command_amount(const struct command *c, unsigned i);
 
 /* A command that would exceed its partition's share of a quota fails with
- * ERR_QUOTA, and the answer's @version says how much the command needs. These
- * functions encode and decode that value, which holds a number of bytes and
- * either zero objects or one. */
+ * ERR_QUOTA, and the answer's @version says how much quota the command needs.
+ * These functions encode and decode that value. It holds the number of bytes
+ * needed, and one bit that says whether the command also needs quota for an
+ * object. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

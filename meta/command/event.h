@@ -99,13 +99,13 @@ struct event {
     enum event_type type;
     uint64_t time_ms;
     uint64_t size_bytes;
-    /* The version's name (version_name.h), or 0 if the bucket is
-     * unversioned. */
+    /* The S3 version id in its internal 64-bit form (version_name.h), or 0 if
+     * the bucket is unversioned. */
     uint64_t version;
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
-    /* The text of the S3 version id. It is set only if @version is a hash, from
-     * which the id cannot be derived. */
+    /* The S3 version id as text. It is set only if the id came from another
+     * store, because @version is then just a hash of the id. */
     struct command_bytes id;
     /* The next fields are only for restore and transition events. */
     struct command_bytes class; /* the version's class afterwards */

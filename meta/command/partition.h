@@ -9,10 +9,11 @@
  *
  *     partition = crc64nvme(bucket "/" key) mod partitions
  *
- * Devices are stored in partition 0 too. The other partitions know only which
- * devices are revoked. If they kept copies of the device records, a copy that
- * arrived late would make them refuse a valid delivery, and a device never
- * retries a refused delivery.
+ * Edge devices are stored in partition 0 too. The other partitions know only
+ * which devices are revoked, and accept uploads from all others. They keep no
+ * copies of the device records, because a copy could arrive late. The partition
+ * would then refuse a valid upload, and a device never retries a refused
+ * upload.
  *
  * The ids of bodies and of garbage hold their partition number in bits 54..61,
  * and upload ids hold it in their first byte. A lookup by id therefore goes

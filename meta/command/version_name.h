@@ -29,7 +29,8 @@
 #define META_VERSION_NULL 1
 #define META_VERSION_HASHED ((uint64_t)1 << 60)
 #define META_VERSION_SHARED ((uint64_t)1 << 61)
-/* Makes meta_version_get find a version by its number instead of its name. */
+/* Set this bit in the version passed to meta_version_get to look the version up
+ * by its internal sequence number instead of its S3 version id. */
 #define META_VERSION_NUMBER ((uint64_t)1 << 62)
 /* This bit is set in the version that a command returns if that version is a
  * delete marker. */
@@ -42,9 +43,9 @@
  * from the number that orders it. */
 #define META_FORMAT_IDS 8
 
-/* The site id for versions that come from any store other than a replicating
- * Godwit. For such a version, command_replica.origin holds the version's
- * name. */
+/* The value of command_replica.site for a version that does not come from
+ * Godwit's own replication, but from any other store. command_replica.origin
+ * then holds the internal form of the version's S3 id (its "name"). */
 #define REPLICA_SITE_FOREIGN 1
 
 /* Marks a change as replicated from another bucket. Each bucket that takes part
@@ -59,8 +60,8 @@ struct command_replica {
     uint64_t origin;
     uint64_t modified_ms;
     uint64_t here; /* the site id of the receiving bucket */
-    /* Orders the changes of OBJECT_TAGS and OBJECT_HOLD: the change with the
-     * higher stamp wins. */
+    /* A timestamp for OBJECT_TAGS and OBJECT_HOLD. If two replicated changes
+     * conflict, the one with the higher stamp wins. */
     uint64_t stamp;
     uint8_t how; /* OBJECT_DELETE: enum command_replica_how */
     /* The remaining fields need the data format META_FORMAT_IDS. */

@@ -2,9 +2,11 @@
  *
  * Each command owns a range of version numbers, and a later command owns a
  * higher range. The versions that the command creates use at most the first
- * META_DELETE_MAX numbers. The rest of the range is reserved for late replicas:
- * versions that arrive from another store after a newer version of their key,
- * and must sort before it. Such a number can be assigned at any later time.
+ * META_DELETE_MAX numbers. The rest of the range is reserved for *late
+ * replicas*. A late replica is a version that arrives from another store after
+ * a newer version of its key, and must sort before that version. It gets a
+ * reserved number from an earlier command's range, so its number does not tell
+ * when it was stored.
  *
  * Pure functions. Threads: any.
  */
@@ -26,8 +28,9 @@ static inline bool version_came_before(uint64_t number, uint64_t body,
     if (number % NUMBERS_PER_COMMAND < META_DELETE_MAX) {
         return number < place;
     }
-    /* This is a late replica. Its body id is the id of the command that stored
-     * it, and so tells when it arrived. */
+    /* The version was replicated late, so its number does not tell when it
+     * arrived. @body does, because it is the id of the command that stored the
+     * version. */
     return body != 0 && partition_unmark(body) * NUMBERS_PER_COMMAND < place;
 }
 
