@@ -258,7 +258,7 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 /* Creates a join token that can be used @uses times before @expires_ms. The
  * caller wipes and frees *@out. @by is the requester for the audit log, or
  * NULL. Returns ERR_BAD_INPUT if a value exceeds its limit
- * (meta/command/command.h), ERR_PRECONDITION while the cluster is being
+ * (meta/command/command_cluster.h), ERR_PRECONDITION while the cluster is being
  * founded, ERR_LIMIT if there are too many tokens, and ERR_UNAVAILABLE if the
  * catalogue is unavailable. */
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,

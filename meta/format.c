@@ -3,6 +3,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_away.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
 #include "meta/command/event.h"
 #include "meta/read/meta_cluster.h"

@@ -18,9 +18,9 @@
 #include <stdint.h>
 
 #include "meta/apply/apply_usage.h"
+#include "meta/command/command_decode.h"
 #include "meta/db/meta_db.h"
 
-struct command;
 struct err;
 
 /* Caches the bucket that consecutive puts of one transaction refer to. */

@@ -15,6 +15,10 @@
  * Strings are NUL-terminated, and keys are 1..1024 bytes of UTF-8 without NUL.
  * "attrs" are an object's headers, in an encoding that only the gateway reads.
  *
+ * The commands on servers, drives and join tokens are in command_cluster.h,
+ * which this file includes. command_decode.h decodes commands, and packs them
+ * into log entries.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_H
@@ -25,12 +29,12 @@
 #include <stdint.h>
 
 #include "meta/command/audit_entry.h"
+#include "meta/command/command_cluster.h"
 #include "meta/command/command_table.h"
 #include "meta/command/version_name.h"
 
 struct buf;
-struct command;
-struct err;
+struct command;         /* command_decode.h */
 struct meta_master_key; /* values.h */
 
 #define META_KEY_MAX 1024
@@ -84,29 +88,17 @@ struct meta_master_key; /* values.h */
 #define META_EVENT_SECRET_MAX 256
 #define META_EVENT_TROUBLE_MAX 255
 
-/* Limits of the registry, which lists the servers, drives and join tokens. The
- * sizes of ids and digests are in bytes. */
-#define META_CLUSTER_ID 16
-#define META_FINGERPRINT 32 /* SHA-256 of a server's public key */
-#define META_TOKEN_HASH 32  /* SHA-256 of a join token's secret */
-#define META_DRIVE_UUID 16
-#define META_NAME_MAX 63 /* bytes of a server name: A-Z a-z 0-9 . _ - */
-#define META_ZONE_MAX 63 /* a-z 0-9 - */
-#define META_ADDRESS_MAX 255
-#define META_NOTE_MAX 255
-#define META_USES_MAX 100000
-#define META_TOKENS_MAX 1000       /* join tokens that are usable at once */
-#define META_SERVER_DRIVES_MAX 64  /* active drives of one server */
-#define META_SERVERS_MAX 256       /* active servers in a cluster */
-#define META_DRIVES_MAX 10000      /* active; placement's limit */
-#define META_SERVER_ID_MAX 0xffffu /* the layout stores ids in 16 bits */
-#define META_DRIVE_ID_MAX 0xfffeu  /* 0xffff is "no drive" */
-#define META_ZONE_ID_MAX 0xffffu
-
 enum command_type {
 #define X(name, number, format, decode, apply) COMMAND_##name = number,
     COMMAND_TABLE(X)
 #undef X
+};
+
+/* A byte string that points into memory owned by somebody else, usually into
+ * an encoded command. */
+struct command_bytes {
+    const uint8_t *p; /* NULL: not given */
+    size_t len;
 };
 
 /* If @create is set, adds a user, and fails with ERR_EXISTS if the name is
@@ -543,30 +535,13 @@ void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
  * one. */
 void command_layout_set(struct buf *out, uint32_t epoch, const void *layout,
                         size_t len);
+/* Like command_layout_set, but also fails with ERR_PRECONDITION if the registry
+ * is no longer at @revision. This keeps a new layout from using a drive that
+ * was removed while the layout was being planned. */
+void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
+                           const void *layout, size_t len);
 
-/* ---- the registry of servers, drives and join tokens ----
- * If a command is refused, the answer's body is an enum command_refusal with
- * the exact reason. Before CLUSTER_INIT, all others get ERR_PRECONDITION. Each
- * change of a server or drive raises the registry's revision. */
-
-enum meta_server_role {
-    META_SERVER_GATEWAY = 1,
-    META_SERVER_NODE = 2,
-    META_SERVER_META = 4,
-};
-#define META_SERVER_ROLES 7
-
-enum meta_server_state {
-    META_SERVER_JOINED,
-    META_SERVER_DRAINING,
-    META_SERVER_REMOVED, /* for ever */
-};
-
-enum meta_drive_state {
-    META_DRIVE_UP,
-    META_DRIVE_DRAINING,
-    META_DRIVE_REMOVED, /* for ever */
-};
+/* ---- the reasons why a command is refused ---- */
 
 /* The reasons why a command on the registry can be refused. Each row has a
  * reason's name, its encoded value and its message. */
@@ -625,102 +600,8 @@ enum command_refusal {
  * NULL if @body is not one of those values. */
 const char *command_refusal_text(uint64_t body);
 
-/* These return true if apply would accept @text as the name of a server or of a
- * zone. See META_NAME_MAX and META_ZONE_MAX for the rules. */
-bool command_is_server_name(const char *text);
-bool command_is_zone(const char *text);
+/* ---- expiry, erasure and the cluster time ---- */
 
-/* A drive to add to the cluster. The proposer picks a random @uuid, so that
- * apply can recognize a retried command. */
-struct command_drive {
-    uint32_t weight; /* MiB, > 0 */
-    uint8_t uuid[META_DRIVE_UUID];
-};
-
-struct command_server {
-    const char *name;
-    /* The address of the cluster port, in printable characters without
-     * spaces. */
-    const char *address;
-    const char *endpoint; /* the S3 port's URL; may be "" */
-    const char *zone;
-    uint32_t roles; /* one or more bits of enum meta_server_role */
-    const uint8_t *fingerprint;
-    /* The highest data format that the server supports. It must not be 0. */
-    uint32_t format;
-    /* The server's drives, at most META_SERVER_DRIVES_MAX. Only a server with
-     * the role node may have any. */
-    const struct command_drive *drives;
-    size_t drive_count;
-};
-
-/* Creates the cluster and its first server, which must have the role meta. The
- * server gets id 1, which the answer returns, and its drives get the ids 0, 1,
- * and so on. Repeating the command is not an error. It fails with ERR_EXISTS if
- * a different cluster was already created. */
-void command_cluster_init(struct buf *out,
-                          const uint8_t cluster[META_CLUSTER_ID],
-                          const struct command_server *server,
-                          uint64_t time_ms);
-/* Creates a join token that can be used @uses times before @expires_ms, which
- * must be later than @time_ms. Fails with ERR_EXISTS if the token exists, and
- * with ERR_LIMIT if there are already META_TOKENS_MAX usable tokens. */
-void command_token_create(struct buf *out, const uint8_t hash[META_TOKEN_HASH],
-                          uint32_t uses, uint64_t expires_ms, const char *note,
-                          uint64_t time_ms);
-/* Revokes a join token. Fails with ERR_NOT_FOUND. */
-void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
-/* Adds a server and answers with its id. Fails with ERR_DENIED if the token is
- * unknown, expired or used up, or if the server was removed; with ERR_EXISTS if
- * its name, its address or one of its drives is taken; with ERR_LIMIT if the
- * cluster is full.
- *
- * If a server with the same fingerprint has already joined, the command changes
- * nothing and answers with that server's id. Such a repeated join still needs a
- * token that has not expired. The token must also have a use left, unless it is
- * the one that the server first joined with. */
-void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
-                         const struct command_server *server, uint64_t time_ms);
-
-/* New values for a server. NULL or 0 leaves a field unchanged. */
-struct command_server_update {
-    const char *address, *endpoint, *zone;
-    uint32_t roles, format;
-};
-/* Updates a server. Fails with ERR_NOT_FOUND or ERR_LIMIT; with ERR_EXISTS if
- * the address is taken; with ERR_PRECONDITION if the server was removed. It
- * also fails with ERR_PRECONDITION if it would take the role node from a server
- * that has drives, or the role meta from the last server that has it. */
-void command_server_update(struct buf *out, uint32_t server,
-                           const struct command_server_update *update);
-/* Sets a server's state to JOINED or DRAINING. The shards of a draining server
- * are moved off its drives, but the states of those drives do not change. Fails
- * with ERR_NOT_FOUND, or with ERR_PRECONDITION if the server was removed. */
-void command_server_state(struct buf *out, uint32_t server,
-                          enum meta_server_state state);
-/* Removes a server, and with @force its drives too. It is idempotent. Fails
- * with ERR_NOT_FOUND; with ERR_PRECONDITION if it still has drives and @force
- * is not set, or if it is the last server with the role meta. */
-void command_server_remove(struct buf *out, uint32_t server, bool force);
-/* Adds a drive and answers with its id; it is idempotent. Fails with ERR_LIMIT;
- * with ERR_NOT_FOUND for an unknown server; with ERR_EXISTS if the uuid is
- * taken; with ERR_PRECONDITION if the server is removed or is not a node. */
-void command_drive_add(struct buf *out, uint32_t server,
-                       const struct command_drive *drive, uint64_t time_ms);
-/* Sets a drive's state. Fails with ERR_NOT_FOUND if the drive is unknown, and
- * with ERR_PRECONDITION if it was removed, except that repeating the removal
- * succeeds.
- *
- * Before it removes a drive, the proposer checks that no placement group uses
- * the drive. @epoch is the epoch of the layout that it checked, or 0 if there
- * was no layout. If the layout has changed since, the removal fails with
- * ERR_PRECONDITION unless @force is set. */
-void command_drive_state(struct buf *out, uint16_t drive,
-                         enum meta_drive_state state, uint32_t epoch,
-                         bool force);
-/* Sets a drive's weight, which must be > 0. Fails with ERR_NOT_FOUND; with
- * ERR_PRECONDITION if the drive was removed. */
-void command_drive_weight(struct buf *out, uint16_t drive, uint32_t weight);
 /* command_expire deletes up to META_DELETE_MAX versions that a bucket's rules
  * have expired; this struct describes one of them. If @version is
  * META_VERSION_CURRENT, the item acts like a delete without a version id.
@@ -837,11 +718,6 @@ void command_clock_follow(struct buf *out, const struct command_clock *votes,
  * that highest time, and is used only for the audit log. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
-/* Like command_layout_set, but also fails with ERR_PRECONDITION if the registry
- * is no longer at @revision. This keeps a new layout from using a drive that
- * was removed while the layout was being planned. */
-void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
-                           const void *layout, size_t len);
 
 /* ---- partitions: partition.h ----
  * Each partition except the first holds a "shadow" of every bucket: a copy of
@@ -919,184 +795,5 @@ void command_event_target_remove(struct buf *out, const char *name);
  * "". */
 void command_event_sent(struct buf *out, const char *name, uint64_t upto,
                         const char *trouble, uint64_t time_ms);
-
-/* ---- decoding: a decoded command points into the encoded bytes ---- */
-
-struct command_bytes {
-    const uint8_t *p; /* NULL: not given */
-    size_t len;
-};
-
-enum command_content { COMMAND_EMPTY, COMMAND_INLINE, COMMAND_MANIFEST };
-
-/* The first COMMAND_RUN_SIZE bytes of a manifest identify its run of chunks. */
-#define COMMAND_RUN_SIZE 24
-
-struct command {
-    enum command_type type;
-    struct command_bytes bucket, key;
-    struct command_bytes src_bucket, src_key;
-    struct command_bytes owner;
-    struct command_bytes if_match, if_none_match;
-    struct command_bytes etag, attrs, check;
-    enum command_content kind;
-    uint64_t size_bytes;
-    /* The command's payload. Depending on the type, it is an object's inline
-     * bytes, a manifest, a layout, a configuration value, or the attrs that
-     * OBJECT_ATTRS expects to find. */
-    struct command_bytes content;
-    uint64_t time_ms;
-    uint64_t body;         /* OBJECT_COPY, BODY_RECODE */
-    uint64_t part_min;     /* UPLOAD_COMPLETE */
-    const uint8_t *upload; /* META_UPLOAD_ID bytes */
-    uint32_t number;       /* PART_PUT, BODY_RECODE */
-    uint32_t epoch;        /* LAYOUT_SET, LAYOUT_CHANGE, DRIVE_STATE */
-    uint32_t count;        /* of items */
-    /* The encoded list of items, for commands such as OBJECTS_DELETE,
-     * UPLOAD_COMPLETE, GARBAGE_DONE, CLUSTER_INIT and SERVER_JOIN. Read it with
-     * command_item. */
-    struct command_bytes items;
-    /* The next fields are for the commands on servers, drives and join
-     * tokens. */
-    struct command_bytes name, address, endpoint, zone, note;
-    const uint8_t *cluster;     /* META_CLUSTER_ID bytes */
-    const uint8_t *from, *to;   /* ROOT_KEY: META_ROOT_MARK bytes */
-    const uint8_t *token;       /* META_TOKEN_HASH bytes */
-    const uint8_t *fingerprint; /* META_FINGERPRINT bytes */
-    const uint8_t *uuid;        /* DRIVE_ADD: META_DRIVE_UUID bytes */
-    uint64_t expires_ms;        /* TOKEN_CREATE */
-    /* For LAYOUT_CHANGE and ROOT_KEY, this is the registry's revision. For
-     * DUE_RULES, it is the id of the rules. */
-    uint64_t revision;
-    uint32_t uses; /* TOKEN_CREATE */
-    uint32_t server, roles, format;
-    uint32_t drive, weight;
-    uint8_t state; /* enum meta_server_state, _drive_state, _erase_selector */
-    bool force, alone;                       /* alone: command_add_alone */
-    struct command_bytes access_key, secret; /* KEY_PUT, KEY_REMOVE */
-    /* The kind of configuration that BUCKET_CONFIG sets to the value in
-     * @content. */
-    enum meta_config_kind config;
-    /* The next fields are decoded from struct command_more. */
-    uint64_t version;
-    /* The version to delete for each key, as a u64. If it is NULL, the current
-     * version of each key is meant. */
-    struct command_bytes versions;
-    struct command_bytes tags; /* NULL: not given */
-    enum meta_lock_mode lock;
-    uint64_t retain_ms;
-    bool hold, bypass, locked, posted, copied;
-    uint64_t run_hi, run_lo; /* BODY_RECODE */
-    uint64_t device, sequence, floor, mark;
-    struct command_replica replica;
-    /* The device's settings, for DEVICE_PUT. Its policy is in @content. */
-    struct command_bytes settings;
-    /* These fields are for ERASE_BEGIN. GROUP_MEMBER also uses @by, for the
-     * name of the user. */
-    struct command_bytes field, value, reason, by;
-    uint64_t request; /* the other ERASE_* commands */
-    bool begin, end;  /* ERASE_SOME, _SHARE */
-    /* If true, an erasure checks whether a copy still shares the erased bytes
-     * (META_ERASED_SHARED). Only erasure commands from older releases leave it
-     * false. */
-    bool sees_copies;
-    bool kept; /* ERASE_SHARE */
-    /* The hash of an enrolment code or of an audit checkpoint, or NULL. It has
-     * META_CODE_HASH bytes. */
-    const uint8_t *code;
-    /* @audit_set is true if an AUDIT_APPEND changes the settings to @audit.
-     * AUDIT_CHECKPOINT uses other fields: its entry number is in @revision, its
-     * public key in @fingerprint, and its signature in @content. */
-    bool audit_set;
-    struct audit_settings audit;
-    struct command_bytes actor; /* read with command_read_actor */
-    uint64_t ticket;            /* BUCKET_CLOSE, BUCKET_DELETE */
-    /* The bucket's flags, for BUCKET_SHADOW. Its Object Lock setting is in
-     * @content. */
-    uint8_t flags;
-    struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
-    const uint8_t *amounts;     /* read with command_amount */
-    /* Some commands store their arguments in fields with unrelated names:
-     * - EVENT_TARGET has its URL in @address and its queue size in @revision.
-     * - EVENT_SENT has the event number in @revision and the error in @reason.
-     * - REMOTE_PUT has its URL in @address, its region in @field and its users
-     *   in @by.
-     * - OWED_TOLD has the row number in @revision, the retry time in @after,
-     *   the number of failures in @number and the error in @reason.
-     * - OWED_WALK has its id in @revision and the key it reached in @value. */
-
-    /* For AUDIT_APPEND, this is the partition that forwards the entries, or 0
-     * if they come from a gateway. */
-    unsigned partition;
-    /* The meaning of these two fields depends on the command. For AUDIT_APPEND,
-     * the entries @after + 1 to @upto are forwarded from @partition. For
-     * DUE_TIMES and DUE_RULES, @after holds the encoder's argument @position,
-     * and for DUE_TIMES @upto holds its argument @changes. For CLOCK_SET_BACK,
-     * @after holds the argument @latest_ms. */
-    uint64_t after, upto;
-};
-
-struct command_item {
-    /* This is an object key for OBJECTS_DELETE and EXPIRE, an audit entry's
-     * draft for AUDIT_APPEND, and a master key's name for ROOT_KEY. */
-    struct command_bytes key;
-    /* An ETag (OBJECTS_DELETE, UPLOAD_COMPLETE) or a wrapped key (ROOT_KEY). */
-    struct command_bytes etag;
-    /* A part number for UPLOAD_COMPLETE, a key version for ROOT_KEY, or a
-     * server id for CLOCK_VOTE and CLOCK_FOLLOW. */
-    uint32_t number;
-    /* This is the id of a garbage row for GARBAGE_DONE, and the time on a
-     * server's clock for CLOCK_VOTE and CLOCK_FOLLOW. */
-    uint64_t id;
-    uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
-    const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
-    /* These are for EXPIRE and ERASE_SOME; DUE_TIMES uses only @due_ms. */
-    uint64_t version, modified_ms, size_bytes, due_ms;
-    uint8_t how; /* ERASE_SOME */
-};
-
-/* Decodes a command and its items, or returns ERR_BAD_INPUT with the reason. */
-int command_decode(const void *p, size_t len, struct command *out,
-                   struct err *err);
-/* Reads the next item of the command @c. Set *@at to 0 before the first call,
- * and call this at most @c->count times. */
-void command_item(const struct command *c, size_t *at,
-                  struct command_item *out);
-/* Gets who requested the command: @out receives the request id, user, access
- * key and address. Returns false if the command has no actor
- * (command_add_actor). */
-bool command_read_actor(const struct command *c, uint32_t *server,
-                        struct command_bytes out[4]);
-/* Returns the type of an encoded command without decoding the rest, or 0 if
- * @len is 0. */
-int command_peek(const void *p, size_t len);
-const char *command_name(int type);
-/* Returns true if commands of this type add data. Such commands are refused
- * when disk space is low. */
-bool command_adds(int type);
-
-/* ---- many commands as one log entry ---- */
-
-#define COMMAND_BATCH_MAX 1000
-#define COMMAND_BATCH_BYTES_MAX (4 << 20)
-
-/* Returns the size of a log entry that holds @count commands, whose sizes add
- * up to @bytes. */
-size_t command_batch_size(size_t count, size_t bytes);
-
-struct command_batch {
-    const uint8_t *p;
-    size_t left;
-    uint32_t count; /* commands not yet read */
-};
-/* Writes an entry's header at @p, and returns where the first command goes. */
-uint8_t *command_batch_head(uint8_t *p, size_t count);
-/* Writes one command at @at, and returns where the next one goes. */
-uint8_t *command_batch_put(uint8_t *at, const void *command, size_t len);
-/* Starts reading an entry. Returns ERR_CORRUPT if it is not a valid batch. */
-int command_batch_open(struct command_batch *b, const void *p, size_t len,
-                       struct err *err);
-/* Gets the bytes of the next command. Returns false at the end. */
-bool command_batch_next(struct command_batch *b, struct command_bytes *out);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/wire.h"
 #include "meta/command/command.h"
+#include "meta/command/command_decode.h"
 
 void command_put_head(struct buf *out, enum command_type type);
 

@@ -1,8 +1,8 @@
 /* meta_cluster.h: reads the registry of servers, drives and join tokens.
  *
- * The commands that change it are in meta/command/command.h. Except for the
- * *_local functions, a read sees every write acknowledged before it began.
- * Results include removed servers and drives, in the state REMOVED.
+ * The commands that change it are in meta/command/command_cluster.h. A read
+ * sees every write acknowledged before it began, except in the *_local
+ * functions. Results include removed servers and drives, in the state REMOVED.
  *
  * Servers and drives are listed by id, and tokens by age. The caller frees an
  * array with free(); an empty one may be NULL.

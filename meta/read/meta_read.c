@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
 #include "meta/read/meta_bundle.h"
 #include "meta/read/meta_internal.h"

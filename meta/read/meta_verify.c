@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command_away.h"
+#include "meta/command/command_decode.h"
 #include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_decode.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_user.h"

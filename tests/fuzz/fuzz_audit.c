@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "meta/command/audit_check.h"
 #include "meta/command/command.h"
+#include "meta/command/command_decode.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t len);
 

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
 
 /* Version 1 has the kinds 1 to this. */

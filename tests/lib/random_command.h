@@ -22,6 +22,7 @@
 #include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_decode.h"
 
 #define RANDOM_MANIFEST_SIZE 40
 

@@ -22,6 +22,7 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
+#include "meta/command/command_decode.h"
 
 #define NOW 1795000000000 /* 2026-11-18 */
 

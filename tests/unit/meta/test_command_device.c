@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/wire.h"
+#include "meta/command/command_decode.h"
 #include "meta/command/command_device.h"
 #include "meta/format.h"
 

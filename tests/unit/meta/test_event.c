@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "meta/command/command_decode.h"
 #include "meta/command/event.h"
 #include "meta/format.h"
 

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "meta/command/command.h"
+#include "meta/command/command_decode.h"
 #include "meta/format.h"
 #include "meta/read/meta_cluster.h"
 

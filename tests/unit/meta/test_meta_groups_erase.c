@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_decode.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/partitions.h"
 
