@@ -27,8 +27,8 @@ const struct config_row server_table[] = {
     ROW("listen", STRING, listen, "127.0.0.1:9000", 0, 0, "ADDR:PORT",
         "Address to serve S3 on; port 0 picks a free port."),
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
-        "Serve the console and admin API only here. --listen still serves S3, "
-        "/-/live, /-/ready and devices."),
+        "Serve the console and admin API only at this address. --listen still "
+        "serves S3, /-/live, /-/ready and devices."),
     ROW("minio-admin", BOOL, minio_admin, NULL, 0, 0, NULL,
         "Serve MinIO's admin API, which `mc admin` uses."),
     ROW("bucket-metrics", UINT, bucket_metrics, "0", 0, 1000, "N",
@@ -40,7 +40,8 @@ const struct config_row server_table[] = {
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",
-        "A folder on its own disk. Keep the order at every start."),
+        "A drive: a folder on its own disk. Always list drives in the same "
+        "order."),
     ROW("ec", STRING, ec, NULL, 0, 0, "K+M",
         "Erasure code, set at the first start; default 4+2. K data shards "
         "(1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, such as "
@@ -80,8 +81,8 @@ const struct config_row server_table[] = {
         "Ignore --repair-rate once a rebuild has taken this long; 0 means "
         "never."),
     ROW("recode-rate", UINT, recode_rate_mib, "64", 1, 1000000, "MIB",
-        "MiB per second rewritten after a bucket's erasure code or compression "
-        "changes."),
+        "MiB per second for rewriting objects after their erasure code or "
+        "compression changes."),
     ROW("bundle", SIZE, bundle_bytes, "128KiB", 0, 256 * KIB, "BYTES",
         "Concurrent uploads up to this size share a chunk, which saves space; "
         "0 means off."),
@@ -93,8 +94,8 @@ const struct config_row server_table[] = {
         "Serve each bucket as a website at BUCKET.NAME, and a bucket called "
         "NAME at NAME itself."),
     ROW("tls", STRING, tls, "off", 0, 0, "off|auto",
-        "With auto, serve only HTTPS, with a certificate from the cluster's "
-        "own authority."),
+        "With auto, serve only HTTPS, using a certificate from the cluster's "
+        "CA."),
     ROW("tls-name", LIST, tls_name, NULL, 0, 0, "NAME",
         "Another name or address for the --tls auto certificate."),
     ROW("tls-cert", STRING, tls_cert, NULL, 0, 0, "FILE",
@@ -111,8 +112,8 @@ const struct config_row server_table[] = {
         "objects are served."),
     ROW("master-key-passphrase", STRING, master_key_passphrase, NULL, 0, 0,
         "FILE",
-        "Derive the root key from the passphrase in FILE, identical on all "
-        "servers."),
+        "Derive the root key from FILE's passphrase, which all servers must "
+        "share."),
     ROW("master-key-command", STRING, master_key_command, NULL, 0, 0, "CMD",
         "Read the root key from this shell command's output."),
     ROW("log-level", STRING, log_level, "info", 0, 0, "LEVEL",
@@ -133,8 +134,7 @@ const struct config_row server_table[] = {
     ROW("reserve", SIZE, reserve_bytes, "256MiB", 0, 1024 * GIB, "BYTES",
         "Refuse writes when a disk has less free space than this."),
     ROW("header-timeout", DURATION, header_timeout_ms, "30s", 100, DAY, "TIME",
-        "Time limit for a client to send its headers, and for idle "
-        "connections."),
+        "Timeout for a client's headers, and for idle connections."),
     ROW("body-timeout", DURATION, body_timeout_ms, "30s", 100, DAY, "TIME",
         "Period over which --body-rate is measured."),
     ROW("body-rate", SIZE, body_rate_bytes, "1KiB", 0, GIB, "BYTES",
@@ -145,8 +145,8 @@ const struct config_row server_table[] = {
     ROW("gc-interval", DURATION, gc_interval_ms, "5s", 50, DAY, "TIME",
         "How often garbage is collected."),
     ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, 7 * DAY, "TIME",
-        "How long the data of deleted or replaced objects is kept, so that "
-        "running reads can finish."),
+        "How long deleted or replaced data is kept, so that running reads can "
+        "finish."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",
         "Age at which unreferenced shards are deleted."),
     ROW("upload-expiry", DURATION, upload_expiry_ms, "7d", 100, 3650 * DAY,
@@ -159,7 +159,7 @@ const struct config_row server_table[] = {
         "TIME",
         "Period in which every shard is read and checked; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
-        "Least time that a read waits for a drive before trying another."),
+        "Minimum wait for a drive before a read tries another."),
     ROW("put-timeout", DURATION, put_timeout_ms, "30s", 100, DAY, "TIME",
         "Time limit for drives to make a chunk durable."),
     ROW("part-min", SIZE, part_min_bytes, "5MiB", 1, 5 * GIB, "BYTES",
@@ -211,8 +211,8 @@ static int check_addresses(const struct server_options *o, struct err *err)
     if (o->cluster == NULL &&
         (o->join != NULL || o->token != NULL || o->token_file != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: needs --cluster ADDR:PORT, the address on which "
-                       "the others reach this server",
+                       "%s: needs --cluster ADDR:PORT, the address at which "
+                       "other servers reach this one",
                        o->join != NULL ? "join" : "token");
     }
     return 0;
