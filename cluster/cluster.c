@@ -94,8 +94,8 @@ static int check_token(const struct identity *id, const char *token,
     mem_wipe(&t, sizeof t);
     return ours ? 0
                 : err_set(err, ERR_DENIED,
-                          "join: this server and the token belong to different "
-                          "clusters; join with an empty folder");
+                          "join: the data folder belongs to a different "
+                          "cluster than the token; join with an empty folder");
 }
 
 static int become(struct cluster *c, const struct cluster_options *o,

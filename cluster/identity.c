@@ -194,10 +194,11 @@ int identity_ca_take(struct identity *id, const struct buf *cert,
     }
     if (rc == 0) {
         replace(&id->ca_cert, cert);
-        log_errf(LOG_WARN, "the CA has a new certificate",
-                 "the old one had wrong dates or expires soon. The key is "
-                 "unchanged; give the new %s/ca.crt to all clients",
-                 id->dir);
+        log_errf(
+            LOG_WARN, "the CA has a new certificate",
+            "the previous certificate had wrong dates or was about to expire. "
+            "The CA's key is unchanged; give the new %s/ca.crt to all clients",
+            id->dir);
     }
     return rc;
 }

@@ -34,10 +34,11 @@ static int look_here(struct cluster *c, struct buf *out, struct err *err)
         }
     }
     free(owed.slots);
-    return out->len <= NET_HEAD_MAX ? 0
-                                    : err_set(err, ERR_LIMIT,
-                                              "too many placement groups are "
-                                              "missing shards to list them");
+    return out->len <= NET_HEAD_MAX
+               ? 0
+               : err_set(err, ERR_LIMIT,
+                         "the list of placement groups with missing shards is "
+                         "too long to send");
 }
 
 static int answer(struct cluster *c, struct net_request *r, struct buf *out,

@@ -268,7 +268,7 @@ static bool pass_label(struct cluster *c, const struct meta_registry *r,
     }
     if (rc == ERR_PRECONDITION) {
         log_errf(LOG_WARN,
-                 "could not give a new drive the label of the one that it "
+                 "could not give a new drive the label of the drive that it "
                  "replaces",
                  "drive %u: %s", (unsigned)id, err.text);
     }

@@ -216,8 +216,8 @@ static int check_empty(struct cluster *c, const struct view *v,
 static int not_yet_known(struct err *err)
 {
     return err_set(err, ERR_PRECONDITION,
-                   "not all servers have answered yet, because one has just "
-                   "started: try again in a few seconds");
+                   "a server has just started, so not all servers have "
+                   "answered yet: try again in a few seconds");
 }
 
 /* Of the layout's groups, how many could not be read without it? */
@@ -247,7 +247,7 @@ static int check_rebuilt(struct cluster *c, struct view *v,
     if (lost > 0) {
         return err_set(
             err, ERR_PRECONDITION,
-            "earlier losses are still being found or rebuilt, and this removal "
+            "lost shards are still being found or rebuilt, so this removal "
             "would make %u of %u placement groups unreadable%s%.80s: wait, "
             "bring the server or drive back, or use --accept-loss",
             lost, map_list_groups(&v->maps),
@@ -326,7 +326,7 @@ static int check_gone(struct cluster *c, const struct view *v,
     }
     return err_set(err, ERR_PRECONDITION,
                    "drive %u is healthy and its server %u is reachable: drain "
-                   "it first, or take the drive out",
+                   "it first, or disconnect its disk",
                    (unsigned)d->id, server);
 }
 

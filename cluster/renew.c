@@ -101,9 +101,12 @@ static int give_ended(struct cluster *c, struct net_request *r,
                                sizeof fingerprint) != 0) {
         i++;
     }
-    rc = i < count ? give(c, &servers[i], r, cert, err)
-                   : err_set(err, ERR_DENIED,
-                             "no server of the cluster has this key");
+    rc =
+        i < count
+            ? give(c, &servers[i], r, cert, err)
+            : err_set(
+                  err, ERR_DENIED,
+                  "the key in the request belongs to no server of the cluster");
     free(servers);
     return rc;
 }

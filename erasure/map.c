@@ -168,7 +168,7 @@ static const char *decode_head(struct wire_reader *r, uint8_t version,
     }
     if (map->count < 1 || map->count > PLACEMENT_GROUPS_MAX ||
         r->left != map->count * GROUP_BYTES(map_slots(map))) {
-        return "the number of groups does not match its length";
+        return "the number of placement groups does not match the map's length";
     }
     return NULL;
 }
@@ -202,7 +202,9 @@ static const char *decode_groups(struct wire_reader *r, unsigned drives,
     if (map->epoch == 0) {
         map->epoch = newest;
     }
-    return newest > map->epoch ? "a group is newer than the map" : NULL;
+    return newest > map->epoch
+               ? "a placement group has a later epoch than the map"
+               : NULL;
 }
 
 int map_decode(const void *p, size_t len, struct placement_map *out,
@@ -284,7 +286,7 @@ int map_apply(struct placement_map *map, const struct map_move *move,
     if (move->group >= map->count || move->slot >= map_slots(map)) {
         return err_set(err, ERR_BAD_INPUT,
                        "there is no slot %u of group %u: the map has %u groups "
-                       "of %u",
+                       "of %u slots",
                        move->slot, move->group, map->count, map_slots(map));
     }
     if (move->to == PLACEMENT_NO_DRIVE) {

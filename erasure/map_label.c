@@ -132,10 +132,11 @@ static int too_few(struct ec_policy policy, const struct map_zones *z,
                        "but would have %zu",
                        code, needed, z->label, usable);
     }
-    return err_set(err, ERR_PRECONDITION,
-                   "the erasure code %s of other objects needs %u drives%s "
-                   "that no class reserves, but would have %zu",
-                   code, needed, z->realm != 0 ? " in its zones" : "", usable);
+    return err_set(
+        err, ERR_PRECONDITION,
+        "the erasure code %s, which other objects use, needs %u drives%s that "
+        "are not reserved for a storage class, but only %zu would be left",
+        code, needed, z->realm != 0 ? " in its zones" : "", usable);
 }
 
 /* A map that is short of drives already does not block a change that takes

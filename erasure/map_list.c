@@ -105,7 +105,7 @@ static int decode_map(struct map_list *l, const uint8_t *p, size_t len,
         return rc;
     }
     if (map.count > PLACEMENT_GROUPS_MAX - map_list_groups(l)) {
-        rc = corrupt(err, "it has too many groups");
+        rc = corrupt(err, "there are too many placement groups");
     }
     if (rc != 0) {
         map_free(&map);
@@ -285,8 +285,8 @@ static int judge(const struct placement_map *map,
     }
     return err_set(
         err, ERR_PRECONDITION,
-        "the erasure code %s should survive the loss of any %u drives, and "
-        "needs %u drives; with the current drives the data %s",
+        "the erasure code %s is meant to survive the loss of any %u drives, "
+        "for which it needs %u drives; with the current drives, the data %s",
         ec_policy_text(map->policy, policy), wanted, map_slots(map),
         map_survives_text(&s, text));
 }

@@ -178,11 +178,12 @@ static int check_agreement(struct meta *m, struct err *err)
     uint64_t applied = m->apply.state.applied;
 
     if (applied < raft_store_snapshot_index(m->store)) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: has applied the log up to %llu, but the snapshot "
-                       "is at %llu: is this an older copy of the file?",
-                       m->db_path, (unsigned long long)applied,
-                       (unsigned long long)raft_store_snapshot_index(m->store));
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s: has applied the Raft log only up to entry %llu, but the "
+            "snapshot is at entry %llu: is this an older copy of the file?",
+            m->db_path, (unsigned long long)applied,
+            (unsigned long long)raft_store_snapshot_index(m->store));
     }
     /* A copy that was taken may be ahead of what the log has learnt. */
     if (m->net == NULL && applied > raft_store_last(m->store)) {

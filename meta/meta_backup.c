@@ -196,7 +196,7 @@ static int read_database(struct meta_backup *b, void *p, size_t size, size_t *n,
     if (got <= 0) {
         return got < 0 ? err_errno(err, "read a copy of the catalogue")
                        : err_set(err, ERR_IO,
-                                 "the copy of the catalogue ends early");
+                                 "the copy of the catalogue is truncated");
     }
     b->plain_at += (uint64_t)got;
     *n = (size_t)got;
@@ -596,8 +596,8 @@ static int decode_head(const uint8_t *p, uint64_t at, const char *path,
     if ((version != META_BACKUP_PLAIN && !out->sealed) ||
         out->format > META_FORMAT) {
         return err_set(err, ERR_VERSION,
-                       "%s: has version %u, format %u, from a newer Godwit; "
-                       "this one reads up to version %d, format %d",
+                       "%s: was written by a newer Godwit (version %u, format "
+                       "%u); this program reads up to version %d, format %d",
                        path, version, out->format, META_BACKUP_SEALED,
                        META_FORMAT);
     }

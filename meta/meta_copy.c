@@ -374,8 +374,9 @@ static int fetch(struct meta_copy *c, uint64_t *out_applied, struct err *err)
         rc = meta_backup_applied(c->in_path, &applied, err);
     }
     if (rc == 0 && (applied != s.applied || applied < c->index)) {
-        rc =
-            err_set(err, ERR_CORRUPT, "its log index is not the announced one");
+        rc = err_set(
+            err, ERR_CORRUPT,
+            "its log index differs from the one that the sender announced");
     }
     if (rc == 0) {
         *out_applied = applied;

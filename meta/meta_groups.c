@@ -172,7 +172,8 @@ static int find(struct meta *m, const struct command *c, struct meta **out,
                 partition_of_key(c->bucket.p, c->bucket.len, c->key.p,
                                  c->key.len, m->groups->count)) {
                 return err_set(err, ERR_UNSUPPORTED,
-                               "source and copy are in different partitions");
+                               "the source and the destination of the copy are "
+                               "in different catalogue partitions");
             }
             break;
         case COMMAND_PART_PUT:

@@ -159,8 +159,8 @@ static int divide(struct meta *m, const char *subject,
     free(t);
     return rc == ERR_PRECONDITION
                ? err_set(err, ERR_BUSY,
-                         "another server is dividing the same limit among the "
-                         "partitions; try again")
+                         "another server is redistributing this quota among "
+                         "the catalogue's partitions; try again")
                : rc;
 }
 

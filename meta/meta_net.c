@@ -440,11 +440,11 @@ static bool same_era(struct meta_net *n, struct net_request *r)
     }
     if (theirs > ours) {
         char text[200];
-        snprintf(
-            text, sizeof text,
-            "server %u has a catalogue that was restored or recovered later; "
-            "run \"godwit catalogue rejoin --data DIR\" and start again",
-            r->server);
+        snprintf(text, sizeof text,
+                 "another server (%u) has a newer catalogue from a restore or "
+                 "recovery; run \"godwit catalogue rejoin --data DIR\" here, "
+                 "then restart this server",
+                 r->server);
         meta_stop("this catalogue is outdated", text);
     }
     store_u64(head, meta_stamp(n->m)); /* it is to know that, and end */
@@ -466,9 +466,8 @@ static void on_inbound(struct loop_call *call)
 
     free(in);
     if (!same_era(n, r)) {
-        refuse_request(
-            n, r, ERR_UNAVAILABLE,
-            "the sender's catalogue is outdated by a restore or recovery");
+        refuse_request(n, r, ERR_UNAVAILABLE,
+                       "the sender's catalogue predates a restore or recovery");
     } else if (r->service == NET_RAFT) {
         take_message(n, r);
     } else if (n->m->raft_closed) {

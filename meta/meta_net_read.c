@@ -310,7 +310,7 @@ void meta_net_tick(struct meta_net *n)
     expire(n, &n->applying, &late);
     refuse_readers(
         n, &late,
-        "the catalogue has no leader that a majority of the voters confirms");
+        "the catalogue has no leader confirmed by a majority of the voters");
     start_round(n);
 }
 

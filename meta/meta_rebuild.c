@@ -168,8 +168,8 @@ static int prepare_database(struct meta_rebuild *r, unsigned partition,
             *address = mem_strdup((const char *)sqlite3_column_text(s, 2));
         } else {
             rc = err_set(err, ERR_PRECONDITION,
-                         "server %u is not a member in this catalogue: use a "
-                         "server that is",
+                         "server %u is not a cluster member according to this "
+                         "catalogue: run the command on a member",
                          r->server);
         }
         meta_db_done(&db, STMT_SERVER_GET);
@@ -368,9 +368,10 @@ static int fill_from_backup(struct meta_rebuild *r, unsigned partition,
     }
     has = info.partitions > 1 ? info.partitions : 1;
     if (memcmp(info.cluster, r->cluster, sizeof info.cluster) != 0) {
-        return err_set(err, ERR_MISMATCH,
-                       "%s: belongs to another cluster than this folder",
-                       r->from);
+        return err_set(
+            err, ERR_MISMATCH,
+            "%s: belongs to a different cluster than this data folder",
+            r->from);
     }
     if (r->partitions != 0 && r->partitions != has) {
         return err_set(err, ERR_MISMATCH,

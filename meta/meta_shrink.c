@@ -202,9 +202,9 @@ static int copy_rows(struct meta_shrink *s, struct err *err)
         done = sqlite3_exec(db, text, NULL, NULL, NULL);
     }
     if (done == SQLITE_INTERRUPT) {
-        rc = err_set(
-            err, ERR_BUSY,
-            "gave up: the server is busy, short of disk space or stopping");
+        rc = err_set(err, ERR_BUSY,
+                     "gave up, because the server is busy, is short of disk "
+                     "space, or is stopping");
     } else if (done != SQLITE_OK) {
         rc = err_set(err, ERR_IO, "%s: %s", s->path, sqlite3_errmsg(db));
     }

@@ -33,9 +33,10 @@ int drive_identity_decode(const uint8_t in[DRIVE_IDENTITY_BYTES],
                        "the file \"drive\" is damaged (wrong checksum)");
     }
     if (load_u16(in + 4) != FORMAT_VERSION) {
-        return err_set(err, ERR_VERSION,
-                       "drive format %u, written by another godwit version",
-                       (unsigned)load_u16(in + 4));
+        return err_set(
+            err, ERR_VERSION,
+            "the drive has format %u, written by another Godwit version",
+            (unsigned)load_u16(in + 4));
     }
     memset(out, 0, sizeof *out);
     out->drive = load_u16(in + 6);

@@ -280,7 +280,7 @@ bool peers_stats(struct peers *p, uint16_t drive, struct shard_store_stats *out)
 
 static int unknown(uint16_t drive, struct err *err)
 {
-    return err_set(err, ERR_NOT_FOUND, "drive %u is not known here",
+    return err_set(err, ERR_NOT_FOUND, "drive %u is unknown to this server",
                    (unsigned)drive);
 }
 

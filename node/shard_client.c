@@ -260,9 +260,9 @@ int shard_client_list(const struct shard_route *r, uint32_t group,
     /* Else the caller would go round for ever. */
     if (rc == 0 && !out->end && after != NULL &&
         shard_key_compare(&out->last, after) <= 0) {
-        rc = err_set(
-            err, ERR_IO,
-            "shard list: the response does not advance past the requested key");
+        rc = err_set(err, ERR_IO,
+                     "shard list: the listing makes no progress beyond the "
+                     "requested key");
     }
     buf_free(&c.reply_head);
     return rc;

@@ -58,9 +58,10 @@ static int check_head(const uint8_t *p, size_t len, size_t min,
     const char *name = verbs[verb].name;
 
     if (len < min) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "shard %s: header: %zu bytes, not %zu or more", name,
-                       len, min);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "shard %s: the header has %zu bytes, but needs at least %zu", name,
+            len, min);
     }
     if (p[0] != SHARD_WIRE_VERSION) {
         return err_set(err, ERR_VERSION, "shard %s: version %u is not known",
@@ -83,7 +84,8 @@ static int check_bytes(size_t len, size_t want, enum shard_verb verb,
     if (len == want) {
         return 0;
     }
-    return err_set(err, ERR_BAD_INPUT, "shard %s: header: %zu bytes, not %zu",
+    return err_set(err, ERR_BAD_INPUT,
+                   "shard %s: the header has %zu bytes instead of %zu",
                    verbs[verb].name, len, want);
 }
 
@@ -214,10 +216,9 @@ static int take_list(const uint8_t *p, struct shard_ask *a, struct err *err)
         return bad(a->verb, "from start", p[6], err);
     }
     if (a->from_start && (a->key.hi | a->key.lo | a->key.slot) != 0) {
-        return bad(
-            a->verb,
-            "a listing from the start must name no key, but the key's slot",
-            a->key.slot, err);
+        return bad(a->verb,
+                   "the key must be zero when listing from the start; its slot",
+                   a->key.slot, err);
     }
     return check_zero(p + 7, 1, a->verb, err);
 }
@@ -265,7 +266,8 @@ int shard_ask_check_body(const struct shard_ask *a, size_t len, uint32_t crc,
     size_t want = a->verb == SHARD_PUT ? a->length : 0;
 
     if (len != want) {
-        return err_set(err, ERR_BAD_INPUT, "shard %s: body: %zu bytes, not %zu",
+        return err_set(err, ERR_BAD_INPUT,
+                       "shard %s: the body has %zu bytes instead of %zu",
                        verbs[a->verb].name, len, want);
     }
     if (want > 0 && crc != a->body_crc) {
@@ -471,12 +473,13 @@ static int take_stats(struct wire_reader *r, struct shard_store_stats *s,
         return bad(SHARD_STATS, "a reserved byte is not zero", zero, err);
     }
     if (bytes >= sizeof s->reason) {
-        return bad(SHARD_STATS, "length of the failure reason", bytes, err);
+        return bad(SHARD_STATS, "the failure reason is too long", bytes, err);
     }
     s->state = (enum drive_state)state;
     reason = get_bytes(r, bytes);
     if (reason != NULL && memchr(reason, 0, bytes) != NULL) {
-        return bad(SHARD_STATS, "the failure reason contains the byte", 0, err);
+        return bad(SHARD_STATS, "the failure reason contains an invalid byte",
+                   0, err);
     }
     if (reason != NULL) {
         memcpy(s->reason, reason, bytes);

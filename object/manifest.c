@@ -87,7 +87,7 @@ static const char *judge(const struct manifest *m, uint8_t version,
     if (m->count < 1 || m->count > MANIFEST_CHUNKS_MAX ||
         (version == VERSION_SLICE && m->count != 1) ||
         (plain ? r->left != least : r->left < least)) {
-        return "the count of chunks does not match its length";
+        return "the number of chunks does not match the manifest's length";
     }
     if ((m->id_lo & MANIFEST_CHUNK_LO_MASK) != 0) {
         return "its first chunk id is invalid";
@@ -155,9 +155,9 @@ static int decode_chunks(struct manifest *m, struct wire_reader *r,
         }
     }
     if (r->left > 0 || (m->shift > 0 && m->block_count == 0)) {
-        return err_set(
-            err, ERR_CORRUPT,
-            "manifest: the count of chunks does not match its length");
+        return err_set(err, ERR_CORRUPT,
+                       "manifest: the number of chunks does not match the "
+                       "manifest's length");
     }
     return 0;
 }

@@ -310,7 +310,7 @@ static int check_shard(struct object_store *s, const struct chunk_ref *chunk,
     int rc;
 
     if (peers_state(s->options.peers, drive) == PEER_UNKNOWN) {
-        return err_set(err, ERR_IO, "drive %u is not known here",
+        return err_set(err, ERR_IO, "drive %u is unknown to this server",
                        (unsigned)drive);
     }
     if (drive_is_hung(s->pulse, drive, PULSE_READ)) {

@@ -134,8 +134,8 @@ struct object_put *object_put_open_as(struct object_store *s,
     p->how = *how;
     if (range->realm != how->realm) {
         p->status = err_set(&p->err, ERR_UNAVAILABLE,
-                            "this server knows no placement groups in the "
-                            "bucket's allowed zones yet");
+                            "this server does not know of any placement group "
+                            "in the bucket's allowed zones yet");
     }
     p->manifest.policy = range->policy;
     p->manifest.group = choose_group(s, range);
@@ -512,7 +512,7 @@ static int explain(struct chunk_write *w, unsigned quorum, struct err *err)
             break; /* whole, with the folder: the others say the same */
         }
     }
-    err_set(err, rc, "%u of %u shards stored, %u needed: %s",
+    err_set(err, rc, "only %u of %u shards were stored, but %u are needed: %s",
             slots_of(w->stored), count, quorum, (const char *)why.data);
     buf_free(&why);
     return rc;

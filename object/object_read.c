@@ -863,8 +863,9 @@ int object_read_local(struct object_store *s, const struct chunk_ref *chunk,
     int rc;
 
     if (others == 0 || !all_answer(s, chunk, others)) { /* shards are slots */
-        return err_set(err, ERR_UNAVAILABLE, "slot %u has no local group%s",
-                       slot, others == 0 ? "" : " that answers");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "slot %u is not in a local parity group%s", slot,
+                       others == 0 ? "" : " that answers");
     }
     r = read_new(s, chunk, &shape, 1, false);
     if (r == NULL) {

@@ -37,8 +37,8 @@ static int make_table(const struct placement_group *groups, uint32_t count,
         if (groups[i].id != i) {
             free(t);
             return err_set(err, ERR_BAD_INPUT,
-                           "placement group %u is at position %u", groups[i].id,
-                           i);
+                           "placement group %u is out of order, at position %u",
+                           groups[i].id, i);
         }
         if (!is_of(r, groups[i].policy, groups[i].realm)) {
             char is[EC_POLICY_TEXT_MAX], should[EC_POLICY_TEXT_MAX];
@@ -216,8 +216,8 @@ int object_store_set_groups(struct object_store *s,
     }
     if (!follows(old, now)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "a layout of %u placement groups does not extend the "
-                     "current one of %u",
+                     "the new layout of %u placement groups is not an "
+                     "extension of the current layout of %u groups",
                      count, old->count);
         free(now);
         return rc;

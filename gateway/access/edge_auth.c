@@ -161,7 +161,8 @@ bool edge_judge(struct request *r)
         return false;
     }
     if (!atomic_load(&r->store->ready) || cluster_removed(r->store->cluster)) {
-        edge_error(r, 503, "the server is starting, or was removed");
+        edge_error(r, 503,
+                   "the server is starting, or was removed from the cluster");
         return false;
     }
     if (r->chunked || r->content_length > max) {

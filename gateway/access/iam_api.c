@@ -335,7 +335,8 @@ static bool authorize(struct iam_call *c)
     }
     if (person_is(c->r->user)) { /* whose sessions cannot call it either */
         return iam_call_refuse(c, S3_AccessDenied,
-                               "Cannot call %s with the access key of a person",
+                               "Cannot call %s with the access key of a user "
+                               "from an identity provider",
                                c->action->name);
     }
     if (!text_starts(c->action->name, "Get") &&

@@ -229,8 +229,7 @@ bool iam_call_row(struct iam_call *c, const struct iam_sort *kind,
     if (strlen(prefix) + strlen(name) > META_USER_MAX) {
         return iam_call_refuse_value(
             c, field,
-            "Member is too long together with the name of its "
-            "account");
+            "Member and the name of its account are too long together");
     }
     strcpy(row, prefix);
     strcat(row, name);

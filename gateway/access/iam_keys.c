@@ -127,7 +127,9 @@ bool iam_update_key(struct iam_call *c)
     }
     rc = read_key(c, &key, &err);
     if (rc == 0 && strchr(c->row, '/') == NULL) {
-        rc = err_set(&err, ERR_DENIED, "%s: not allowed for the account itself",
+        rc = err_set(&err, ERR_DENIED,
+                     "%s: not allowed on the account's own keys, only on those "
+                     "of its users",
                      c->action->name);
     }
     if (rc == 0 && active && key.terms.disabled) {

@@ -60,9 +60,10 @@ static const char *address_of(struct iam_call *c)
 bool iam_take_provider(struct iam_call *c)
 {
     if (strcmp(c->r->user->owner, access_root_name(c->r->store)) != 0) {
-        return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: only root's account has identity providers",
-                               c->action->name);
+        return iam_call_refuse(
+            c, S3_AccessDenied,
+            "%s: identity providers are available only in root's account",
+            c->action->name);
     }
     c->name = address_of(c);
     if (c->name != NULL) {

@@ -560,8 +560,8 @@ bool s3_require_full_key(struct request *r)
     }
     r->rule = AUDIT_BY_SESSION_POLICY;
     reply_error(r, S3_AccessDenied,
-                "a key with a policy of its own cannot change users, keys or "
-                "their permissions, or obtain other credentials");
+                "an access key that has its own policy cannot change users, "
+                "keys or their permissions, or obtain other credentials");
     return false;
 }
 

@@ -292,7 +292,8 @@ static bool verify(struct request *r, const struct sigv4_request *s,
     token = token_of(r, &twice);
     if (twice) {
         reply_error(r, S3_InvalidArgument,
-                    "X-Amz-Security-Token: the header and the query differ");
+                    "X-Amz-Security-Token: the header and the query parameter "
+                    "have different values");
         return false;
     }
     secret = secret_of(r, token);

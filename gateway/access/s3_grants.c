@@ -53,7 +53,7 @@ static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
             return 0;
         }
     }
-    return rc != 0 ? rc : err_set(err, ERR_NOT_FOUND, "no user has the id");
+    return rc != 0 ? rc : err_set(err, ERR_NOT_FOUND, "no user has this id");
 }
 
 static void finder_close(struct finder *f)

@@ -211,7 +211,8 @@ static void give_session(struct request *r, const struct sts_form *f,
     }
     if (c.role[0] != '\0' && r->web == NULL && person_is(r->user)) {
         reply_error(r, S3_AccessDenied,
-                    "the access key of a person cannot assume a role");
+                    "a user from an identity provider cannot assume a role "
+                    "with an access key");
         return;
     }
     rc = c.role[0] != '\0' ? access_role(r->store, c.role, &role, &err) : 0;

@@ -151,7 +151,8 @@ static bool is_answer(struct request *r, const struct sts_form *f,
 
     if (wrong != NULL) {
         reply_error(r, S3_InvalidIdentityToken,
-                    "%s: the token belongs to another sign-in", wrong);
+                    "%s: the token was issued for a different sign-in attempt",
+                    wrong);
     }
     return wrong == NULL;
 }

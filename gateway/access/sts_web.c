@@ -68,8 +68,8 @@ bool sts_web_keep(struct request *r, const struct buf *context,
 {
     if (context->len > sizeof claims->context) {
         reply_error(r, S3_PackedPolicyTooLarge,
-                    "the names, claims and tags that the session must keep "
-                    "have more than %d bytes together",
+                    "the names, claims and tags to be stored in the session "
+                    "exceed %d bytes in total",
                     SESSION_CONTEXT_MAX);
         return false;
     }

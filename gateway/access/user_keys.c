@@ -134,8 +134,8 @@ static int check_terms(const struct request *r, const char *user,
     if (own_ms != 0 && user_keys_is_caller(r, user) &&
         (terms->expires_ms == 0 || terms->expires_ms > own_ms)) {
         return err_set(err, ERR_DENIED,
-                       "a key that expires cannot give its own user a key "
-                       "that lasts longer");
+                       "a request signed with an expiring access key cannot "
+                       "give the same user a key that expires later or never");
     }
     key_terms_write(terms, text);
     return text->len <= META_KEY_TERMS_MAX
@@ -201,12 +201,13 @@ int user_keys_get(struct request *r, const char *access_key,
     *out = (struct user_key){.inactive = false};
     rc = meta_key_get(r->store->meta, access_key, &out->row, err);
     if (rc == ERR_NOT_FOUND) {
-        return err_set(err, rc,
-                       is_configured(r, access_key)
-                           ? "%.128s: this key of root is configured on the "
-                             "server, in DATA/credentials or the environment"
-                           : "%.128s: there is no such access key",
-                       access_key);
+        return err_set(
+            err, rc,
+            is_configured(r, access_key)
+                ? "%.128s: this access key belongs to root and is configured "
+                  "on the server, in DATA/credentials or the environment"
+                : "%.128s: there is no such access key",
+            access_key);
     }
     if (rc == 0) {
         rc = read_record(r, out->row.user, &record, err);
@@ -233,8 +234,8 @@ int user_keys_get_any(struct request *r, const char *access_key,
     }
     if (strlen(access_key) < META_ACCESS_KEY_MIN) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: is too short to be rotated; replace it in "
-                       "DATA/credentials or the environment",
+                       "%s: this access key is too short to be rotated; "
+                       "replace it in DATA/credentials or the environment",
                        access_key);
     }
     credentials_draw(row->access_key, row->secret_key); /* nobody learns it */
@@ -308,7 +309,8 @@ static int check_person(struct request *r, const char *user, struct err *err)
     return user_keys_is_caller(r, user)
                ? own_keys_check(r, err)
                : err_set(err, ERR_DENIED,
-                         "people create and rotate their keys themselves");
+                         "users from an identity provider must create and "
+                         "rotate their access keys themselves");
 }
 
 static int prepare_person(struct request *r, const char *user, struct err *err)
@@ -421,10 +423,11 @@ int user_keys_remove(struct request *r, const struct user_key *key,
 
     if (rc == 0 && strcmp(key->row.user, META_ROOT_USER) == 0 &&
         is_configured(r, key->row.access_key)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "%s: first remove it from DATA/credentials or the "
-                     "environment of every server, or it would stay valid",
-                     key->row.access_key);
+        rc =
+            err_set(err, ERR_PRECONDITION,
+                    "%s: first remove this access key from DATA/credentials or "
+                    "the environment of every server, or it would stay valid",
+                    key->row.access_key);
     }
     if (rc == 0) {
         command_key_remove(&r->command, key->row.access_key);

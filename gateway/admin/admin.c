@@ -90,8 +90,8 @@ const char *admin_unready(struct store *store)
     }
     meta_stats(store->meta, &s);
     return s.leaderless_ms > HEALTH_LEADERLESS_MS
-               ? "the catalogue has no leader that a majority of the voters "
-                 "confirms"
+               ? "the catalogue has no leader confirmed by a majority of the "
+                 "voters"
                : NULL;
 }
 

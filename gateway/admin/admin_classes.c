@@ -95,7 +95,9 @@ static int take_settings(const struct request *r, struct storage_class *c,
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (!class_is_remote(c) && request_param(r, names[i]) != NULL) {
             return err_set(err, ERR_BAD_INPUT,
-                           "%s: applies only to a class at a remote", names[i]);
+                           "%s: applies only to a storage class that keeps its "
+                           "data in a remote store",
+                           names[i]);
         }
     }
     if (read_max != NULL && !text_size(read_max, &c->read_max)) {
@@ -207,8 +209,9 @@ static int take_place(const struct request *r, const struct storage_class *old,
 
     if (remote == (ec != NULL || drives != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "give either --remote and --bucket for a class at a "
-                       "remote, or --ec or --drives for a class on the drives");
+                       "give either --remote and --bucket, to keep the class's "
+                       "data in a remote store, or --ec or --drives, to keep "
+                       "it on the cluster's drives");
     }
     if (remote) {
         return take_remote(r, c, err);
@@ -266,10 +269,10 @@ static int prepare(struct store *store, const struct storage_class *c,
     }
     if (rc == ERR_NOT_FOUND && map_label_is_valid(c->zones)) {
         struct err zone = *err;
-        err_set(
-            err, rc,
-            "drives: no drive has the label %s (godwit drive label), and %s",
-            c->zones, zone.text);
+        err_set(err, rc,
+                "drives: no drive has the label %s (see godwit drive label), "
+                "and %s",
+                c->zones, zone.text);
     }
     return rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION ? ERR_BUCKET_STATE
                                                          : rc;
@@ -287,11 +290,10 @@ static int add(struct request *r, struct storage_class *c, struct outcome *out)
     if (rc == 0 && c->document == NULL) {
         *c = asked;
     } else if (rc == 0 && !is_same_place(c, &asked)) {
-        rc =
-            err_set(err, ERR_BUCKET_STATE,
-                    "%s already stores its objects elsewhere; empty and remove "
-                    "it first",
-                    c->name);
+        rc = err_set(err, ERR_BUCKET_STATE,
+                     "the class %s already exists with a different location; "
+                     "empty and remove it first",
+                     c->name);
     }
     c->state = CLASS_OPEN;
     rc = rc == 0 ? take_settings(r, c, err) : rc;
@@ -312,9 +314,10 @@ static int check(struct request *r, struct storage_class *c,
 {
     (void)r;
     c->checked_ms = 0;
-    return class_is_remote(c) ? 0
-                              : err_set(&out->err, ERR_BUCKET_STATE,
-                                        "%s is not at a remote", c->name);
+    return class_is_remote(c)
+               ? 0
+               : err_set(&out->err, ERR_BUCKET_STATE,
+                         "the class %s does not use a remote store", c->name);
 }
 
 struct search {
@@ -332,9 +335,10 @@ static int refuse_if_named(void *arg, const char *bucket, struct err *err)
 
     /* The stored document was written by s3_lifecycle_write. */
     if (c->value != NULL && strstr((const char *)c->value, element) != NULL) {
-        rc = err_set(err, ERR_BUCKET_STATE,
-                     "a lifecycle rule of the bucket %s names %s", bucket,
-                     s->name);
+        rc =
+            err_set(err, ERR_BUCKET_STATE,
+                    "a lifecycle rule of the bucket %s still uses the class %s",
+                    bucket, s->name);
     }
     free(element);
     meta_bucket_free(&b);
@@ -353,9 +357,10 @@ static int may_remove(struct request *r, struct storage_class *c,
         return rc;
     }
     if (c->state == CLASS_OPEN) {
-        return err_set(err, ERR_BUCKET_STATE,
-                       "%s may hold objects; run godwit class empty first",
-                       c->name);
+        return err_set(
+            err, ERR_BUCKET_STATE,
+            "the class %s may still hold objects; run godwit class empty first",
+            c->name);
     }
     if (c->state != CLASS_EMPTY || count.runs > 0) {
         return err_set(err, ERR_BUCKET_STATE, "%s is not empty yet", c->name);

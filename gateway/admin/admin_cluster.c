@@ -469,17 +469,18 @@ static void remove_alone(struct request *r, uint64_t id)
     for (size_t i = 0; i < drives_count(drives); i++) {
         drives_stats(drives, i, &s);
         if (s.drive == id && s.state == DRIVE_FAILED) {
-            reply_warning(r, 0,
-                          "a single server cannot remove drives: replace the "
-                          "disk, and the drive is rebuilt",
-                          &none);
+            reply_warning(
+                r, 0,
+                "a server outside a cluster cannot remove drives: replace the "
+                "disk, and the drive's data will be rebuilt",
+                &none);
             return;
         }
         if (s.drive == id) {
-            reply_error(
-                r, S3_PreconditionFailed,
-                "drive %u is healthy, and a single server cannot remove drives",
-                (unsigned)s.drive);
+            reply_error(r, S3_PreconditionFailed,
+                        "drive %u is healthy, and a server outside a cluster "
+                        "cannot remove drives",
+                        (unsigned)s.drive);
             return;
         }
     }

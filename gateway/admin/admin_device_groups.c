@@ -51,9 +51,10 @@ static int read_group(struct store *store, const struct json_node *body,
                      "write to any folder of the bucket by choosing its name");
     }
     if (rc == 0 && t->names) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "names: a group cannot seal names, because the store "
-                     "derives the prefixes of its devices");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "names: a device group cannot use sealed (encrypted) object names, "
+            "because the server derives each device's prefix");
     }
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }

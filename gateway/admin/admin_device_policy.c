@@ -43,7 +43,8 @@ static void spread(struct request *r, const char *group, const char *own)
     int rc = device_policy_spread(r, group, own, &changed, &err);
 
     if (rc != 0) {
-        err_wrap(&err, rc, "not all devices got the policy, so set it again");
+        err_wrap(&err, rc,
+                 "not all devices got the policy; repeat the command");
     }
     if (admin_device_ok(r, rc, &err)) {
         reply_json(r);

@@ -123,8 +123,8 @@ static int replace_defaults(struct request *r, const char *name,
 
     if (defaults->len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "the group's prefix and the keys of its releases are "
-                       "too long together");
+                       "the device group's prefix and the object keys of its "
+                       "releases are too long together");
     }
     if (old != NULL && meta_knows_updates(r->store->meta)) {
         command_device_group_if(&r->command, &g, old, r->time_ms);
@@ -187,7 +187,8 @@ static int offer(struct request *r, const struct meta_device_group *g,
     }
     if (bucket == NULL || key == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "bucket, key: name the object that holds the release");
+                       "bucket, key: both are required, to identify the object "
+                       "that holds the release");
     }
     o.bucket = mem_strdup(bucket);
     o.key = mem_strdup(key);

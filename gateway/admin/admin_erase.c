@@ -278,9 +278,10 @@ static bool parse_subject(struct request *r, struct command_erase *e,
         e->field = field;
     }
     store_policy_free(policy);
-    return e->field == field || refuse(r,
-                                       "subject: the bucket's policy names no "
-                                       "subject field; use FIELD=VALUE");
+    return e->field == field ||
+           refuse(r,
+                  "subject: the bucket's policy does not say which metadata "
+                  "field identifies the data subject; use FIELD=VALUE");
 }
 
 /* What a dry run finds. */

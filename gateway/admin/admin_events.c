@@ -173,8 +173,8 @@ static bool check_room(struct request *r, const char *text, uint64_t *out)
     *out = ROOM;
     if (text[0] != '\0' &&
         (!text_u64(text, out) || *out == 0 || *out > ROOM_MAX)) {
-        reply_error(r, S3_InvalidArgument, "room: must be 1 to %d events",
-                    ROOM_MAX);
+        reply_error(r, S3_InvalidArgument,
+                    "room: the queue size must be 1 to %d events", ROOM_MAX);
         return false;
     }
     return true;

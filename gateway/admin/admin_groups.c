@@ -146,7 +146,7 @@ static void set_member(struct request *r, bool in)
         return;
     }
     command_group_member(&r->command, name, user, in);
-    change(r, in ? "such a group or user" : "such a member");
+    change(r, in ? "the group or the user" : "the group member");
 }
 
 void admin_group_join(struct request *r)

@@ -49,7 +49,8 @@ static int check_run(struct store *store, uint64_t body,
                         a.place, a.id, 1, &rows, &count, err);
     if (count > 0 && rows[0].missing &&
         memcmp(rows[0].id, a.id, sizeof a.id) == 0) {
-        rc = err_set(err, ERR_CORRUPT, "the remote %s has lost it", a.remote);
+        rc = err_set(err, ERR_CORRUPT,
+                     "the remote %s has lost the object's data", a.remote);
     }
     meta_away_rows_free(rows, count);
     return rc;

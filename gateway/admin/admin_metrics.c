@@ -132,7 +132,8 @@ static double drive_value(void *arg)
     X(live_bytes, metric_gauge_fn, "Bytes of shards on the drive.",           \
       s->live_bytes)                                                          \
     X(used_bytes, metric_gauge_fn,                                            \
-      "Bytes in the drive's segment files that are in use.", s->used_bytes)   \
+      "Bytes occupied by the segment files in use on the drive.",             \
+      s->used_bytes)                                                          \
     X(free_bytes, metric_gauge_fn, "Bytes free on the drive's disk.",         \
       s->free_bytes)                                                          \
     X(size_bytes, metric_gauge_fn, "Size of the drive's disk in bytes.",      \
@@ -294,7 +295,7 @@ static void take_fleet(struct store *store, struct sample *s)
     X(catalogue_commands_total, metric_counter_fn, meta, "Commands applied.",  \
       s->meta.commands)                                                        \
     X(catalogue_entries_total, metric_counter_fn, meta,                        \
-      "Entries of the log applied.", s->meta.entries)                          \
+      "Raft log entries applied to the catalogue.", s->meta.entries)           \
     X(catalogue_buckets, metric_gauge_fn, meta, "Buckets.", s->meta.buckets)   \
     X(catalogue_objects, metric_gauge_fn, meta, "Objects.", s->meta.objects)   \
     X(catalogue_uploads, metric_gauge_fn, meta, "Uploads in progress.",        \

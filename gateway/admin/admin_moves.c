@@ -163,8 +163,8 @@ static int add_key_of(struct request *r, const struct meta_remote *remote,
         rc = works_here(r, remote->access_key, secret)
                  ? 0
                  : err_set(err, rc,
-                           "the access key %s exists here, but has another "
-                           "secret or is not active",
+                           "the access key %s already exists in this store, "
+                           "but has a different secret or is not active",
                            remote->access_key);
     }
     user_key_free(&key);
@@ -218,7 +218,8 @@ static void order_move(struct request *r)
     }
     m.verb = (enum move_verb)verb;
     if (m.sets_rate && m.verb != MOVE_DO_START) {
-        reply_error(r, S3_InvalidArgument, "rate: applies only to start");
+        reply_error(r, S3_InvalidArgument,
+                    "rate: applies only to the action \"start\"");
         return;
     }
     request_who(r, &actor);

@@ -319,9 +319,9 @@ static bool is_inside(struct request *r, const struct store_policy *policy)
     if (n > 0) {
         reply_error(
             r, S3_PreconditionFailed,
-            "residency: catalogue, keys and repair require every server to be "
-            "in the listed zones, which excludes server%s%s: drain and remove "
-            "such servers, or restrict only data",
+            "residency: to restrict catalogue, keys or repair, every server "
+            "must be in the listed zones. Outside them: server%s%s. Drain and "
+            "remove such servers, or restrict only data",
             n > 1 ? "s" : "", (const char *)names.data);
     }
     buf_free(&names);
@@ -478,8 +478,8 @@ static void propose(struct request *r, const char *bucket, const void *value,
         rc = device_policy_renew_all(r, bucket, &err);
         if (rc != 0) {
             err_wrap(&err, ERR_UNAVAILABLE,
-                     "the policy is in effect, but not all devices' redact "
-                     "settings were updated: apply it again");
+                     "the policy is in effect, but its redact settings were "
+                     "not updated for all devices: apply the policy again");
             rc = ERR_UNAVAILABLE;
         }
     }

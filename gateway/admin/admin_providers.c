@@ -181,7 +181,9 @@ static int change(struct request *r, const char *which,
             return rc;
         }
     }
-    return err_set(err, ERR_BUSY, "too many changes of the provider at once");
+    return err_set(
+        err, ERR_BUSY,
+        "the provider is being changed by other requests; try again");
 }
 
 /* Adds a provider; or, with ?provider=, changes its settings. */
@@ -303,7 +305,7 @@ static void test_token(struct request *r, const char *text, const char *which)
     if (good && which[0] != '\0' && strcmp(which, provider_label(&p)) != 0 &&
         strcmp(which, provider_url(&p)) != 0) {
         reply_error(r, S3_InvalidIdentityToken,
-                    "iss: the token is from the provider %.200s",
+                    "iss: the token is from a different provider, %.200s",
                     provider_label(&p));
     } else if (good) {
         reply_json(r);

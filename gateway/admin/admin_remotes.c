@@ -102,12 +102,11 @@ static void put_remote(struct request *r, struct meta_remote *remote,
     if (rc != 0) {
         reply_error(r, S3_InvalidArgument, "%s: %s", remote->name, err.text);
     } else if (kind == REMOTE_PLAIN && strcmp(accept, LOSES) != 0) {
-        reply_error(
-            r, S3_PreconditionFailed,
-            "%s accepts the key, but does not identify itself as Godwit "
-            "or MinIO. Any other store gives replicas its own version "
-            "ids and times. To agree, add --accept " LOSES,
-            remote->name);
+        reply_error(r, S3_PreconditionFailed,
+                    "%s accepts the access key, but does not identify itself "
+                    "as Godwit or MinIO, so replicas there will not keep their "
+                    "version ids and times. To allow this, add --accept " LOSES,
+                    remote->name);
     } else {
         const struct command_remote c = {
             .name = remote->name,
@@ -179,10 +178,10 @@ void admin_remote_remove(struct request *r)
     command_remote_remove(&r->command, name);
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
-        reply_error(
-            r, S3_PreconditionFailed,
-            "%s: a bucket is linked to it, or a move or storage class uses it",
-            name);
+        reply_error(r, S3_PreconditionFailed,
+                    "%s: the remote is still used by a bucket link, a move or "
+                    "a storage class",
+                    name);
     } else if (rc == ERR_NOT_FOUND) {
         reply_error(r, S3_NotFound, "%s: there is no such remote", name);
     } else if (rc != 0) {

@@ -21,7 +21,8 @@ static bool is_for_root(struct request *r)
 {
     if (!r->user->root || r->session != NULL || r->user->key_expires_ms != 0) {
         reply_error(r, S3_AccessDenied,
-                    "a site group needs a permanent access key of root");
+                    "managing a site group requires one of root's permanent "
+                    "access keys");
         return false;
     }
     return s3_require_full_key(r) && admin_is_ready(r);

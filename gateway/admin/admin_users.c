@@ -509,8 +509,8 @@ void admin_user_remove(struct request *r)
     /* Removing the account ann twice must not remove the user /ann. */
     if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL) {
         rc = err_set(&err, ERR_NOT_FOUND,
-                     "%s: there is no such account; to remove the user of "
-                     "root's account, name it %s",
+                     "%s: there is no such account; to remove the user with "
+                     "this name from root's account, specify %s",
                      name, row);
     } else if (rc == 0 && provider_is_internal(row)) {
         rc = err_set(&err, ERR_NOT_FOUND, "%s: there is no such user", name);
@@ -568,7 +568,8 @@ static int add_key(struct request *r, const struct asked *a, const char *user,
     if (a->policy[0] != '\0' &&
         (a->expires[0] != '\0' || a->key_policy[0] != '\0')) {
         return err_set(err, ERR_BAD_INPUT,
-                       "policy: does not restrict a key; use key_policy");
+                       "policy: this field does not restrict an access key; "
+                       "use key_policy instead");
     }
     if (a->expires[0] != '\0' &&
         read_end(r, "expires", a->expires, end_ms, err) != 0) {

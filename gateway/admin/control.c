@@ -107,7 +107,8 @@ static void control_close(void *state)
 static const struct job_kind control_job = {
     JOB_NAME("control"),
     .purpose =
-        "writes the file that lets commands with --data reach this server",
+        "writes the file that godwit commands use to find this server when "
+        "given --data",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = control_open,
@@ -127,8 +128,8 @@ int control_write(struct gateway *g, struct err *err)
     rc = keep(g, &why);
     if (err_is_no_room(rc)) {
         log_errf(LOG_WARN,
-                 "commands with --data may be unable to reach this server "
-                 "until its disk has room",
+                 "until the disk has free space, godwit commands that use "
+                 "--data may be unable to reach this server",
                  "%s", why.text);
         take_secret(g);
     } else if (rc != 0) {

@@ -80,7 +80,7 @@ static void judge_drives(struct judging *j, const struct health_facts *f)
 {
     add(j, "drives", warn_if(f->drives_failed > 0),
         "godwit status shows the reason; replace the disk, and create an empty "
-        "folder in its place",
+        "folder at the drive's path",
         "%llu of %llu local drives have failed; %llu bad blocks were rebuilt",
         (unsigned long long)f->drives_failed, (unsigned long long)f->drives,
         (unsigned long long)f->corrupt_blocks);
@@ -101,8 +101,8 @@ static void judge_data(struct judging *j, const struct health_facts *f)
     } else {
         add(j, "data", warn_if(f->slots_homeless > 0),
             "the erasure code needs more zones, servers or drives: add one",
-            "all data is readable; %llu shards await repair, %llu placement "
-            "group slots have no drive available",
+            "all data is readable; %llu shards await repair, and %llu "
+            "placement group slots have no drive to move to",
             (unsigned long long)f->repairs_waiting,
             (unsigned long long)f->slots_homeless);
     }

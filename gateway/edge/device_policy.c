@@ -351,7 +351,9 @@ static void propose_all(struct meta *m, struct item *items, size_t count)
         }
     }
     while (!latch_wait(&latch, proposed, 60000)) {
-        log_line(LOG_WARN, "device policies are waiting for the catalogue",
+        log_line(LOG_WARN,
+                 "changes of device policies are still waiting to be committed "
+                 "to the catalogue",
                  NULL);
     }
     latch_close(&latch);

@@ -171,7 +171,7 @@ static int parse_file(struct buf *file, struct release *out, struct err *err)
     return size == out->size && memcmp(sum, out->sha256, sizeof sum) == 0
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "the program in it is incomplete or damaged");
+                         "the program in the release is incomplete or damaged");
 }
 
 int device_offer_inspect(struct store *store, struct device_offer *o,

@@ -301,7 +301,8 @@ static void propose_all(struct batch *b)
     /* done() comes for each, however it ends. */
     while (!latch_wait(&b->latch, proposed, 60000)) {
         log_line(LOG_WARN,
-                 "deliveries from a device are waiting for the catalogue",
+                 "objects from a device are still waiting to be committed to "
+                 "the catalogue",
                  NULL);
     }
 }

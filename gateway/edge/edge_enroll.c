@@ -185,7 +185,7 @@ static void answer_again(struct request *r, const struct asked *a,
 
 #define EXPIRED "the enrolment code has expired: ask for a new one"
 #define KEY_TAKEN \
-    "this key already belongs to an enrolled device: make a new one"
+    "this key already belongs to an enrolled device: create a new key"
 
 static void refuse(struct request *r, const struct asked *a, int rc,
                    const struct err *err)

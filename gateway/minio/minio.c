@@ -244,10 +244,10 @@ bool minio_is(const struct request *r)
 static const char *why_not(const struct request *r, bool here)
 {
     return !r->store->options->minio_admin
-               ? "This server is Godwit, which serves a part of MinIO's admin "
-                 "API only if it is started with --minio-admin. Otherwise use "
-                 "the godwit command or the console at /-/console instead of "
-                 "`mc admin`"
+               ? "This server is Godwit, not MinIO. Use the godwit command or "
+                 "the console at /-/console instead of `mc admin`, or start "
+                 "the server with --minio-admin, which serves a part of "
+                 "MinIO's admin API"
            : !here || r->by_host
                ? "MinIO's admin API is not served at this address"
            : has_bucket(r)

@@ -86,10 +86,9 @@ static bool judge_bucket(struct linking *l)
     }
     if (l->rules.has_options &&
         meta_format(l->request->store->meta) < S3_REPLICATION_FORMAT) {
-        return refuse(
-            l,
-            "Both, Rate, Hours and ReplicaKmsKeyID need all servers of the "
-            "cluster to be upgraded");
+        return refuse(l,
+                      "the elements Both, Rate, Hours and ReplicaKmsKeyID need "
+                      "all servers of the cluster to be upgraded");
     }
     /* The way back would let any user of the remote read its buckets. */
     if (l->rules.options.both && l->back == 0 &&
@@ -99,7 +98,9 @@ static bool judge_bucket(struct linking *l)
         return false;
     }
     if (l->rules.options.both && has_residency(l)) {
-        return refuse(l, "the bucket's policy restricts its residency");
+        return refuse(l,
+                      "the bucket cannot be linked, because its policy "
+                      "restricts data residency");
     }
     return (c->len > 0 && c->value[0] == META_VERSIONING_ENABLED) ||
            refuse(l,
@@ -150,11 +151,13 @@ static bool find_way_back(struct linking *l)
     meta_remotes_free(list, count);
     if (!found) {
         return refuse(l,
-                      "it has no remote that leads back to this bucket; "
-                      "run godwit remote add there");
+                      "the destination store has no remote that leads back to "
+                      "this bucket; run godwit remote add there");
     }
     return l->before.count == 0 || is_same_target(l) ||
-           refuse(l, "its bucket is already linked to another one");
+           refuse(l,
+                  "the destination bucket is already linked to a different "
+                  "bucket");
 }
 
 static bool judge_remote(struct linking *l)
@@ -205,8 +208,10 @@ static bool link_back(struct linking *l)
     rc = remote_put_rules(r->store, &l->remote, l->rules.bucket,
                           (char *)document.data, &err);
     if (rc != 0) {
-        reply_error(r, S3_InvalidRequest, "%s refuses the link back: %s",
-                    l->rules.remote, err.text);
+        reply_error(
+            r, S3_InvalidRequest,
+            "%s refuses to create the link in the reverse direction: %s",
+            l->rules.remote, err.text);
     }
     buf_free(&document);
     free(name);

@@ -47,7 +47,7 @@ static bool judge_link(struct request *r, const struct meta_bucket *bucket)
     if (!good) {
         reply_error(
             r, S3_AccessDenied,
-            "the other store does not link its bucket back to this one");
+            "the destination bucket has no link back to the source bucket");
     }
     return good;
 }
@@ -200,7 +200,7 @@ bool s3_replica_reply_known(struct request *r, int rc)
         return false;
     }
     reply_error(r, S3_PreconditionFailed,
-                REPLICA_HEADER ": this version has already arrived");
+                REPLICA_HEADER ": this version has already been replicated");
     return true;
 }
 

@@ -168,7 +168,8 @@ static int end_round(struct snowball *s, struct err *err)
     }
     while (!latch_wait(&s->latch, s->proposed, ROUND_WAIT_MS)) {
         log_line(LOG_WARN,
-                 "the files of a tar upload are waiting for the catalogue",
+                 "the files of a tar upload are still waiting to be committed "
+                 "to the catalogue",
                  NULL);
     }
     for (size_t i = 0; i < s->count; i++) {

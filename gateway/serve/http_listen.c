@@ -354,7 +354,8 @@ static struct gate *new_gate(const struct server_options *o,
         log_errf(LOG_WARN,
                  "the limit on open files allows fewer connections than "
                  "--connections",
-                 "only %u, because the process may open %lu files (ulimit -n)",
+                 "the server accepts only %u connections, because the process "
+                 "may open only %lu files (ulimit -n)",
                  room, files);
     }
     return gate_new(room, (unsigned)o->connections_per_ip);

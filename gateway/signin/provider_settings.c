@@ -196,7 +196,8 @@ static int take_url(const struct json_node *n, struct record_row *p,
         return 0;
     }
     if (!provider_is_directory(p)) {
-        return err_set(err, ERR_BAD_INPUT, "an issuer cannot be changed");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the issuer URL of a provider cannot be changed");
     }
     if (n->kind != JSON_STRING || strlen(n->text) > WEB_CLIENT_MAX) {
         return err_set(err, ERR_BAD_INPUT, "must have at most %d bytes",
@@ -309,9 +310,10 @@ static int check_oidc(const struct record_row *p, struct err *err)
         return err_wrap(err, ERR_BAD_INPUT, PROVIDER_JWKS);
     }
     if (record_row_has(p, PROVIDER_POLICY_CLAIM) && provider_is_public(p)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       PROVIDER_POLICY_CLAIM
-                       ": anybody can get a token from this issuer");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            PROVIDER_POLICY_CLAIM
+            ": not allowed, because anybody can get a token from this issuer");
     }
     return 0;
 }

@@ -136,7 +136,8 @@ static int check_person(struct recheck *c, struct directory *d,
     } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
                person_revise(p, person, (const char *)grant.data)) {
         log_end("ending a person's sessions", p, person,
-                rc == 0 ? "a rule no longer matches" : err->text);
+                rc == 0 ? "a sign-in rule no longer matches the person"
+                        : err->text);
         store_row(c, person);
     }
     buf_free(&grant);

@@ -100,7 +100,7 @@ static int decode(struct step *s, const uint8_t *manifest, size_t len,
     return command_away_decode(manifest, len, a)
                ? 0
                : err_set(s->err, ERR_CORRUPT,
-                         "a manifest of remote bytes is damaged");
+                         "the manifest of data in a remote store is damaged");
 }
 
 static bool may_be_used(const struct away_row *r)
@@ -139,8 +139,9 @@ static int refer(struct step *s, const struct away_name *n, int more)
         return rc;
     }
     if (!may_be_used(&old) || (more < 0 && old.refs == 0)) {
-        return err_set(s->err, ERR_CORRUPT,
-                       "remote bytes are referenced, but recorded as unused");
+        return err_set(
+            s->err, ERR_CORRUPT,
+            "data in a remote store is referenced, but recorded as unused");
     }
     r = old;
     r.refs = more > 0 ? old.refs + 1 : old.refs - 1;

@@ -80,10 +80,11 @@ static int check_checkpoint(struct audit_check *c,
         c->base = c->last = p->number;
         memcpy(c->hash, p->hash, AUDIT_HASH);
     } else if (p->number != c->last) {
-        return err_set(
-            err, ERR_CORRUPT,
-            "the checkpoint for entry %llu follows entry %llu instead",
-            (unsigned long long)p->number, (unsigned long long)c->last);
+        return err_set(err, ERR_CORRUPT,
+                       "the checkpoint for entry %llu is misplaced: it comes "
+                       "after entry %llu",
+                       (unsigned long long)p->number,
+                       (unsigned long long)c->last);
     } else if (memcmp(p->hash, c->hash, AUDIT_HASH) != 0) {
         return err_set(err, ERR_CORRUPT,
                        "checkpoint %llu was signed for a different log",
@@ -185,10 +186,11 @@ int audit_check_end(struct audit_check *c, struct err *err)
                        "removed, or the export is incomplete");
     }
     if (c->base != c->cut) {
-        return err_set(err, ERR_CORRUPT,
-                       "the log begins after entry %llu, but it records expiry "
-                       "only up to entry %llu: entries were removed",
-                       (unsigned long long)c->base, (unsigned long long)c->cut);
+        return err_set(
+            err, ERR_CORRUPT,
+            "the log begins after entry %llu, but only entries up to %llu are "
+            "recorded as expired, so entries were removed",
+            (unsigned long long)c->base, (unsigned long long)c->cut);
     }
     return 0;
 }

@@ -246,7 +246,7 @@ static void decode_place(struct decoder *d, struct command *c)
     decode_note(d, "version");
     c->version = get_u64(&d->r);
     c->body = get_u64(&d->r);
-    c->value = decode_blob(d, "attrs that were read", META_ATTRS_MAX);
+    c->value = decode_blob(d, "expected previous attrs", META_ATTRS_MAX);
     c->attrs = decode_blob(d, "attrs", META_ATTRS_MAX);
     decode_note(d, "part");
     c->number = get_u32(&d->r);
@@ -273,7 +273,7 @@ static void decode_class(struct decoder *d, struct command *c)
 {
     c->name = decode_text(d, "name", 1, META_CLASS_NAME_MAX, false);
     c->field = decode_text(d, "remote", 0, META_REMOTE_NAME_MAX, false);
-    c->value = decode_text(d, "document that was read", 0,
+    c->value = decode_text(d, "expected previous document", 0,
                            META_CLASS_DOCUMENT_MAX, false);
     c->content = decode_text(d, "document", 0, META_CLASS_DOCUMENT_MAX, false);
     decode_time(d, c);

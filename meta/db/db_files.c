@@ -42,9 +42,10 @@ static int check_whole(const char *path, struct err *err)
         if (stat(name, &st) != 0) {
             rc = errno == ENOENT ? 0 : err_errno(err, "%s: stat", name);
         } else if (st.st_size > 0) {
-            rc = err_set(
-                err, ERR_PRECONDITION,
-                "%s: contains changes that are not in its database yet", name);
+            rc = err_set(err, ERR_PRECONDITION,
+                         "%s: contains changes that have not been written to "
+                         "the database file yet",
+                         name);
         }
         free(name);
     }

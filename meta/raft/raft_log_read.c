@@ -107,11 +107,12 @@ static int read_head(struct raft_log *l, struct raft_log_segment *g,
         return err_wrap(err, rc, "%s: offset 0", path);
     }
     if (h.sequence != g->sequence || h.bytes != (uint64_t)st.st_size) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: offset 0: the header says segment %llx with %llu "
-                       "bytes, but the file has %lld",
-                       path, (unsigned long long)h.sequence,
-                       (unsigned long long)h.bytes, (long long)st.st_size);
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s: offset 0: the header describes segment %llx with %llu bytes, "
+            "but the file's name or size (%lld bytes) differs",
+            path, (unsigned long long)h.sequence, (unsigned long long)h.bytes,
+            (long long)st.st_size);
     }
     g->first = h.first;
     g->salt = h.salt;
@@ -182,7 +183,7 @@ static int check_tail(const struct scan *s, struct err *err)
             return err_set(
                 err, ERR_CORRUPT,
                 "%s: offset %llu: record %llu is damaged, but the later record "
-                "%llu follows at %llu",
+                "%llu follows at offset %llu",
                 s->path, (unsigned long long)s->at, (unsigned long long)s->next,
                 (unsigned long long)r.entry.index, (unsigned long long)at);
         }

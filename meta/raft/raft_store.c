@@ -485,7 +485,8 @@ static int load(struct raft_store *s, struct raft_log_options *lo,
     s->last = raft_log_last(s->log);
     rc = raft_vote_load(s->log, &s->vote, err);
     if (rc == 0 && s->vote.term == 0 && s->last > 1) {
-        rc = err_set(err, ERR_CORRUPT, "%s/vote: missing, but there is a log",
+        rc = err_set(err, ERR_CORRUPT,
+                     "%s/vote: the file is missing, although a Raft log exists",
                      lo->dir);
     }
     if (s->last > 0 && s->vote.term == 0) {

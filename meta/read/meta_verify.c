@@ -528,7 +528,7 @@ static const struct {
     {"upload without a bucket:",
      "SELECT bucket, hex(id) AS upload FROM upload"
      " WHERE bucket NOT IN (SELECT id FROM bucket)"},
-    {"key scheduled for expiry that has no version or no rules:",
+    {"key scheduled for expiry, but without a version or without expiry rules:",
      "SELECT bucket, hex(key) AS key FROM due d WHERE bucket > 0 AND ("
      " ifnull((SELECT due FROM bucket WHERE id = d.bucket), 0) = 0"
      " OR NOT EXISTS (SELECT 1 FROM version v"
@@ -552,7 +552,7 @@ static const struct {
      "SELECT DISTINCT body FROM part WHERE"
      " body NOT IN (SELECT id FROM body WHERE kind = 3)"
      " AND body NOT IN (SELECT body FROM upload)"},
-    {"parts of a body do not add up:",
+    {"data record (body) whose parts do not add up:",
      "SELECT b.id AS body, b.parts, count(p.number) AS found,"
      " ifnull(sum(p.size), 0) AS bytes FROM body b"
      " LEFT JOIN part p ON p.body = b.id WHERE b.kind = 3 GROUP BY b.id"
@@ -575,13 +575,13 @@ static const struct {
      NAMED " SELECT r.hi, r.lo, r.refs AS counted FROM run r"
            " LEFT JOIN named n ON n.hi = r.hi AND n.lo = r.lo"
            " WHERE r.refs <> 0 AND n.n IS NULL"},
-    {"remote bytes with a wrong reference count or state:",
+    {"data in a remote store with a wrong reference count or state:",
      "SELECT hex(id) AS id FROM (SELECT substr(content, 9, 16) AS id, 1 AS n"
      " FROM " MANIFESTS " WHERE " META_SQL_IS_AWAY
      " AND substr(content, 2, 1) = x'01' UNION ALL SELECT id, -refs FROM away)"
      " GROUP BY id HAVING sum(n) <> 0 UNION ALL"
      " SELECT hex(id) FROM away WHERE (state = 2) <> (refs > 0)"},
-    {"wrong count of remote bytes:",
+    {"wrong totals for the data in remote stores:",
      "SELECT total(runs) AS runs, total(unused) AS unused FROM away_count"
      " HAVING total(unused) <> (SELECT count(*) FROM away WHERE refs = 0)"
      " OR total(missing) <> (SELECT total(missing) FROM away)"
@@ -593,12 +593,12 @@ static const struct {
      " (SELECT ifnull(sum(size), 0) FROM owed o WHERE o.bucket = l.bucket)"
      " UNION SELECT bucket, 0, 0 FROM owed WHERE bucket NOT IN"
      " (SELECT bucket FROM link)"},
-    {"key whose oldest change is not the next to be replicated:",
+    {"key whose changes are not queued for replication oldest first:",
      "SELECT bucket, key FROM owed GROUP BY bucket, key"
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"small object that its shared chunk does not list, or lists wrongly:",
+    {"small object that is missing or wrong in the list of its shared chunk:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -609,7 +609,7 @@ static const struct {
     {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
-    {"former place of an object whose chunk or body does not exist:",
+    {"record of an object's former chunk, whose chunk or body does not exist:",
      "SELECT hi, lo, body FROM bundle_left l WHERE NOT EXISTS"
      " (SELECT 1 FROM run r WHERE r.hi = l.hi AND r.lo = l.lo)"
      " OR body <> 0 AND body NOT IN (SELECT id FROM body)"},
@@ -647,7 +647,7 @@ static const struct {
      " next_server <= ifnull((SELECT max(id) FROM server), 0)"
      " OR next_drive <= ifnull((SELECT max(id) FROM drive), -1)"
      " OR next_zone <= ifnull((SELECT max(id) FROM zone), 0)"},
-    {"servers are recorded, but no cluster is:",
+    {"server records without a cluster record:",
      "SELECT (SELECT count(*) FROM server) AS servers,"
      " (SELECT count(*) FROM token) AS tokens"
      " WHERE NOT EXISTS (SELECT 1 FROM cluster)"

@@ -246,7 +246,8 @@ int away_compare(struct store *store, struct job *job,
     }
     away_client_put(store, client);
     if (unknown > 0) {
-        log_errf(LOG_WARN, "a remote has data that the catalogue does not know",
+        log_errf(LOG_WARN,
+                 "a remote store has data that is not in the catalogue",
                  "class %s: %llu pieces; godwit class check deletes them",
                  c->name, (unsigned long long)unknown);
     }

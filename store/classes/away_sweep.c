@@ -251,7 +251,9 @@ static void *sweep_open(void *arg, struct job *job)
 
 const struct job_kind away_job = {
     JOB_NAME("away"),
-    .purpose = "deletes unused data from remotes, and looks for losses there",
+    .purpose =
+        "deletes unused data from remote stores, and checks whether they have "
+        "lost data",
     .place = JOB_EVERY_SERVER,
     .open = sweep_open,
     .round = sweep_round,

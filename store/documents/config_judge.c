@@ -67,8 +67,8 @@ enum s3_error s3_accelerate_judge(const void *p, size_t len, struct buf *out,
 {
     return judge_word(p, len, "AccelerateConfiguration", "Status", "Suspended",
                       "Enabled",
-                      "Transfer acceleration is not implemented: there is one "
-                      "endpoint",
+                      "Transfer acceleration is not implemented, because this "
+                      "store has no separate accelerated endpoint",
                       out, err);
 }
 

@@ -224,7 +224,8 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
     if (s->order == MOVE_ENDING) {
         return order == MOVE_END
                    ? 0
-                   : err_set(err, ERR_PRECONDITION, "its move is ending");
+                   : err_set(err, ERR_PRECONDITION,
+                             "the bucket's move is already ending");
     }
     if (order == MOVE_SWITCH && s->last.done_ms == 0) {
         return err_set(err, ERR_PRECONDITION,

@@ -232,7 +232,7 @@ static enum s3_error take_noncurrent(const struct s3_node *n,
     }
     if (e == S3_OK && r->newer_noncurrent > NEWER_NONCURRENT_MAX) {
         e = refuse(err, S3_InvalidArgument,
-                   "'NewerNoncurrentVersions' is at most 100");
+                   "'NewerNoncurrentVersions' must be at most 100");
     }
     return e;
 }

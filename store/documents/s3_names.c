@@ -73,7 +73,8 @@ static const char *bad_bucket_name(const char *name)
     }
     if (strstr(name, "..") != NULL || strstr(name, ".-") != NULL ||
         strstr(name, "-.") != NULL) {
-        return "a bucket name must not have a dot beside a dot or hyphen";
+        return "a bucket name must not have a dot next to another dot or a "
+               "hyphen";
     }
     if (looks_like_ipv4(name)) {
         return "a bucket name must not be formatted as an IP address";

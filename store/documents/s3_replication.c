@@ -137,13 +137,14 @@ static enum s3_error take_arn(const char *arn, struct s3_replication *out,
         strlen(remote) > META_REMOTE_NAME_MAX ||
         !s3_bucket_name_valid(bucket, &why)) {
         err_set(err, ERR_BAD_INPUT,
-                "Destination: expected arn:aws:s3:REMOTE::BUCKET, with a "
-                "remote from godwit remote ls: %.200s",
+                "Destination: expected arn:aws:s3:REMOTE::BUCKET, where REMOTE "
+                "is listed by godwit remote ls, not %.200s",
                 arn);
         e = S3_InvalidArgument;
     } else if (out->remote[0] != '\0' && (strcmp(out->remote, remote) != 0 ||
                                           strcmp(out->bucket, bucket) != 0)) {
-        e = not_there(err, "A second destination for one bucket");
+        e = not_there(err,
+                      "Replication of one bucket to more than one destination");
     } else {
         snprintf(out->remote, sizeof out->remote, "%s", remote);
         snprintf(out->bucket, sizeof out->bucket, "%s", bucket);
@@ -254,7 +255,8 @@ static enum s3_error take_options(const struct s3_node *n,
     if (previous != NULL &&
         (!o->group || strlen(remote) >= sizeof o->previous)) {
         return refuse(err, S3_InvalidArgument,
-                      "Previous: only a site group names a second remote");
+                      "Previous: must be the name of a remote, and is allowed "
+                      "only in links that a site group manages");
     }
     snprintf(o->previous, sizeof o->previous, "%s", remote);
     if (rate != NULL && o->rate < S3_REPLICATION_RATE_MIN) {
@@ -263,7 +265,8 @@ static enum s3_error take_options(const struct s3_node *n,
     }
     if (text != NULL && !s3_link_hours_parse(text, o)) {
         return refuse(err, S3_InvalidArgument,
-                      "Hours: must be two different hours, such as 22-6");
+                      "Hours: must be a start hour and a different end hour, "
+                      "such as 22-6");
     }
     return S3_OK;
 }

@@ -238,7 +238,8 @@ int s3_node_check(const struct s3_node *n, const char *const *names,
     for (const struct s3_node *c = n->first; c != NULL; c = c->next) {
         const char *entry = entry_of(names, c->name);
         if (entry == NULL) {
-            return err_set(err, ERR_BAD_INPUT, "%s in %s is not known", c->name,
+            return err_set(err, ERR_BAD_INPUT,
+                           "the element %s is not allowed in %s", c->name,
                            n->name);
         }
         if (strcspn(entry, "*") == strlen(entry) && s3_node_again(c) != NULL) {

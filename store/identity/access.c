@@ -560,7 +560,8 @@ static int user_of_key(struct store *store, const struct meta_key *key,
         return 0;
     }
     if (rc != ERR_NOT_FOUND) { /* not as if it had none, which allows more */
-        log_errf(LOG_ERROR, "policy of a user", "%s: %s", u->name, err->text);
+        log_errf(LOG_ERROR, "could not load a user's policy", "%s: %s", u->name,
+                 err->text);
     }
     access_user_free(u);
     return ERR_NOT_FOUND;
@@ -637,7 +638,8 @@ static int role_read(struct store *store, const char *name,
     u = user_new(row.name, "", false);
     rc = take_member(store, &row, "", u, err);
     if (rc != 0) {
-        log_errf(LOG_ERROR, "policy of a role", "%s: %s", name, err->text);
+        log_errf(LOG_ERROR, "could not load a role's policy", "%s: %s", name,
+                 err->text);
         access_user_free(u);
         rc = ERR_NOT_FOUND;
     } else {
@@ -686,9 +688,10 @@ static int device_read(struct store *store, const char *number,
     rc = iam_read(IAM_IDENTITY, NULL, row.policy, row.policy_len, &u->policy,
                   &why);
     if (rc != 0) {
-        log_errf(LOG_ERROR, "policy of a device", "%s: %s", name, why.text);
+        log_errf(LOG_ERROR, "could not load a device's policy", "%s: %s", name,
+                 why.text);
         access_user_free(u);
-        rc = err_set(err, ERR_NOT_FOUND, "its policy cannot be read");
+        rc = err_set(err, ERR_NOT_FOUND, "the device's policy cannot be read");
     } else {
         *out = &u->counted;
     }
@@ -844,7 +847,8 @@ static int bucket_read(struct store *store, const char *bucket,
     s3_encryption_read(encryption->value, encryption->len, &b->encryption);
     if (policy->value != NULL && iam_read(IAM_RESOURCE, bucket, policy->value,
                                           policy->len, &b->policy, err) != 0) {
-        log_errf(LOG_ERROR, "policy of a bucket", "%s: %s", bucket, err->text);
+        log_errf(LOG_ERROR, "could not load a bucket's policy", "%s: %s",
+                 bucket, err->text);
         b->unreadable = true;
     }
     b->ownership = access_ownership_of(owns->value, owns->len);

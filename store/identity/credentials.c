@@ -146,7 +146,7 @@ static int read_all(const char *data, struct root_credentials *out,
     if (rc == 0 && out->count == 2 &&
         strcmp(out->keys[0].access_key, out->keys[1].access_key) == 0) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "root's new key and the previous one are both %s: a new "
+                     "root's new and previous access keys are both %s: a new "
                      "secret needs a new access key",
                      out->keys[0].access_key);
     }

@@ -293,8 +293,8 @@ static int discover(struct http_client *c, const char *url, const char *path,
                 member(root, "issuer"));
         } else if (keys == NULL) {
             rc = err_set(err, ERR_UNAVAILABLE,
-                         "its keys are at another host, \"%.200s\"; to trust "
-                         "that, name it with --jwks",
+                         "its signing keys are on a different host, "
+                         "\"%.200s\"; to trust them, pass that URL with --jwks",
                          member(root, "jwks_uri"));
         } else if ((rc = get_set(c, keys, out, err)) == 0) {
             take_endpoints(url, root, *out);
@@ -442,8 +442,9 @@ static int refuse(const struct issuer *i, int rc, struct err *err)
     return err_set(
         err, ERR_MISMATCH,
         rc == ERR_NOT_FOUND
-            ? "signature: the issuer has no such key"
-            : "signature: it does not match the key that the token names");
+            ? "signature: the issuer does not publish the key that the token "
+              "names"
+            : "signature: does not verify with the key that the token names");
 }
 
 /* Changed settings get a new place, so they take effect at once. */
@@ -476,7 +477,8 @@ static int consult(struct issuers *s, const struct record_row *p,
             break;
         }
         if (i->fetching && s->waiting == ISSUER_WAITING_MAX) {
-            return err_set(err, ERR_BUSY, "its keys are being fetched");
+            return err_set(err, ERR_BUSY,
+                           "the issuer's signing keys are still being fetched");
         }
         if (i->fetching) {
             s->waiting++;
@@ -568,13 +570,15 @@ static int take_token(const struct http_response *r, const struct buf *body,
 
     if (r->status >= 500 || body->len == 0 ||
         json_tree_read(body->data, body->len, &tree, NULL) != 0) {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "its token endpoint answered %d, without a token",
-                       r->status);
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "its token endpoint returned HTTP status %d and no token",
+            r->status);
     }
     root = json_tree_root(tree);
     if (r->status != 200) {
-        rc = err_set(err, ERR_MISMATCH, "the provider refused the code: %s %s",
+        rc = err_set(err, ERR_MISMATCH,
+                     "the provider refused the authorization code: %s %s",
                      member(root, "error"), member(root, "error_description"));
     } else if (member(root, "id_token")[0] == '\0') {
         rc = err_set(err, ERR_MISMATCH, "the provider sent no id_token");

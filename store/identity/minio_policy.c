@@ -208,9 +208,10 @@ static int put_statements(struct rewriting *w, const struct json_node *policy,
     int rc = 0;
 
     if (all == NULL) {
-        return err_set(
-            err, ERR_BAD_INPUT, "%s",
-            policy == NULL ? "it is not in the export" : "it has no Statement");
+        return err_set(err, ERR_BAD_INPUT, "%s",
+                       policy == NULL
+                           ? "the policy is missing from MinIO's export"
+                           : "it has no Statement");
     }
     for (const struct json_node *s = first_of(all); s != NULL && rc == 0;
          s = next_of(all, s)) {

@@ -83,9 +83,9 @@ static int compile(const struct store *store, const char *names,
         free(name);
     }
     if (rc == 0 && count == 0) {
-        rc = err_set(
-            err, ERR_NOT_FOUND,
-            "no rule of the provider grants this person a policy any more");
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "the provider's sign-in rules no longer grant this person "
+                     "any policy");
     }
     if (rc == 0 && iam_read_all(IAM_IDENTITY, NULL, texts, count, out, err)) {
         rc = ERR_NOT_FOUND;
@@ -138,9 +138,10 @@ int person_claims(const struct record_row *p, const char *subject,
     struct session_grant *g = &out->grant;
 
     if (grant == NULL || grant[0] == '\0') {
-        return err_set(err, ERR_DENIED,
-                       "no rule of the provider %.64s gives %.128s a policy",
-                       provider_label(p), login);
+        return err_set(
+            err, ERR_DENIED,
+            "no sign-in rule of the provider %.64s grants %.128s a policy",
+            provider_label(p), login);
     }
     if (strlen(grant) >= sizeof g->items) {
         return err_set(err, ERR_DENIED,

@@ -153,9 +153,9 @@ int person_keys_check(const struct store *store, const struct session_claims *c,
     if (rc == ERR_NOT_FOUND ||
         (rc == 0 && !record_row_has(&p, PROVIDER_KEYS))) {
         rc = err_set(err, ERR_DENIED,
-                     "people of this provider cannot have access keys; an "
-                     "administrator can allow them with `godwit provider set "
-                     "NAME --keys`");
+                     "users of this identity provider cannot have access keys; "
+                     "an administrator can allow keys with `godwit provider "
+                     "set NAME --keys`");
     }
     record_row_free(&p);
     return rc;

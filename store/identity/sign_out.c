@@ -38,8 +38,8 @@ int sign_out_command(const struct store *store, const struct session *s,
 
     if (rc == 0 && !record_row_set_u64(&list, s->keys.access_key, now_ms)) {
         rc = err_set(err, ERR_BUSY,
-                     "this user has already ended %d sessions that expire in "
-                     "the same hour",
+                     "too many sign-outs: this user has already ended %d "
+                     "sessions that expire in the same hour",
                      IAM_LIST_MAX);
     }
     if (rc == 0) {

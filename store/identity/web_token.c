@@ -244,10 +244,10 @@ static int judge_times(const struct web_token *t, double now_ms,
             continue;
         }
         if (!time_of(t, begins[i], &ms) || ms > now_ms + WEB_TOKEN_SKEW_MS) {
-            return err_set(
-                err, ERR_MISMATCH,
-                "%s: is not a time, or is %.0f s ahead of this server's clock",
-                begins[i], (ms - now_ms) / 1000);
+            return err_set(err, ERR_MISMATCH,
+                           "%s: is not a valid time, or is %.0f s ahead of "
+                           "this server's clock",
+                           begins[i], (ms - now_ms) / 1000);
         }
     }
     return 0;

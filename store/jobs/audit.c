@@ -61,7 +61,7 @@ struct audit *audit_new(struct store *store)
                                 "Requests written to the audit log.");
     a->dropped =
         metric_counter("godwit_audit_dropped_total", NULL,
-                       "Requests counted but not written to the audit log.");
+                       "Requests whose audit log entries were dropped.");
     CHECK(pthread_mutex_init(&a->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&a->flush_mutex, NULL) == 0);
     return a;
@@ -393,7 +393,8 @@ static void audit_close(void *state)
 const struct job_kind audit_job = {
     JOB_NAME("audit"),
     .purpose =
-        "writes allowed and denied requests to the audit log, and signs it",
+        "writes allowed and denied requests to the audit log, and signs the "
+        "log",
     .place = JOB_EVERY_SERVER,
     .always = true, /* entries for which there is no room are lost */
     .open = audit_open,

@@ -423,7 +423,8 @@ static void lifecycle_close(void *state)
 
 const struct job_kind lifecycle_job = {
     JOB_NAME("lifecycle"),
-    .purpose = "removes objects that a rule or a policy has expired",
+    .purpose =
+        "removes objects that have expired under a lifecycle rule or a policy",
     .place =
         JOB_EVERY_SERVER, /* all learn the rules; the leader goes by them */
     .open = lifecycle_open,

@@ -34,7 +34,7 @@ char *policy_wants_sealing(struct store *store, const char *bucket,
     const char *join = ": ";
     size_t len;
 
-    buf_str(&out, "the bucket's policy requires it to be sealed");
+    buf_str(&out, "the bucket's policy requires the object to be sealed");
     if (key != NULL && access_bucket(store, bucket, &b, NULL) == 0) {
         for (size_t i = 0; b->demands != NULL && i < b->demands->count; i++) {
             const struct store_rule *rule = &b->demands->rules[i];

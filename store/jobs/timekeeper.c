@@ -46,21 +46,26 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
     text_iso8601(f->latest_ms, latest);
     switch (time_judge(f)) {
         case TIME_WAS_AHEAD:
-            snprintf(says, TIME_SAYS_MAX,
-                     "the store's time is %s, but was once %s", agreed, latest);
-            return "new objects get the later of these dates: run godwit clock "
-                   "set-back if the clocks are right now, or else correct them";
+            snprintf(
+                says, TIME_SAYS_MAX,
+                "the store's time has gone back: it is %s, but was once %s",
+                agreed, latest);
+            return "new objects are dated with the later time. If the clocks "
+                   "are correct now, run godwit clock set-back; otherwise "
+                   "correct them";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
-                     "this machine's clock says %s, the store's time is %s",
+                     "this machine's clock says %s, but the store's time is %s",
                      own, agreed);
-            return f->alone ? "the clock was set while the server was running: "
-                              "if it is right, restart the server"
-                            : "correct this clock; if it is right, correct the "
-                              "other servers' clocks and restart them";
+            return f->alone
+                       ? "the clock was changed while the server was running: "
+                         "if the new time is correct, restart the server"
+                       : "correct this machine's clock; if it is already "
+                         "right, correct the other servers' clocks and restart "
+                         "those servers";
         case TIME_OWN_BEHIND:
             snprintf(says, TIME_SAYS_MAX,
-                     "this machine's clock says %s, the store's time is %s",
+                     "this machine's clock says %s, but the store's time is %s",
                      own, agreed);
             return "correct this clock, or those of the other servers";
         default:

@@ -108,8 +108,8 @@ static void *usage_open(void *arg, struct job *job)
 const struct job_kind usage_job = {
     JOB_NAME("usage"),
     .purpose =
-        "counts the usage of buckets, and divides their limits among "
-        "partitions",
+        "counts the usage of buckets, and divides their quotas among the "
+        "catalogue's partitions",
     .place = JOB_LEADER,
     .open = usage_open,
     .round = usage_round,

@@ -584,16 +584,16 @@ static int judge_roots(const struct store *store, size_t roots, size_t keys,
 
     if (keys > 0 && roots == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
-                     "%s: is missing, but the master keys are encrypted with "
-                     "it. Restore it, or serve only unencrypted objects with "
-                     "--master-key none",
+                     "%s: the root key is missing, but the master keys are "
+                     "encrypted with it. Restore it, or serve only unencrypted "
+                     "objects with --master-key none",
                      source);
     } else if (shut[0] != '\0') {
         rc = err_set(
             err, ERR_MISMATCH,
-            "%s: cannot decrypt the key %s of this catalogue: it belongs to "
-            "another store, or is outdated. Provide the right one, or serve "
-            "only unencrypted objects with --master-key none",
+            "%s: this root key cannot decrypt the master key %s, so it is "
+            "outdated or belongs to another store. Provide the right root key, "
+            "or serve only unencrypted objects with --master-key none",
             source, shut);
     }
     free(source);

@@ -165,8 +165,8 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
         memcpy(keys + ROOT_KEY, have.key[wraps], ROOT_KEY);
         if (mem_diff(keys, keys + ROOT_KEY, ROOT_KEY) == 0) {
             rc = err_set(err, ERR_PRECONDITION,
-                         "%s: its first line is the current key; on every "
-                         "server, put the new key on a line above it",
+                         "%s: the first line still holds the current key; on "
+                         "every server, put the new key on a line above it",
                          source);
         }
     }

@@ -81,7 +81,8 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     struct object_bytes b;
 
     if (s->shared->rate != 0 && atomic_load(&s->shared->ended)) {
-        return err_set(err, ERR_PRECONDITION, "the link has changed");
+        return err_set(err, ERR_PRECONDITION,
+                       "the bucket's link was changed during the transfer");
     }
     if (s->sending && s->shared->rate != 0 &&
         max > s->shared->rate / PIECES_A_SECOND) {
@@ -270,12 +271,11 @@ static int judge_etag(const struct link_transfer *t, const char *there,
         http_response_header(&info.response, "x-amz-server-side-encryption");
     tells_nothing = sealed != NULL && text_starts(sealed, "aws:kms");
     s3_info_free(&info);
-    return tells_nothing
-               ? 0
-               : err_set(
-                     err, ERR_MISMATCH,
-                     "the other store has different bytes: ETag %.80s, not %s",
-                     there, here);
+    return tells_nothing ? 0
+                         : err_set(err, ERR_MISMATCH,
+                                   "the other store received different data: "
+                                   "its ETag is %.80s, not %s",
+                                   there, here);
 }
 
 static int put_whole(const struct link_transfer *t, const struct meta_object *o,
@@ -498,9 +498,10 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     sse_how_of(o->attrs, o->attrs_len, &how);
     s.sealed = how.kind == SSE_C;
     if (s.sealed && !naming->takes_sealed) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "the object is encrypted with a key that only its "
-                       "client has (SSE-C), so only a Godwit can take it");
+        return err_set(
+            err, ERR_UNSUPPORTED,
+            "the object is encrypted with a key that only its client has "
+            "(SSE-C), so it can be replicated only to a Godwit store");
     }
     if (how.kind != SSE_NONE && !s.sealed) {
         rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
@@ -532,6 +533,6 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     mem_wipe(key, sizeof key);
     return s.sealed && rc == ERR_UNSUPPORTED
                ? err_wrap(err, rc,
-                          "the remote must be upgraded to take SSE-C objects")
+                          "the remote must be upgraded to accept SSE-C objects")
                : rc;
 }

@@ -777,9 +777,10 @@ static void *sender_open(void *arg, struct job *job)
     s->width = s->width > 0 ? s->width : 1;
     s->sent = metric_counter("godwit_link_sent_total", NULL,
                              "Changes replicated to other stores.");
-    s->owed = metric_gauge("godwit_link_owed", NULL,
-                           "Changes waiting for replication, plus running "
-                           "scans; reported by the leader.");
+    s->owed =
+        metric_gauge("godwit_link_owed", NULL,
+                     "Changes waiting for replication, plus running scans of "
+                     "existing objects; reported by the leader.");
     s->bytes =
         metric_gauge("godwit_link_owed_bytes", NULL,
                      "Bytes waiting for replication; reported by the leader.");

@@ -33,7 +33,8 @@ int move_away(struct store *store, const char *bucket,
 
 static int no_move(struct err *err)
 {
-    return err_set(err, ERR_NOT_FOUND, "it is not being moved in");
+    return err_set(err, ERR_NOT_FOUND,
+                   "the bucket is not being moved in from another store");
 }
 
 int move_get(struct store *store, const char *bucket, struct move_state *out,
@@ -164,7 +165,8 @@ static int apply_request(const struct asked *a, struct move_state *s,
                                 r->force, a->away, err);
     }
     if (s->order == MOVE_ENDING) {
-        return err_set(err, ERR_PRECONDITION, "its move is ending");
+        return err_set(err, ERR_PRECONDITION,
+                       "the bucket's move is already ending");
     }
     if (r->verb == MOVE_DO_START) {
         s->pass.due_ms = 0;
@@ -173,7 +175,8 @@ static int apply_request(const struct asked *a, struct move_state *s,
     }
     if (r->bytes && a->away > 0) {
         return err_set(err, ERR_PRECONDITION,
-                       "--bytes must wait until all bytes are here");
+                       "--bytes cannot be used until all data has been fetched "
+                       "from the old store");
     }
     /* A proof that reads all bytes takes long, so asking again joins it. */
     if (!(r->bytes && s->proof_bytes && s->proof.done_ms == 0)) {
@@ -204,8 +207,8 @@ static int change(void *arg, const struct buf *old, struct buf *out,
         move_walk_restart(&s.pass);
     }
     rc = strcmp(s.remote, r->remote) != 0
-             ? err_set(err, ERR_PRECONDITION, "it is being moved in from %s",
-                       s.remote)
+             ? err_set(err, ERR_PRECONDITION,
+                       "the bucket is already being moved in from %s", s.remote)
              : apply_request(a, &s, err);
     if (rc == 0) {
         move_state_write(&s, out);

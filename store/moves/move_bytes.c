@@ -401,8 +401,9 @@ static void *bytes_open(void *store, struct job *job)
     struct bytes *b = mem_alloc(sizeof *b);
 
     move_job_init(&b->job, store, job);
-    b->fetched = metric_counter("godwit_move_bytes_total", NULL,
-                                "Bytes fetched from old stores.");
+    b->fetched = metric_counter(
+        "godwit_move_bytes_total", NULL,
+        "Bytes fetched from the stores that buckets are being moved from.");
     list_init(&b->claims);
     away_on_read(store, note_read, b);
     return b;
@@ -419,7 +420,9 @@ static void bytes_close(void *state)
 
 const struct job_kind move_bytes_job = {
     JOB_NAME("move-bytes"),
-    .purpose = "fetches the bytes of buckets that are moved in",
+    .purpose =
+        "fetches the object data of buckets that are being moved in from "
+        "another store",
     .place = JOB_LEADER,
     .open = bytes_open,
     .round = bytes_round,

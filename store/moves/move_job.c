@@ -175,7 +175,8 @@ static int change(void *arg, const struct buf *old, struct buf *out,
     if (!move_state_read(old->data, old->len, &s) ||
         s.started_ms != saving->read->started_ms ||
         !saving->fn(saving->arg, &s)) {
-        return err_set(err, ERR_NOT_FOUND, "the move has changed");
+        return err_set(err, ERR_NOT_FOUND,
+                       "the move was changed while the job was running");
     }
     move_state_write(&s, out);
     return 0;

@@ -19,12 +19,14 @@ enum { GAUGE_BUCKETS, GAUGE_AWAY, GAUGE_FAILED, GAUGES };
 static const struct {
     const char *name, *help;
 } gauge_texts[GAUGES] = {
-    {"godwit_move_buckets", "Buckets that are being moved in."},
+    {"godwit_move_buckets",
+     "Buckets that are being moved in from another store."},
     {"godwit_move_away_bytes",
-     "Bytes that are still to be fetched from old stores."},
+     "Bytes still to be fetched from the stores that buckets are being moved "
+     "from."},
     {"godwit_move_failed",
-     "Versions that could not be taken over or fetched, and moves that cannot "
-     "list their old store."},
+     "Object versions that a move could not import or fetch, plus moves that "
+     "cannot list their source bucket."},
 };
 
 struct names {
@@ -249,7 +251,8 @@ static int remove_record(void *arg, const struct buf *old, struct buf *out,
     (void)out;
     return move_state_read(old->data, old->len, &s) && s.order == MOVE_ENDING
                ? 0
-               : err_set(err, ERR_NOT_FOUND, "the move has changed");
+               : err_set(err, ERR_NOT_FOUND,
+                         "the move was changed while the job was running");
 }
 
 static int end(struct move_job *j, const char *bucket, struct err *err)
@@ -345,7 +348,8 @@ static void *names_open(void *store, struct job *job)
 
     move_job_init(&n->job, store, job);
     n->versions = metric_counter("godwit_move_versions_total", NULL,
-                                 "Versions taken over from old stores.");
+                                 "Object versions imported from the stores "
+                                 "that buckets are being moved from.");
     for (unsigned i = 0; i < GAUGES; i++) {
         n->gauges[i].store = store;
         metric_gauge_fn(gauge_texts[i].name, NULL, gauge_texts[i].help,
@@ -365,7 +369,9 @@ static void names_close(void *state)
 
 const struct job_kind move_names_job = {
     JOB_NAME("move-names"),
-    .purpose = "takes over the versions of buckets that are moved in",
+    .purpose =
+        "imports the names and metadata of objects that are being moved in "
+        "from another store",
     .place = JOB_LEADER,
     .open = names_open,
     .round = names_round,

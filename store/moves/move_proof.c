@@ -128,7 +128,7 @@ static int judge_facts(const struct move_key *k, const struct meta_object *o,
                        ? "its metadata differs, or is still being copied"
                        : "its metadata or checksum differs";
     } else if ((differ & MOVE_WEAKER_LOCK) != 0) {
-        out->why = "its retention is weaker here";
+        out->why = "its retention is weaker here than in the old store";
     } else if ((differ & MOVE_OTHER_TAGS) != 0 &&
                r.tags_stamp < CLIENT_STAMP_MIN) {
         out->why = "its tags differ";
@@ -320,7 +320,7 @@ static void *proof_open(void *store, struct job *job)
 
 const struct job_kind move_proof_job = {
     JOB_NAME("move-proof"),
-    .purpose = "compares moved buckets with their old stores",
+    .purpose = "compares moved buckets with the originals in their old stores",
     .place = JOB_LEADER,
     .open = proof_open,
     .round = proof_round,
@@ -362,7 +362,8 @@ int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
     int rc = move_get(store, bucket, &s, err);
 
     if (rc == 0 && s.proof.done_ms == 0) {
-        rc = err_set(err, ERR_PRECONDITION, "it has no finished proof");
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket has no finished proof; run godwit move prove");
     }
     if (rc == 0) {
         put_proof(store, bucket, &s, &payload);

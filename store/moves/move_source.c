@@ -37,7 +37,8 @@ static int refuse_versioned(const struct move_source *s, struct err *err)
     if (rc == 0 && (strstr(document, ">Enabled<") != NULL ||
                     strstr(document, ">Suspended<") != NULL)) {
         rc = err_set(err, ERR_UNAVAILABLE,
-                     "the bucket has versions, but its store cannot list them");
+                     "the bucket has versioning, but the old store cannot list "
+                     "its versions");
     }
     free(document);
     return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
@@ -171,7 +172,8 @@ int move_source_page(const struct move_source *s, const char *after,
         (page.count == 0 ||
          strlen(page.items[page.count - 1].key) > META_KEY_MAX ||
          strcmp(page.items[page.count - 1].key, after) <= 0)) {
-        rc = err_set(err, ERR_CORRUPT, "its listing does not advance");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the old store's listing makes no progress");
     }
     if (rc != 0) {
         s3_versions_free(&page);
@@ -197,7 +199,10 @@ static int try_to_read(const struct move_source *s, const struct s3_version *v,
     if (rc == 0) {
         http_response_free(&r);
     } else if (rc == ERR_DENIED) {
-        err_wrap(err, rc, "the remote's key may not read its %s", sub);
+        err_wrap(
+            err, rc,
+            "the remote's access key is not allowed to read the object's %s",
+            sub);
     }
     /* These say that the version has no such thing. */
     return rc == ERR_BAD_INPUT || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED
@@ -311,9 +316,9 @@ static int take_tags(const struct move_source *s, const struct s3_version *v,
     return rc == 0 || rc == ERR_UNSUPPORTED
                ? 0
                : err_wrap(err, rc, "%s",
-                          rc == ERR_DENIED
-                              ? "the remote's key may not read its tags"
-                              : "tags");
+                          rc == ERR_DENIED ? "the remote's access key is not "
+                                             "allowed to read the object's tags"
+                                           : "tags");
 }
 
 static int ask_for(const struct move_source *s, const struct s3_version *v,
@@ -385,7 +390,8 @@ int move_source_describe(const struct move_source *s,
     }
     if (rc == ERR_NO_KEY && confirm_deleted(s, v, err) != ERR_NO_KEY) {
         return err_set(err, ERR_BAD_INPUT,
-                       "the old store lists it, but does not find it");
+                       "the old store lists this version, but reports it as "
+                       "missing when it is read");
     }
     return rc == 0 ? move_facts_finish(&out->facts, err) : rc;
 }

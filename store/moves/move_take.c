@@ -53,7 +53,8 @@ static int name_version(const struct move_key *k, const char *id,
                         struct err *err)
 {
     if (!replica_foreign(k->page->site, id, time_ms, out)) {
-        return err_set(err, ERR_BAD_INPUT, "its time is not valid");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the version's timestamp is not valid");
     }
     out->moved = true;
     return 0;
@@ -68,7 +69,8 @@ static int make_attrs(struct taking *t, struct err *err)
     int rc;
 
     if (!sse_default(t->store, t->bucket, t->key->name, true, &how)) {
-        return err_set(err, ERR_UNAVAILABLE, "the bucket cannot be read");
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the bucket's encryption settings cannot be read");
     }
     if (how.kind == SSE_NONE && t->v->facts.encrypted) {
         how.kind = SSE_S3;
@@ -237,10 +239,13 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
         rc = propose(k, &command, &t.more, err);
     }
     if (rc == ERR_PRECONDITION) {
-        return err_set(err, rc, "an erasure was requested meanwhile");
+        return err_set(
+            err, rc,
+            "an erasure was requested while the version was being imported");
     }
     return rc == ERR_BUCKET_STATE
-               ? err_set(err, rc, "the bucket here needs versioning")
+               ? err_set(err, rc,
+                         "the destination bucket must have versioning enabled")
                : rc;
 }
 

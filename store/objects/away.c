@@ -42,7 +42,8 @@ static int make_sealer(struct store *store, const struct meta_object *o,
     rc = sse_unwrap(store, o->attrs, o->attrs_len, NULL, true, key, err);
     if (rc == 0 && run->number > 0 &&
         !sse_part_key(key, run->check, part_key)) {
-        rc = err_set(err, ERR_CORRUPT, "a sealed part has no salt");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the salt of an encrypted part is missing");
     }
     if (rc == 0) {
         rc = sse_make(store, &how, true, run->number > 0 ? part_key : key, out,

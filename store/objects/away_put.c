@@ -228,7 +228,8 @@ static int begin(struct upload *u, const struct storage_class *c,
     buf_free(&command);
     return rc != 0 || class_is_open(u->store, c->name, false)
                ? rc
-               : err_set(err, ERR_PRECONDITION, "%s is being emptied", c->name);
+               : err_set(err, ERR_PRECONDITION,
+                         "the storage class %s is being emptied", c->name);
 }
 
 int away_put(struct store *store, const struct storage_class *c,

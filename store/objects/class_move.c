@@ -208,15 +208,17 @@ static int do_run(const struct class_move *m, uint32_t i,
     s.is_away =
         command_away_decode(s.run.manifest, s.run.manifest_len, &s.away);
     if (s.is_away && !s.away.sealed) {
-        rc = err_set(err, ERR_LOCKED, "it has not been moved in yet");
+        rc = err_set(
+            err, ERR_LOCKED,
+            "the object's data has not been fetched from the old store yet");
     } else {
         rc = convert(m, &s, err);
         if (rc == ERR_LOCKED && s.is_away) {
             rc = away_thaw(m->store, &s.away, err);
-            rc = rc == 0
-                     ? err_set(err, ERR_LOCKED,
-                               "it is being restored from the remote's archive")
-                     : rc;
+            rc = rc == 0 ? err_set(err, ERR_LOCKED,
+                                   "the object is being restored from the "
+                                   "remote's archive")
+                         : rc;
         }
     }
     if (rc == 0 && s.manifest.len > 0) {
@@ -245,7 +247,9 @@ int class_move(const struct class_move *m, struct err *err)
 
     class_marks_read(m->object->attrs, m->object->attrs_len, &between);
     if (m->plan->action == CLASS_RESTORE && !may_restore(m, between.placed)) {
-        return err_set(err, ERR_LOCKED, "today's limit on reads is reached");
+        return err_set(
+            err, ERR_LOCKED,
+            "the daily limit on reads from the storage class is reached");
     }
     if (m->plan->action == CLASS_MOVE) {
         memcpy(between.placed, CLASS_MIXED, sizeof CLASS_MIXED);

@@ -141,10 +141,11 @@ static void warn_of_few(const struct placement_map *map, unsigned drives)
     }
     describe(list, drives);
     survival = map_survives(map, list, drives);
-    snprintf(text, sizeof text,
-             "%u drives for %u shards: some drives hold several shards of a "
-             "chunk, so the store survives the loss of %u drives",
-             drives, map_slots(map), survival.drives);
+    snprintf(
+        text, sizeof text,
+        "there are only %u drives for %u shards, so some drives hold several "
+        "shards of a chunk; the store survives the loss of %u drives",
+        drives, map_slots(map), survival.drives);
     log_line(LOG_WARN, "fewer drives than shards", "why", text, NULL);
 }
 

@@ -255,8 +255,8 @@ static void warn_of_empty_drives(struct store *store,
         }
         if (all[i].state != DRIVE_FAILED && all[i].shards == 0 && others) {
             log_line(LOG_WARN,
-                     "drive is empty while others are not; its shards will be "
-                     "rebuilt",
+                     "drive is empty although other drives hold data; its "
+                     "shards will be rebuilt",
                      "path", drives_path(store->drives, i), NULL);
         }
     }
@@ -497,8 +497,8 @@ static int open_cluster(struct store *store, struct err *err)
                      CLUSTER_DRIVES_MAX);
     } else if (own && o->join != NULL && !store_is_member(o)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "join: %s holds a store of its own; join with an empty "
-                     "folder",
+                     "join: %s already holds a standalone store; join with an "
+                     "empty folder",
                      o->data);
     } else {
         weigh_drives(&p, co.weights);
@@ -620,10 +620,11 @@ static int open_own_drives(struct store *store, struct err *err)
         rc = meta_registry_local(store->meta, &r, err);
     }
     if (rc == 0 && (given > count || given < drives_in_use(&r, ids, count))) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "drive: this server has %zu drives, not %zu: pass the "
-                     "same --drive or --drives options as when it runs",
-                     count, given);
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "drive: this server has %zu drives, not %zu: pass the same --drive "
+            "or --drives options that the server is started with",
+            count, given);
     }
     meta_registry_free(&r);
     return rc == 0 ? open_drives(store, ids, false, err) : rc;

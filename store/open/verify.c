@@ -156,8 +156,8 @@ static int open_store(struct verify *v, struct err *err)
     }
     if (v->repair) {
         return err_set(err, ERR_BAD_INPUT,
-                       "repair: %s belongs to a server of a cluster, which "
-                       "repairs its drives itself once it runs",
+                       "repair: %s belongs to a cluster member, which repairs "
+                       "its drives automatically when it is running",
                        store->options->data);
     }
     v->report(v->arg,

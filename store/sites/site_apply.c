@@ -172,7 +172,8 @@ static int read_bucket(struct change *c, struct meta_bucket *out)
     if (rc == 0 && (access_is_root(c->store, out->owner)
                         ? strcmp(owner, META_ROOT_USER)
                         : strcmp(owner, out->owner)) != 0) {
-        rc = err_set(c->err, ERR_EXISTS, "it has another owner at this site");
+        rc = err_set(c->err, ERR_EXISTS,
+                     "the bucket has a different owner at this site");
     }
     return rc;
 }
@@ -209,8 +210,9 @@ static int abort_uploads(struct change *c)
     int rc = meta_list_versions(c->store->meta, &q, &versions, c->err);
 
     if (rc == 0 && versions.count > 0) {
-        rc = err_set(c->err, ERR_BUCKET_NOT_EMPTY,
-                     "it was deleted at another site, but is not empty here");
+        rc = err_set(
+            c->err, ERR_BUCKET_NOT_EMPTY,
+            "the bucket was deleted at another site, but is not empty here");
     }
     if (rc == 0) {
         rc = meta_list_uploads(c->store->meta, &q, &uploads, c->err);
@@ -266,12 +268,14 @@ static int judge_setting(struct change *c, uint64_t *kind)
     free(name);
     if (!text_u64(c->name.at[2], kind) || !site_shares_setting(*kind) ||
         c->len > META_CONFIG_MAX) {
-        return err_set(
-            c->err, ERR_UNSUPPORTED,
-            "this version of Godwit does not know this kind of item");
+        return err_set(c->err, ERR_UNSUPPORTED,
+                       "another site sent a kind of setting that this version "
+                       "of Godwit does not support");
     }
     return bucket != NULL && bucket->value.len == 0
-               ? err_set(c->err, ERR_BUSY, "its bucket is about to be deleted")
+               ? err_set(c->err, ERR_BUSY,
+                         "the bucket that this setting belongs to is about to "
+                         "be deleted")
                : 0;
 }
 

@@ -126,8 +126,9 @@ static int reach(struct store *store, const struct site *site, struct err *err)
         rc = ask_cluster(client, &cluster, err);
     }
     if (rc == 0 && strcmp(cluster, site->cluster) != 0) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "a different cluster answers at this URL");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "the cluster that answers at this URL is not the expected one");
     }
     s3_client_free(client);
     free(cluster);
@@ -269,10 +270,10 @@ static int judge_item(const struct joining *j, const struct site_item *item,
         site_split_value(&item->value, 3, &value);
         site_split_value(&own->value, 3, &own_value);
         if (strcmp(value.at[0], own_value.at[0]) != 0) {
-            rc =
-                err_set(err, ERR_PRECONDITION,
-                        "access key %s has different users in the two clusters",
-                        name.at[0]);
+            rc = err_set(
+                err, ERR_PRECONDITION,
+                "access key %s belongs to different users in the two clusters",
+                name.at[0]);
         }
         site_fields_free(&value);
         site_fields_free(&own_value);
@@ -328,7 +329,7 @@ static int judge_settings(const struct joining *j, const struct site_items *of,
             site_digest(site_find(&j->there, bucket)) != 0) {
             rc = err_set(err, ERR_PRECONDITION,
                          "bucket %s: its setting %s differs between the two "
-                         "clusters; make it equal first",
+                         "clusters; make it the same in both first",
                          name.at[0], setting_name(kind));
         }
         free(bucket);
@@ -368,10 +369,11 @@ static int plan(struct joining *j, struct err *err)
         if (site_read(item, &site)) {
             members += site.member;
             if (strcmp(site.cluster, own) == 0) {
-                rc = err_set(err, ERR_PRECONDITION,
-                             "the group still lists this cluster; run godwit "
-                             "site leave %s --force there",
-                             site.id);
+                rc = err_set(
+                    err, ERR_PRECONDITION,
+                    "the site group still lists this cluster; run godwit site "
+                    "leave %s --force on a site of the group",
+                    site.id);
             }
             site_copy(item, &j->first);
             site_fields_free(&site.fields);

@@ -72,12 +72,14 @@ static int judge(const struct linked *l, struct err *err)
     store_policy_free(policy);
     if (resident) {
         return err_set(err, ERR_PRECONDITION,
-                       "bucket %s: its policy restricts its residency",
+                       "bucket %s: cannot be replicated to other sites, "
+                       "because its policy restricts data residency",
                        l->bucket.name);
     }
     if (l->rules.count > 0 && !l->rules.options.group) {
         return err_set(err, ERR_PRECONDITION,
-                       "bucket %s: it is linked to %s (godwit link rm)",
+                       "bucket %s: it is linked to %s; remove that link with "
+                       "godwit link rm",
                        l->bucket.name, l->rules.remote);
     }
     return 0;

@@ -190,9 +190,10 @@ static int judge_synced(struct store *store, const struct site_state *s,
     int rc = report_own(store, s, &own, err);
 
     if (rc == 0 && !put_sites(store, s, &own, &unused)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "not all sites are synced (godwit site ls); with --force, "
-                     "unsent changes may never reach the other sites");
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "not all sites are synced (see godwit site ls); you can use "
+            "--force, but unsent changes may then never reach the other sites");
     }
     buf_free(&unused);
     return rc;

@@ -275,7 +275,8 @@ static int dissolve(struct sites *s, const struct site_state *state,
     struct buf command = {0};
     int rc = link_all(s, state, false) == 0
                  ? part(s, state, true, err)
-                 : err_set(err, ERR_BUSY, "a bucket is still linked");
+                 : err_set(err, ERR_BUSY,
+                           "a bucket is still linked to another site");
 
     if (rc == 0) {
         command_site_items(&command, true, &none);
@@ -366,10 +367,10 @@ static void *sites_open(void *store, struct job *job)
 
     s->store = store;
     s->job = job;
-    s->unsettled =
-        metric_gauge("godwit_site_unsettled", NULL,
-                     "Shared users and settings that cannot be applied, plus "
-                     "sites that accept no changes; reported by the leader.");
+    s->unsettled = metric_gauge(
+        "godwit_site_unsettled", NULL,
+        "Users and settings from other sites that could not be applied here, "
+        "plus sites that do not accept changes; reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     return s;
 }

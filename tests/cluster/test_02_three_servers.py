@@ -184,7 +184,7 @@ def test_without_a_majority_no_load_balancer_sends_anybody_here(healthy):
     with pytest.raises(urllib.error.HTTPError) as refused:
         urllib.request.urlopen(f"{left.endpoint}/-/ready", timeout=10)
     assert refused.value.read() == (
-        b"the catalogue has no leader that a majority of the voters confirms\n")
+        b"the catalogue has no leader confirmed by a majority of the voters\n")
     assert left.status()["ready"] is False
     said = left.cli("status")
     assert said.returncode == 1
@@ -193,7 +193,7 @@ def test_without_a_majority_no_load_balancer_sends_anybody_here(healthy):
     assert b"\ngodwit_ready 0\n" in metrics
     with pytest.raises(urllib.error.HTTPError) as failing:
         urllib.request.urlopen(f"{left.endpoint}/-/health?detail")
-    assert b"no leader that a majority of the voters confirms" in failing.value.read()
+    assert b"no leader confirmed by a majority of the voters" in failing.value.read()
     assert left.health("live") == 200
     healthy.members[1].start()
     left.wait_ready()

@@ -135,7 +135,7 @@ def test_what_is_no_whole_backup_is_refused(make_server, tmp):
     other = make_server()
     refused(catalogue("restore", "--data", s.data, "--from",
                       kept(other, tmp, "other"), "--force"),
-            "another cluster")
+            "a different cluster")
     for what in ("recover", "rejoin"):
         refused(catalogue(what, "--data", s.data, "--yes"), "not in a cluster")
     refused(catalogue("backup", "--data", os.path.join(tmp, "none"),

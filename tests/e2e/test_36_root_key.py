@@ -80,10 +80,10 @@ def test_without_the_right_key_nothing_starts(store, tmp):
     assert os.stat(path).st_mode & 0o777 == 0o600
     s.stop()
     os.rename(path, aside)
-    assert f"{path}: is missing" in refused(s)
+    assert f"{path}: the root key is missing" in refused(s)
     assert not os.path.exists(path)  # another would open nothing either
     write(path, "00" * 32)
-    assert f"{path}: cannot decrypt the key s3" in refused(s)
+    assert f"{path}: this root key cannot decrypt the master key s3" in refused(s)
     write(path, "00" * 31)
     assert f"{path}: line 1: is not 64 hex digits" in refused(s)
     s.flags += ["--master-key", "none"]
@@ -119,7 +119,7 @@ def test_it_comes_from_where_the_operator_keeps_it(store, tmp):
     assert opens(p)
     p.stop()
     write(path, "wrong horse battery staple")
-    assert "cannot decrypt the key s3" in refused(p)
+    assert "cannot decrypt the master key s3" in refused(p)
 
 
 def check_audit(s, old):

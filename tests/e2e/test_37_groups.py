@@ -57,7 +57,7 @@ def test_a_group_lets_its_members_in(server, raw, bucket, ann, tmp):
     group("policy", "readers", "--clear")
     assert ann.get(bucket, "k").status == 403
     for words, why in ((("add", "readers"), "already exists"),
-                       (("add", "readers", "nobody"), "group or user"),
+                       (("add", "readers", "nobody"), "the group or the user"),
                        (("remove", "outsiders", "ann-of-groups"), "member"),
                        (("show", "none"), "no such group"),
                        (("add", "a b"), "name:"),

@@ -271,7 +271,7 @@ def test_what_must_be_sealed_is_or_is_refused(store, tmp_path):
     store.apply(tmp_path, policy)
     reply = store.put("sealed", "plain")
     assert (reply.status, reply.code) == (403, "AccessDenied")
-    assert b"requires it to be sealed: end-to-end by rule a" in reply.body
+    assert b"requires the object to be sealed: end-to-end by rule a" in reply.body
 
 
 def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,

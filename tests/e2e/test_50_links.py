@@ -304,7 +304,7 @@ def test_a_refused_object_delays_only_its_own_key(pair):
     assert len(pair.versions(pair.other, "copy")) == 20
     head = s3.head_object(Bucket="photos", Key="secret")
     assert head["ReplicationStatus"] == "PENDING"
-    assert b"is linked to it" in pair.here.cli("remote", "rm", "dr",
+    assert b"used by a bucket link" in pair.here.cli("remote", "rm", "dr",
                                                check=False).stderr
     assert code(s3.put_bucket_versioning, Bucket="photos",
                 VersioningConfiguration={"Status": "Suspended"}) == \

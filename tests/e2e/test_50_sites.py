@@ -223,7 +223,7 @@ def test_a_link_both_ways_ends_in_both_directions(make_server, tmp):
     b.s3.delete_object(Bucket="both", Key="k", VersionId=version)
     b.s3.put_object(Bucket="both", Key="new", Body=b"x")
     eventually(lambda: b.link()["failed"] == 2, timeout=120)
-    assert "does not link its bucket back" in b.link()["trouble"]
+    assert "has no link back" in b.link()["trouble"]
     assert [row["VersionId"] for row in a.rows()] == [version]
     a.line.close()
     b.line.close()

@@ -124,7 +124,7 @@ def test_a_bucket_is_whole_before_its_bytes_are_here(from_godwit):
     move("switch")
     assert new.get_bucket_lifecycle_configuration(**PHOTOS)["Rules"][0]["ID"] == "old"
     assert "still holds" in move("end", ok=False) and "still holds" in move("end", "--force", ok=False)
-    assert "must wait" in move("prove", "--bytes", ok=False)
+    assert "cannot be used until" in move("prove", "--bytes", ok=False)
     assert move.new.cli("remote", "rm", "old", check=False).returncode == 1
 
     move.fetch()
@@ -410,7 +410,9 @@ def test_an_erasure_drops_no_locked_version_of_the_old_store(from_fake):
     move.s3.put_object(**PHOTOS, Key="ann/held", Body=b"1", ObjectLockLegalHoldStatus="ON")
     move.new.cli("erase", "s3://photos/ann/", "--recursive")
     last = move.look()
-    assert last["problems"] == "ann/held there: erasure 2 covers it, but the old store has locked it\n"
+    assert last["problems"] == (
+        "ann/held there: erasure 2 applies to this version, but it is under retention or "
+        "legal hold in the old store\n")
     assert keys(move.s3) == ["ann/held", "bob"]
     move.new.cli("erase", "cancel", "2")
     move("switch")
@@ -517,7 +519,7 @@ def test_failures_are_shown_and_stop_nothing_else(from_fake):
     move.wait(lambda s: s["fetched"]["failed"] == 1 and s["away_bytes"] == 3)
     status = move("status")
     assert "incomplete" in status and "clients may" not in status
-    for line in "broken: ", "phantom: the old store lists it", "secret: cannot be read", "MD5":
+    for line in "broken: ", "phantom: the old store lists this", "secret: cannot be read", "MD5":
         assert line in status
     assert (read(move.s3, "good"), read(move.s3, "secret")) == (b"123", b"readable")
     with refused(503):
@@ -695,7 +697,7 @@ def test_what_the_key_may_not_read_does_not_pass_for_absent(from_fake, like, rig
         "x-amz-object-lock-mode": "GOVERNANCE", "x-amz-object-lock-legal-hold": "ON",
         "x-amz-object-lock-retain-until-date": "2099-01-01T00:00:00.000Z"})
     last = move.look()
-    assert (last["taken"], last["failed"]) == (0, 1) and "may not read" in last["problems"]
+    assert (last["taken"], last["failed"]) == (0, 1) and "not allowed to read" in last["problems"]
     old.denied = set()
     move("switch")
     assert move.prove()["equal"] == 1
@@ -744,7 +746,7 @@ def test_only_root_keeps_the_key_of_the_remote(from_fake):
         "AWS_ACCESS_KEY_ID": "OPSKEY", "AWS_SECRET_ACCESS_KEY": "ops-secret"})
     assert done.returncode == 1 and "--keep-key: AccessDenied" in done.stderr
     move.new.cli("user", "add", "ada", "--access-key", key, "--secret-key", "another-secret")
-    assert "has another secret" in move("start", "--keep-key", ok=False)
+    assert "has a different secret" in move("start", "--keep-key", ok=False)
     assert move.s3.list_buckets()["Buckets"] == []
     move.new.cli("user", "remove", "ada")
 

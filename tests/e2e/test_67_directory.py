@@ -86,7 +86,7 @@ def test_groups_and_users_get_the_policies_of_their_rules(store, raw, office):
     assert session(raw, "bob", in_query=True).may() == "put"
     assert session(raw, "deep", DurationSeconds=900).may() == "get put admin"
     code, message = refusal(by_password(raw, "nobody"))
-    assert code == "AccessDenied" and "no rule" in message
+    assert code == "AccessDenied" and "no sign-in rule" in message
     assert "-password" not in store.log(10000)
 
 
@@ -137,14 +137,14 @@ def test_nested_groups_count_up_to_ten_levels(store, raw, office):
     rule(store, group_dn("все"), "readwrite")
     rule(store, group_dn("level10"), "readonly")
     rule(store, group_dn("level11"), "writeonly")
-    assert "no rule" in refusal(by_password(raw, "Jürgen"))[1]
+    assert "no sign-in rule" in refusal(by_password(raw, "Jürgen"))[1]
     store.cli("provider", "set", "office", "--nested")
     assert session(raw, "Jürgen").may() == "get put"
     assert session(raw, "deep").may() == "get"
     told = store.cli("provider", "test", "office", "--user", "Jürgen").stdout.decode()
     assert f"{group_dn('ärzte')}; {group_dn('все')}" in told and "readwrite" in told
     store.cli("provider", "set", "office", "--no-nested")
-    assert "no rule" in failure(store, "test", "office", "--user", "Jürgen")
+    assert "no sign-in rule" in failure(store, "test", "office", "--user", "Jürgen")
 
 
 def test_nobody_signs_in_with_only_some_of_their_groups(store, raw, office):

@@ -84,7 +84,7 @@ def test_rules_give_policies_and_nothing_else_does(store, raw, corp):
                    {"sub": "not-admin-ann"}, {"groups": "*"},
                    {"email": "boss@example.org", "email_verified": False}):
         code, message = refusal(by_token(raw, corp.token(**claims)))
-        assert code == "AccessDenied" and "no rule" in message, claims
+        assert code == "AccessDenied" and "no sign-in rule" in message, claims
 
 
 def test_a_rule_does_not_excuse_a_bad_token(raw, corp):

@@ -282,7 +282,7 @@ def test_no_other_host_is_asked(store, issuer, role):
         issuer.key_url = other.url + "/keys"
         with refused(400, "IDPCommunicationError") as r:
             assume(store, role, issuer.token())
-        assert "another host" in r.error.response["Error"]["Message"]
+        assert "different host" in r.error.response["Error"]["Message"]
         assert other.asked == []
     finally:
         other.stop()

@@ -179,7 +179,7 @@ def test_a_narrowed_key_cannot_obtain_a_wider_one(root):
             ("POST", "groups", {}), ("POST", "groups/members", {}), ("POST", "tokens", {}),
             ("POST", "providers", {}), ("POST", "devices", {}), ("GET", "catalogue", {})):
         reply = key.admin(method, path, **body)
-        assert reply.status == 403 and b"policy of its own" in reply.body, path
+        assert reply.status == 403 and b"has its own policy" in reply.body, path
     narrow = key.client("iam")
     assert code(narrow.list_users) == "OK"
     assert code(narrow.create_access_key, UserName="target") == DENIED
@@ -296,7 +296,7 @@ def test_remove_takes_only_the_exact_name(store):
     member = made_by(store, "user", "add", "twin", "--account", "root", "--attach", "readwrite")
     store.cli("user", "remove", "twin")
     assert account.put("a") == UNKNOWN
-    for name, why in ("twin", b"name it /twin"), ("/TWIN", b"no such user"):
+    for name, why in ("twin", b"specify /twin"), ("/TWIN", b"no such user"):
         done = store.cli("user", "remove", name, check=False)
         assert done.returncode == 1 and why in done.stderr
     assert member.put("a") == "OK"

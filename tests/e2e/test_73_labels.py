@@ -147,7 +147,7 @@ def test_what_is_refused(make_server):
     server.cli("drive", "label", "hdd", "2", "3", "4", "5", "6")
     assert "8+3 needs 11 drives with the label hdd, but would have 5" in refusal(
         server, "class", "add", "COLD", "--ec", "8+3", "--drives", "hdd")
-    assert "2+1 of other objects needs 3 drives that no class reserves" in refusal(
+    assert "2+1, which other objects use, needs 3 drives that are not reserved" in refusal(
         server, "class", "add", "COLD", "--drives", "hdd")
     assert "COLD" not in server.cli("class", "ls", text=True).stdout
 
@@ -155,8 +155,8 @@ def test_what_is_refused(make_server):
     for _ in range(2):
         server.cli("class", "add", "COLD", "--ec", "2+2", "--drives", "hdd")
     assert "needs 4 drives with the label hdd" in refusal(server, "drive", "unlabel", "3")
-    assert "needs 3 drives that no" in refusal(server, "drive", "label", "hdd", "0")
-    assert "stores its objects elsewhere" in refusal(
+    assert "needs 3 drives that are not" in refusal(server, "drive", "label", "hdd", "0")
+    assert "exists with a different location" in refusal(
         server, "class", "add", "COLD", "--ec", "2+2")
     assert "needs 4 drives" in refusal(server, "class", "add", "WIDE", "--ec", "3+1")
     assert status(server)["labels"] == [

@@ -173,9 +173,10 @@ static void other_objects_need_enough_drives(void **state)
 
     assert_int_equal(label(w, "hdd", 0x0013), 0);
     assert_int_equal(reserve(w, &cold, 1), ERR_PRECONDITION);
-    assert_string_equal(w->err.text,
-                        "the erasure code 4+2 of other objects needs 6 drives "
-                        "that no class reserves, but would have 5");
+    assert_string_equal(
+        w->err.text,
+        "the erasure code 4+2, which other objects use, needs 6 drives that "
+        "are not reserved for a storage class, but only 5 would be left");
 }
 
 static void a_removed_class_blocks_nothing(void **state)

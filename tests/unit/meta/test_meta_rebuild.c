@@ -281,7 +281,7 @@ static void what_does_not_fit_is_refused_and_changes_nothing(void **state)
     save(w, true);
     r.cluster[0] ^= 1;
     assert_int_equal(meta_rebuild(&r, &err), ERR_MISMATCH);
-    assert_non_null(strstr(err.text, "another cluster"));
+    assert_non_null(strstr(err.text, "a different cluster"));
     r = order(w, w->file, true);
     r.member = true; /* it has no registry, so not this server either */
     assert_int_equal(meta_rebuild(&r, &err), ERR_PRECONDITION);

@@ -103,7 +103,7 @@ static void broken_registry(struct meta_db *db)
            "id counter that is not above the highest id in use");
     broken(db, "UPDATE cluster SET next_zone = 1",
            "id counter that is not above the highest id in use");
-    broken(db, "DELETE FROM cluster", "but no cluster is");
+    broken(db, "DELETE FROM cluster", "without a cluster record");
     broken(db, "UPDATE server SET state = 2", "no server keeps the catalogue");
 }
 
@@ -166,7 +166,7 @@ static void every_broken_reference_is_reported(void **state)
            " (SELECT body FROM part LIMIT 1)",
            "part without an object or upload");
     broken(&db, "UPDATE body SET parts = parts + 1 WHERE kind = 3",
-           "parts of a body do not add up");
+           "whose parts do not add up");
     broken(&db,
            "UPDATE version SET size = size + 1 WHERE body IN"
            " (SELECT id FROM body WHERE kind = 3)",
@@ -184,9 +184,9 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
            "wrong count of changes that await replication");
     broken(&db, "DELETE FROM bundled",
-           "small object that its shared chunk does not list");
+           "small object that is missing or wrong in the list");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "small object that its shared chunk does not list");
+           "small object that is missing or wrong in the list");
     broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
            "deleted bytes recorded for a shared chunk that does not exist");
     broken(&db, "DELETE FROM run WHERE refs = 0", "does not match its run");

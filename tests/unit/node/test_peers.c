@@ -132,7 +132,7 @@ static void an_unknown_drive_is_not_found(void **state)
 
     (void)state;
     assert_int_equal(put(12, &err), ERR_NOT_FOUND);
-    assert_string_equal(err.text, "drive 12 is not known here");
+    assert_string_equal(err.text, "drive 12 is unknown to this server");
     assert_int_equal(get(12, &err), ERR_NOT_FOUND);
     assert_int_equal(take_away(12, &err), ERR_NOT_FOUND);
     assert_null(peers_store(peers, 12));
@@ -537,7 +537,7 @@ static void wrong_answers_are_not_taken(void **state)
     assert_int_equal(get_far(21, 1, &err), ERR_NOT_FOUND);
     peers_remove(near.peers, 21);
     assert_int_equal(get_far(21, 1, &err), ERR_NOT_FOUND);
-    assert_string_equal(err.text, "drive 21 is not known here");
+    assert_string_equal(err.text, "drive 21 is unknown to this server");
     lie = LIE_STATS;
     assert_true(site_wait_state(&near, 30, PEER_UNREACHABLE));
     peers_remove(near.peers, 30);

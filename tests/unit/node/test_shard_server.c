@@ -320,7 +320,7 @@ static void what_is_no_question_is_refused_by_name(void **state)
                      ERR_BAD_INPUT);
     assert_int_equal(ask_raw(SHARD_DELETE, head, len, "x", 1, &err),
                      ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "shard delete: body: 1 bytes"));
+    assert_non_null(strstr(err.text, "shard delete: the body has 1 bytes"));
     head[9] ^= 4;
     assert_int_equal(ask_raw(SHARD_DELETE, head, len, NULL, 0, &err),
                      ERR_CORRUPT);

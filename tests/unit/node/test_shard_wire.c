@@ -191,7 +191,8 @@ static void a_question_of_another_length_is_refused(void **state)
             free(exact);
         }
     }
-    assert_string_equal(err.text, "shard verify: header: 29 bytes, not 28");
+    assert_string_equal(err.text,
+                        "shard verify: the header has 29 bytes instead of 28");
 }
 
 static void a_verb_that_is_none_is_refused(void **state)
@@ -271,7 +272,8 @@ static void a_body_must_be_what_the_question_says(void **state)
     assert_int_equal(shard_ask_check_body(&a, 100, a.body_crc, &err), 0);
     assert_int_equal(shard_ask_check_body(&a, 99, a.body_crc, &err),
                      ERR_BAD_INPUT);
-    assert_string_equal(err.text, "shard put: body: 99 bytes, not 100");
+    assert_string_equal(err.text,
+                        "shard put: the body has 99 bytes instead of 100");
     assert_int_equal(shard_ask_check_body(&a, 0, 0, &err), ERR_BAD_INPUT);
     body[50] ^= 1;
     assert_int_equal(shard_ask_check_body(&a, 100, crc32c(0, body, 100), &err),

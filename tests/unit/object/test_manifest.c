@@ -206,9 +206,9 @@ static void each_condition_of_version_2_is_refused_by_name(void **state)
         {45, 0x10001, 4, "chunk 0: a block's size"},
         {57, 0, 4, "chunk 1: its size"},
         {69, 1, 4, "chunk 1: "},
-        {24, 3, 4, "does not match its length"},
-        {24, 1, 4, "does not match its length"},
-        {24, 100, 4, "does not match its length"},
+        {24, 3, 4, "does not match the manifest's length"},
+        {24, 1, 4, "does not match the manifest's length"},
+        {24, 100, 4, "does not match the manifest's length"},
     };
 
     (void)state;

@@ -447,7 +447,7 @@ static void verify_tells_drives_that_do_not_answer(void **state)
     f = verify(w, &manifest, false, 1);
     assert_int_equal(f.count[OBJECT_SHARD_UNREADABLE], 1);
     assert_int_equal(f.drive, 4);
-    assert_string_equal(f.why, "drive 4 is not known here");
+    assert_string_equal(f.why, "drive 4 is unknown to this server");
     world_reopen(w, 0);
     verify(w, &manifest, false, 0);
     manifest.len--;

@@ -342,7 +342,8 @@ static void a_lost_quorum_names_the_drives_and_leaves_nothing(void **state)
     }
     assert_int_equal(world_put(w, 1, 3 * MIB, MIB, &manifest, &err),
                      ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "4 of 6 shards stored, 5 needed"));
+    assert_non_null(
+        strstr(err.text, "4 of 6 shards were stored, but 5 are needed"));
     assert_non_null(strstr(err.text, "drive "));
     assert_int_equal(manifest.len, 0);
     for (int i = 0; i < 100 && world_shards_on(w, 0) > 0; i++) {

@@ -254,7 +254,8 @@ static void a_write_that_two_drives_miss_is_refused(void **state)
 
     world_open(w, 1u << 2 | 1u << 7);
     assert_int_equal(world_put(w, 1, MIB, MIB, &b, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "8 of 10 shards stored, 9 needed"));
+    assert_non_null(
+        strstr(err.text, "8 of 10 shards were stored, but 9 are needed"));
     /* A short chunk is Reed-Solomon: 1+4 here, where 3 copies are enough. */
     assert_int_equal(world_put(w, 2, 60000, 60000, &b, &err), 0);
     assert_int_equal(world_get_all(w, &b, 2, NULL), 0);
@@ -472,7 +473,8 @@ static void a_mate_whose_drive_is_gone_is_known_beforehand(void **state)
     world_reopen(w, 1u << world_drive_of(w, &m, 5));
     assert_int_equal(object_read_local(w->objects, &chunk, 3, out, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "slot 3 has no local group that answers");
+    assert_string_equal(err.text,
+                        "slot 3 is not in a local parity group that answers");
     assert_int_equal(gets(w), 0);
     world_delete_shard(w, &m, 3);
     assert_int_equal(object_repair_shard(w->objects, &chunk, 3, NULL), 0);
@@ -538,7 +540,7 @@ static void a_shard_without_a_local_group_says_so(void **state)
     put_chunk(w, 1, 3 * MIB, &b, &m, &chunk);
     assert_int_equal(object_read_local(w->objects, &chunk, 8, out, &err),
                      ERR_UNAVAILABLE);
-    assert_string_equal(err.text, "slot 8 has no local group");
+    assert_string_equal(err.text, "slot 8 is not in a local parity group");
     world_delete_shard(w, &m, 7);
     assert_int_equal(object_read_local(w->objects, &chunk, 3, out, &err),
                      ERR_UNAVAILABLE);

@@ -513,7 +513,8 @@ static void groups_that_do_not_fit_are_refused(void **state)
     o.group_count = 2;
     groups[1].id = 7;
     assert_int_equal(object_store_open(&o, &s, &err), ERR_BAD_INPUT);
-    assert_string_equal(err.text, "placement group 7 is at position 1");
+    assert_string_equal(err.text,
+                        "placement group 7 is out of order, at position 1");
     groups[1].id = 1;
     groups[0].policy.m = 1;
     assert_int_equal(object_store_open(&o, &s, &err), ERR_BAD_INPUT);
