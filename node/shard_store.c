@@ -12,7 +12,7 @@
 
 #define READER_THREADS 2
 #define COMPACT_BYTES_PER_S ((uint64_t)64 << 20)
-#define BULK_BYTES ((uint64_t)256 << 10)
+#define BULK_BYTES ((uint64_t)32 << 10)
 
 static struct shard_store *store_new(const struct shard_store_options *o)
 {

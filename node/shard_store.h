@@ -73,7 +73,7 @@ struct shard_store_options {
     uint64_t scrub_interval_ms;
     /* The rate limit of compaction. 0 means 64 MiB/s. */
     uint64_t compact_bytes_per_s;
-    /* The size from which a batch of writes counts as large; 0 means 256 KiB.
+    /* The size from which a batch of writes counts as large; 0 means 32 KiB.
      * While batches are large, new segment files are not pre-filled with
      * zeros. */
     uint64_t bulk_bytes;
