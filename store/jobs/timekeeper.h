@@ -35,7 +35,7 @@ struct time_facts {
 };
 enum time_trouble time_judge(const struct time_facts *f);
 
-#define TIME_SAYS_MAX 128
+#define TIME_SAYS_MAX 160
 /* Describes the state of the clocks in @says, and returns advice, or "" if all
  * is well. */
 const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX]);
