@@ -8,6 +8,7 @@ import statistics
 import subprocess
 import tempfile
 import time
+import urllib.parse
 import urllib.request
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +18,7 @@ import netlab
 from cluster import ACCESS, SECRET, Cluster
 from of_peers import text_of
 from peers import START_S, MinIO, bench
+from s3http import S3
 from server import GODWIT, environment
 from threads import Kinds, Watch, total
 
@@ -39,6 +41,7 @@ SHOWN = 0.01  # of the time: threads with less are left out
 # Servers are quiet when they have used less than this part of a core for so
 # long. A case waits for that at most SETTLE_S.
 QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 20.0
+PAIRS = 30  # of a PUT and a GET, through each server
 
 Figures = dict[str, Any]
 
@@ -162,6 +165,25 @@ def run(servers: Servers, case: str, seconds: float) -> Figures | None:
             **{name: (after[name] - before[name]) / moved for name in after}}
 
 
+def read_after_write(servers: Servers) -> list[float]:
+    """For each server, the median time in ms of a GET that follows the PUT of
+    its object at once; the fastest server comes first."""
+    medians = []
+    for endpoint in servers.endpoints:
+        url = urllib.parse.urlsplit(endpoint)
+        s3, times = S3(url.hostname, url.port, *servers.keys), []
+        for pair in range(PAIRS):
+            body = str(pair).encode()
+            s3.put("godwit-bench", "read-after-write", body)
+            began = time.monotonic()
+            if s3.get("godwit-bench", "read-after-write").body != body:
+                raise RuntimeError(f"{servers.name}: a GET missed its PUT")
+            times.append((time.monotonic() - began) * 1000)
+        medians.append(statistics.median(times))
+    return sorted(medians)
+
+
+Pairs = dict[tuple[float, str], list[float]]
 Got = dict[tuple[float, str, str], list[Figures | None]]
 
 
@@ -193,7 +215,7 @@ def by_thread(got: Got, trip: float) -> list[str]:
               if share[n] >= SHOWN], ""]
 
 
-def page(got: Got, names: list[str]) -> list[str]:
+def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
     out = []
     for trip in ROUND_TRIPS_MS:
         columns = [(f"{name}, {title}", name, key) for key, title in (
@@ -209,6 +231,10 @@ def page(got: Got, names: list[str]) -> list[str]:
             out.append(f"| {case} | " + " | ".join(text_of(middle(
                 got[trip, case, name], lambda r, key=key: r.get(key)))
                 for _, name, key in columns) + " |")
+        out += ["", "A GET right after the PUT of its object, on an otherwise "
+                "idle cluster; the median in ms for each server:", "",
+                *[f"- {name}: " + ", ".join(map(text_of, pairs[trip, name]))
+                  for name in names]]
         out += ["", "Godwit's processor time for each operation by thread, in "
                 "µs, all servers together:", "", *by_thread(got, trip)]
     return out
@@ -216,6 +242,7 @@ def page(got: Got, names: list[str]) -> list[str]:
 
 def measure(result: Any, rounds: int, seconds: float) -> None:
     got: Got = {}
+    pairs: Pairs = {}
     kinds: list[type[Servers]] = [GodwitServers]
     if shutil.which("minio"):
         kinds.append(MinIOServers)
@@ -235,6 +262,9 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
                     for b in lab.hosts:
                         if a is not b:
                             lab.link(a, b, one_way=True, delay=trip / 2000)
+                for servers in running:
+                    settle(running)
+                    pairs[trip, servers.name] = read_after_write(servers)
                 for turn in range(rounds):
                     for case in CASES:
                         for servers in running:
@@ -255,5 +285,5 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
         "without TLS here, since it has one port for clients and servers, and "
         "the clients of both use plain HTTP. So Godwit's figures include "
         "encrypting and decrypting each byte between servers, and MinIO's do "
-        "not.", "", *page(got, [s.name for s in running])]
+        "not.", "", *page(got, pairs, [s.name for s in running])]
     result.write()

@@ -575,14 +575,6 @@ uint64_t meta_latest_ms(struct meta *m)
     return atomic_load(&meta_first(m)->latest_ms);
 }
 
-int meta_barrier(struct meta *m, struct err *err)
-{
-    CHECK_OBJ(m, META_MAGIC);
-    return m->groups != NULL
-               ? meta_net_barrier(m->groups->group, m->groups->count, err)
-               : meta_net_barrier(&m, 1, err);
-}
-
 int meta_position(struct meta *m, uint64_t *out, struct err *err)
 {
     struct meta *first = meta_first(m);

@@ -158,6 +158,16 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
  * Every read below does this first. Returns ERR_UNAVAILABLE if no majority
  * confirms a leader in time. */
 int meta_barrier(struct meta *m, struct err *err);
+/* The asynchronous form of meta_barrier. Some thread calls @done once, possibly
+ * before this function returns; @done must not block. Its @failure is NULL on
+ * success. Otherwise it is a static text, and stands for ERR_UNAVAILABLE. */
+void meta_barrier_then(struct meta *m,
+                       void (*done)(void *arg, const char *failure), void *arg);
+/* While @skip is true, the calling thread's reads use the local copy without a
+ * barrier, so they never wait for another server. This is correct only while
+ * the thread serves a request that arrived before a successful
+ * meta_barrier_then was called. */
+void meta_skip_barriers(bool skip);
 
 /* Gets the current log position of partition @m, or of the first partition if
  * @m is the whole catalogue. The position shows which versions were written
@@ -296,8 +306,10 @@ struct meta_part {
     size_t manifest_len;
 };
 /* Gets the part of a multipart object that contains byte @offset, including the
- * part's inline bytes or manifest. @body comes from struct meta_object. Returns
- * ERR_NOT_FOUND if that content has since been deleted. */
+ * part's inline bytes or manifest. Returns ERR_NOT_FOUND if that content has
+ * since been deleted. @body must come from a struct meta_object that this
+ * server has read. The local copy then has the parts too, so this function
+ * needs no barrier. */
 int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
                  struct meta_part *out, struct err *err);
 /* Gets the @number-th part of a multipart object, counting from 1. */

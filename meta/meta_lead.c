@@ -470,6 +470,7 @@ void meta_on_pump(struct loop_call *call)
 {
     struct meta *m = LIST_OF(call, struct meta, pump_call);
 
+    meta_net_committed(m->net_calls);
     pump(m);
     if (!m->raft_closed) {
         check_snapshot(m);
@@ -501,7 +502,6 @@ static void on_tick(struct loop_timer *t)
         }
         meta_show_members(m);
         refuse_late(m);
-        meta_net_applied(m->net_calls);
         meta_net_tick(m->net_calls);
         meta_copy_tick(m->copy);
     }
@@ -543,7 +543,6 @@ void meta_close_raft(struct meta *m)
     meta_changed(m, RAFT_UNKNOWN);
     meta_handed_over(m, RAFT_REFUSED);
     if (m->net != NULL) {
-        meta_net_read(m, &(struct raft_read){.ok = false});
         meta_net_close(m->net_calls); /* who asked for it waits no more */
     }
 }

@@ -3,14 +3,16 @@
  * A member that does not lead hands what is proposed to the leader, a log entry
  * at a time, and asks it up to where the log was committed before it reads
  * (ReadIndex). A leader answers that once a majority has told it that no newer
- * term has come (dissertation, section 6.4), one round for all who ask.
+ * term has come (dissertation, section 6.4), one round for all who ask. The
+ * question carries the term of the member that asks, so with three voters that
+ * member and the leader are already a majority.
  *
  *     NET_RAFT   0 message             one message of Raft (raft_message.h)
  *     NET_META   1 PROPOSE             body: a log entry (command_batch_*)
  *                                      answer: u32 count, then for each: u8
  *                                      status, u64 body, blob codes; and when
  *                                      one is not 0, for each: u64 version
- *     NET_META   2 READ_INDEX          answer: u64 index
+ *     NET_META   2 READ_INDEX          u64 term (optional); answer: u64 index
  *     NET_META   3 CONFIRM             u64 term; answer: u64 its own term
  *
  *     NET_META   4, 5                  meta_copy.h
@@ -31,7 +33,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct err;
 struct meta;
 struct meta_entry;
 struct meta_net;
@@ -57,15 +58,15 @@ bool meta_net_forward(struct meta_net *n, struct meta_entry *e);
 unsigned meta_net_forwards(const struct meta_net *n);
 /* Each tick: reads that wait for a leader, and their deadlines. Loop. */
 void meta_net_tick(struct meta_net *n);
-/* Entries were committed: reads may be waiting for them. Loop. */
+/* Call when entries were committed, as reads may be waiting for them. Loop. */
+void meta_net_committed(struct meta_net *n);
+/* The same when entries were applied. Any thread, without apply_mutex. */
 void meta_net_applied(struct meta_net *n);
 /* Refuse all that waits; nothing new comes. Loop. */
 void meta_net_close(struct meta_net *n);
 
-/* Wait until reads of the own databases see all that was acknowledged before.
- * ERR_UNAVAILABLE: no majority, or no leader, in time. Any thread but loops and
- * apply threads. */
-int meta_net_barrier(struct meta *const *groups, unsigned count,
-                     struct err *err);
+/* meta_barrier_then for the @count partitions in @groups. Any thread. */
+void meta_net_barrier(struct meta *const *groups, unsigned count,
+                      void (*done)(void *arg, const char *failure), void *arg);
 
 #endif

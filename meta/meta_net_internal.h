@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/latch.h"
+#include "base/list.h"
 #include "base/loop.h"
 #include "meta/meta_core.h"
 #include "net/net.h"
@@ -27,41 +27,24 @@ enum {
     META_COPY_READ = 5
 };
 
-/* Who waits to read: a thread of ours, or another member. */
-struct reader {
-    struct reader *next;
-    struct net_request *remote; /* NULL: a thread of ours, in latch */
-    struct latch latch;
-    uint64_t deadline_ms;
-    uint64_t index;  /* up to which all must be handed over */
-    uint64_t handed; /* then: that the apply thread must have */
-    int status;
-    struct err err;
-};
-
-struct reader_list {
-    struct reader *first, **last;
-};
-
-/* One question to the leader, or to a majority, for all in @readers. */
-struct round {
-    struct reader_list readers;
-    uint64_t index;
-};
-
 struct meta_net {
     struct meta *m;
     struct net *net;
 
     /* Under mutex; any thread. */
     pthread_mutex_t mutex;
-    struct reader_list asking;
+    struct list_node asking; /* this and the other lists: meta_net_read.c */
     bool closed;
     struct loop_call read_call;
 
+    /* Under the catalogue's apply_mutex. */
+    struct list_node applying;
+
     /* The loop's. */
-    struct round *round;         /* in flight */
-    struct reader_list applying; /* wait for their index */
+    struct list_node rounds, committing;
+    uint64_t last_round;
+    unsigned index_calls;   /* READ_INDEX calls that await their answers */
+    uint64_t index_call_ms; /* when the last one was sent */
     unsigned forwards;
     uint64_t era_said_ms; /* clock_mono_ms */
 
@@ -77,7 +60,8 @@ struct call {
     struct loop_call back;
     struct meta_net *n;
     struct meta_entry *entry;
-    uint64_t to, number; /* CONFIRM: whom, and in which round of the core */
+    uint64_t to;     /* CONFIRM: the member that is asked */
+    uint64_t number; /* CONFIRM, READ_INDEX: the round */
     struct buf head, body;
 };
 

@@ -1,7 +1,17 @@
-/* Reads that see all that was acknowledged before: ReadIndex. */
+/* Reads that see every acknowledged write: ReadIndex (dissertation, 6.4).
+ *
+ * A reader passes through three lists:
+ *
+ *     asking      until the loop starts the next round
+ *     a round     until the leader has named its commit index
+ *     committing  until this member knows that this index is committed
+ *
+ * If the apply thread is behind at that point, the reader also waits for it, in
+ * the list applying. Nothing on this way waits for a tick, except after a
+ * failure.
+ */
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -9,206 +19,230 @@
 #include "meta/read/meta_internal.h"
 
 #define READ_TIMEOUT_MS 5000 /* for a leader to be found and to answer */
+#define CLOSING "the catalogue is closing"
 
-static void list_reset(struct reader_list *l)
-{
-    l->first = NULL;
-    l->last = &l->first;
-}
+/* One partition's share of a barrier. */
+struct reader {
+    struct list_node node;
+    struct barrier *barrier;
+    uint64_t deadline_ms;
+    uint64_t index; /* of the log: the reader waits until it is applied */
+};
 
-static void list_add(struct reader_list *l, struct reader *r)
-{
-    r->next = NULL;
-    *l->last = r;
-    l->last = &r->next;
-}
+struct barrier {
+    void (*done)(void *arg, const char *failure);
+    void *arg;
+    atomic_uint left;              /* readers that still wait */
+    _Atomic(const char *) failure; /* of any reader; NULL if none has failed */
+    struct reader readers[];
+};
 
-static void list_take(struct reader_list *to, struct reader_list *from)
+/* One question for the commit index, to the leader or to our own Raft core. */
+struct round {
+    struct list_node node;
+    uint64_t id;
+    struct list_node readers;
+    struct net_request *remote; /* another member's question, or NULL */
+};
+
+/* ---- the end of a reader ---- */
+
+static void finish(struct reader *r, const char *failure)
 {
-    if (from->first != NULL) {
-        *to->last = from->first;
-        to->last = from->last;
-        list_reset(from);
+    struct barrier *b = r->barrier;
+
+    if (failure != NULL) {
+        atomic_store(&b->failure, failure);
+    }
+    if (atomic_fetch_sub(&b->left, 1) == 1) {
+        b->done(b->arg, atomic_load(&b->failure));
+        free(b);
     }
 }
 
-static void reader_done(struct meta_net *n, struct reader *r, int status,
-                        const char *why)
+static void finish_all(struct list_node *readers, const char *failure)
 {
-    r->status = status;
-    if (r->remote != NULL) {
-        uint8_t head[8];
-        store_u64(head, r->index);
-        net_reply(n->net, r->remote, status, why, head, sizeof head, NULL, 0,
-                  NULL, NULL);
-        free(r);
-        return;
+    loop_cork(); /* one wake-up for each loop, not for each reader */
+    while (!list_empty(readers)) {
+        finish(LIST_OF(list_pop(readers), struct reader, node), failure);
     }
-    if (status != 0) {
-        err_set(&r->err, status, "%s", why);
-    }
-    latch_signal(&r->latch);
+    loop_uncork();
 }
 
-static void refuse_readers(struct meta_net *n, struct reader_list *l,
-                           const char *why)
+/* Moves the readers that wait for @index or less from @from to @to. */
+static void take_up_to(struct list_node *to, struct list_node *from,
+                       uint64_t index)
 {
-    struct reader *r = l->first;
-
-    list_reset(l);
-    while (r != NULL) {
-        struct reader *next = r->next;
-        reader_done(n, r, ERR_UNAVAILABLE, why);
-        r = next;
+    LIST_EACH_SAFE (node, from) {
+        if (LIST_OF(node, struct reader, node)->index <= index) {
+            list_remove(node);
+            list_push(to, node);
+        }
     }
 }
 
-static uint64_t handed_now(struct meta *m)
-{
-    uint64_t handed;
-
-    pthread_mutex_lock(&m->apply_mutex);
-    handed = m->handed;
-    pthread_mutex_unlock(&m->apply_mutex);
-    return handed;
-}
-
-/* Those whose index was handed over: now it must be applied, too. */
 void meta_net_applied(struct meta_net *n)
 {
-    struct reader_list left;
-    struct reader *r;
-    uint64_t applied;
+    struct list_node done;
 
-    if (n == NULL || n->applying.first == NULL) {
+    if (n == NULL) {
         return;
     }
-    applied = n->m->given;
-    list_reset(&left);
-    r = n->applying.first;
-    while (r != NULL) {
-        struct reader *next = r->next;
-        if (r->index <= applied) {
-            r->handed = handed_now(n->m);
-            reader_done(n, r, 0, NULL);
-        } else {
-            list_add(&left, r);
-        }
-        r = next;
-    }
-    n->applying = left;
-    if (left.first == NULL) {
-        list_reset(&n->applying);
-    }
+    list_init(&done);
+    pthread_mutex_lock(&n->m->apply_mutex);
+    take_up_to(&done, &n->applying, n->m->applied);
+    pthread_mutex_unlock(&n->m->apply_mutex);
+    finish_all(&done, NULL);
 }
 
-/* All in the round may read once @index is applied; others' members apply it
- * themselves. */
-static void grant(struct meta_net *n, struct round *round)
+void meta_net_committed(struct meta_net *n)
 {
-    struct reader *r = round->readers.first;
+    struct list_node committed;
+    struct meta *m;
 
-    list_reset(&round->readers);
-    while (r != NULL) {
-        struct reader *next = r->next;
-        r->index = round->index;
-        if (r->remote != NULL) {
-            reader_done(n, r, 0, NULL);
-        } else {
-            list_add(&n->applying, r);
-        }
-        r = next;
+    if (n == NULL) {
+        return;
     }
+    m = n->m;
+    list_init(&committed);
+    take_up_to(&committed, &n->committing, m->given);
+    if (list_empty(&committed)) {
+        return;
+    }
+    pthread_mutex_lock(&m->apply_mutex);
+    /* Entries without commands are not handed to the apply thread. */
+    LIST_EACH (node, &committed) {
+        struct reader *r = LIST_OF(node, struct reader, node);
+        r->index = r->index < m->handed ? r->index : m->handed;
+    }
+    list_move(&n->applying, &committed);
+    pthread_mutex_unlock(&m->apply_mutex);
     meta_net_applied(n);
 }
 
-static void start_round(struct meta_net *n);
+/* ---- rounds ---- */
 
-static void post_read(struct meta_net *n)
+static struct round *round_new(struct meta_net *n)
 {
-    bool wanted;
+    struct round *round = mem_alloc(sizeof *round);
 
-    pthread_mutex_lock(&n->mutex);
-    wanted = n->asking.first != NULL;
-    pthread_mutex_unlock(&n->mutex);
-    if (wanted) {
-        loop_post_once(n->m->loop, &n->read_call);
-    }
+    round->id = ++n->last_round;
+    list_init(&round->readers);
+    list_push(&n->rounds, &round->node);
+    return round;
 }
 
-/* A round that failed is asked again at the next tick, until its readers'
+static void answer_member(struct meta_net *n, struct net_request *r, bool ok,
+                          uint64_t index)
+{
+    uint8_t head[8];
+
+    store_u64(head, index);
+    net_reply(n->net, r, ok ? 0 : ERR_UNAVAILABLE, ok ? NULL : "not the leader",
+              head, ok ? sizeof head : 0, NULL, 0, NULL, NULL);
+}
+
+/* The readers of a failed round ask again at the next tick, until their
  * deadlines. */
-static void ask_again(struct meta_net *n, struct round *round)
+static void end_round(struct meta_net *n, struct round *round, bool ok,
+                      uint64_t index)
 {
-    pthread_mutex_lock(&n->mutex);
-    list_take(&n->asking, &round->readers);
-    pthread_mutex_unlock(&n->mutex);
-}
-
-static void settle(struct meta_net *n, bool granted)
-{
-    struct round *round = n->round;
-
-    n->round = NULL;
-    if (granted) {
-        grant(n, round);
-        post_read(n);
+    list_remove(&round->node);
+    if (round->remote != NULL) {
+        answer_member(n, round->remote, ok, index);
+    } else if (ok) {
+        LIST_EACH (node, &round->readers) {
+            LIST_OF(node, struct reader, node)->index = index;
+        }
+        list_move(&n->committing, &round->readers);
+        meta_net_committed(n);
     } else {
-        ask_again(n, round);
+        pthread_mutex_lock(&n->mutex);
+        list_move(&n->asking, &round->readers);
+        pthread_mutex_unlock(&n->mutex);
     }
     free(round);
 }
 
+void meta_net_read(void *arg, const struct raft_read *read)
+{
+    struct meta_net *n = ((struct meta *)arg)->net_calls;
+
+    LIST_EACH (node, &n->rounds) { /* not found if the catalogue is closing */
+        struct round *round = LIST_OF(node, struct round, node);
+        if (round->id == read->read) {
+            end_round(n, round, read->ok, read->index);
+            return;
+        }
+    }
+}
+
+static void start_round(struct meta_net *n);
+
 static void on_index(struct loop_call *back)
 {
     struct call *c = LIST_OF(back, struct call, back);
-    bool ok = c->call.status == 0 && c->call.reply_head.len == 8;
+    struct raft_read read = {
+        .read = c->number,
+        .ok = c->call.status == 0 && c->call.reply_head.len == 8};
 
-    if (ok && c->n->round != NULL) {
-        c->n->round->index = load_u64(c->call.reply_head.data);
+    if (read.ok) {
+        read.index = load_u64(c->call.reply_head.data);
     }
-    if (c->n->round != NULL) { /* else all is closing */
-        settle(c->n, ok);
+    c->n->index_calls--;
+    meta_net_read(c->n->m, &read);
+    if (read.ok) {
+        start_round(c->n);
     }
     meta_call_free(c);
 }
 
-void meta_net_read(void *arg, const struct raft_read *read)
+/* The term is read after the readers came. So it tells the leader that this
+ * member had seen no later term when their reads began. */
+static void ask_leader(struct meta_net *n, uint64_t leader, uint64_t round)
 {
-    struct meta *m = arg;
+    struct call *c =
+        meta_call_new(n, META_READ_INDEX, META_CALL_TIMEOUT_MS, on_index);
 
-    if (m->net_calls->round != NULL) {
-        m->net_calls->round->index = read->index;
-        settle(m->net_calls, read->ok);
-    }
+    c->number = round;
+    put_u64(&c->head, meta_raft(n->m).term);
+    n->index_calls++;
+    n->index_call_ms = clock_mono_ms();
+    meta_call_send(c, leader);
 }
 
+static bool may_ask(struct meta_net *n, uint64_t leader)
+{
+    if (leader == 0) {
+        return meta_still_leads(n->m); /* the core paces its own rounds */
+    }
+    return raft_core_round_is_due(n->index_calls,
+                                  clock_mono_ms() - n->index_call_ms);
+}
+
+/* If it is too early, the next reader, answer or tick calls this again. */
 static void start_round(struct meta_net *n)
 {
-    struct meta *m = n->m;
-    uint64_t leader = meta_other_leader(m);
+    uint64_t leader = meta_other_leader(n->m);
+    struct list_node readers;
     struct round *round;
 
-    if (n->round != NULL || m->raft_closed ||
-        (leader == 0 && !meta_still_leads(m))) {
-        return; /* the answer, or the next tick, comes here again */
-    }
-    round = mem_alloc(sizeof *round);
-    list_reset(&round->readers);
-    pthread_mutex_lock(&n->mutex);
-    list_take(&round->readers, &n->asking);
-    pthread_mutex_unlock(&n->mutex);
-    if (round->readers.first == NULL) {
-        free(round);
+    if (n->m->raft_closed || !may_ask(n, leader)) {
         return;
     }
-    n->round = round;
+    list_init(&readers);
+    pthread_mutex_lock(&n->mutex);
+    list_move(&readers, &n->asking);
+    pthread_mutex_unlock(&n->mutex);
+    if (list_empty(&readers)) {
+        return;
+    }
+    round = round_new(n);
+    list_move(&round->readers, &readers);
     if (leader != 0) {
-        struct call *c =
-            meta_call_new(n, META_READ_INDEX, META_CALL_TIMEOUT_MS, on_index);
-        meta_call_send(c, leader);
+        ask_leader(n, leader, round->id);
     } else {
-        raft_driver_read(m->driver, 0); /* one at a time */
+        raft_driver_read(n->m->driver, round->id, 0, 0);
     }
 }
 
@@ -217,133 +251,111 @@ static void on_read_call(struct loop_call *call)
     start_round(LIST_OF(call, struct meta_net, read_call));
 }
 
+void meta_serve_index(struct meta_net *n, struct net_request *r)
+{
+    /* Older programs send no term. No leader has the term 0. */
+    uint64_t term = r->head_len == 8 ? load_u64(r->head) : 0;
+    struct round *round;
+
+    if (!meta_still_leads(n->m)) {
+        answer_member(n, r, false, 0);
+        return;
+    }
+    round = round_new(n);
+    round->remote = r;
+    raft_driver_read(n->m->driver, round->id, r->server, term);
+}
+
+/* ---- barriers ---- */
+
 static void ask(struct meta_net *n, struct reader *r)
 {
     bool closed;
 
-    r->deadline_ms = clock_mono_ms() + READ_TIMEOUT_MS;
     pthread_mutex_lock(&n->mutex);
     closed = n->closed;
     if (!closed) {
-        list_add(&n->asking, r);
+        list_push(&n->asking, &r->node);
     }
     pthread_mutex_unlock(&n->mutex);
     if (closed) {
-        reader_done(n, r, ERR_UNAVAILABLE, "the catalogue is closing");
+        finish(r, CLOSING);
     } else {
-        post_read(n);
+        loop_post_once(n->m->loop, &n->read_call);
     }
 }
 
-static int wait_reader(struct meta *m, struct reader *r, struct err *err)
+void meta_net_barrier(struct meta *const *groups, unsigned count,
+                      void (*done)(void *arg, const char *failure), void *arg)
 {
-    while (!latch_wait(&r->latch, 1, UINT32_MAX)) { /* the loop has deadlines */
+    struct barrier *b = mem_alloc(sizeof *b + count * sizeof b->readers[0]);
+    uint64_t deadline_ms = clock_mono_ms() + READ_TIMEOUT_MS;
+
+    b->done = done;
+    b->arg = arg;
+    atomic_store(&b->left, count);
+    for (unsigned i = 0; i < count; i++) { /* the last one may free b */
+        b->readers[i].barrier = b;
+        b->readers[i].deadline_ms = deadline_ms;
+        ask(groups[i]->net_calls, &b->readers[i]);
     }
-    latch_close(&r->latch);
-    if (r->status != 0) {
-        return err_set(err, r->status, "%s", r->err.text);
-    }
-    pthread_mutex_lock(&m->apply_mutex);
-    while (m->applied < r->handed) {
-        pthread_cond_wait(&m->apply_done, &m->apply_mutex);
-    }
-    pthread_mutex_unlock(&m->apply_mutex);
-    return 0;
 }
 
-int meta_net_barrier(struct meta *const *groups, unsigned count,
-                     struct err *err)
-{
-    struct reader one = {0};
-    struct reader *r = &one;
-    int rc = 0;
+/* ---- deadlines, and closing ---- */
 
-    if (groups[0]->net_calls == NULL) {
-        return 0;
-    }
-    if (count > 1) {
-        r = mem_calloc(count, sizeof *r);
-    }
-    for (unsigned i = 0; i < count; i++) {
-        latch_init(&r[i].latch);
-        ask(groups[i]->net_calls, &r[i]);
-    }
-    for (unsigned i = 0; i < count; i++) {
-        int failed = wait_reader(groups[i], &r[i], err);
-        rc = rc == 0 ? failed : rc;
-    }
-    if (count > 1) {
-        free(r);
-    }
-    return rc;
-}
-
-static void expire(struct meta_net *n, struct reader_list *l,
-                   struct reader_list *late)
+static void take_late(struct meta_net *n, struct list_node *late,
+                      struct list_node *from)
 {
-    struct reader_list left;
-    struct reader *r = l->first;
     uint64_t now = clock_mono_ms();
     bool ended = meta_readers_ended(n->m->readers);
 
-    list_reset(&left);
-    while (r != NULL) {
-        struct reader *next = r->next;
-        list_add(ended || r->deadline_ms <= now ? late : &left, r);
-        r = next;
+    LIST_EACH_SAFE (node, from) {
+        if (ended || LIST_OF(node, struct reader, node)->deadline_ms <= now) {
+            list_remove(node);
+            list_push(late, node);
+        }
     }
-    list_reset(l);
-    list_take(l, &left);
 }
 
 void meta_net_tick(struct meta_net *n)
 {
-    struct reader_list late;
+    struct list_node late;
 
     if (n == NULL) {
         return;
     }
-    list_reset(&late);
+    list_init(&late);
     pthread_mutex_lock(&n->mutex);
-    expire(n, &n->asking, &late);
+    take_late(n, &late, &n->asking);
     pthread_mutex_unlock(&n->mutex);
-    expire(n, &n->applying, &late);
-    refuse_readers(
-        n, &late,
+    take_late(n, &late, &n->committing);
+    finish_all(
+        &late,
         "the catalogue has no leader confirmed by a majority of the voters");
     start_round(n);
-}
-
-void meta_serve_index(struct meta_net *n, struct net_request *r)
-{
-    struct reader *reader;
-
-    if (!meta_still_leads(n->m)) {
-        net_reply(n->net, r, ERR_UNAVAILABLE, "not the leader", NULL, 0, NULL,
-                  0, NULL, NULL);
-        return;
-    }
-    reader = mem_alloc(sizeof *reader);
-    reader->remote = r;
-    ask(n, reader);
 }
 
 void meta_readers_init(struct meta_net *n)
 {
     n->read_call.fn = on_read_call;
-    list_reset(&n->asking);
-    list_reset(&n->applying);
+    list_init(&n->asking);
+    list_init(&n->rounds);
+    list_init(&n->committing);
+    list_init(&n->applying);
 }
 
 void meta_readers_close(struct meta_net *n)
 {
-    struct reader_list late;
+    struct list_node refused;
 
-    list_reset(&late);
+    while (!list_empty(&n->rounds)) {
+        end_round(n, LIST_OF(n->rounds.next, struct round, node), false, 0);
+    }
+    list_init(&refused);
     pthread_mutex_lock(&n->mutex);
     n->closed = true;
-    list_take(&late, &n->asking);
+    list_move(&refused, &n->asking);
     pthread_mutex_unlock(&n->mutex);
-    list_take(&late, &n->applying);
-    refuse_readers(n, &late, "the catalogue is closing");
+    list_move(&refused, &n->committing);
+    finish_all(&refused, CLOSING);
 }

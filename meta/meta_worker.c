@@ -130,6 +130,7 @@ static void apply_all(struct meta *m, struct meta_entry *list)
     tell(&m->on_owed, m->apply.owed);
     pthread_cond_broadcast(&m->apply_done);
     pthread_mutex_unlock(&m->apply_mutex);
+    meta_net_applied(m->net_calls);
     while (list != NULL) {
         struct meta_entry *next = list->next;
         observe(m, list->proposals);

@@ -5,8 +5,9 @@
  *
  *   FAST    no body; runs on the I/O loop and must not wait for drives or
  *           commits: it answers, proposes, or asks for a worker
- *           (request_in_worker). In a cluster it runs on a worker, as a read
- *           of the catalogue asks other servers
+ *           (request_in_worker). In a cluster, a read of the catalogue first
+ *           asks the leader. So GetObject and HeadObject run on the loop after
+ *           that answer has come, and the others run on a worker
  *   NONE    no body; runs on a worker
  *   XML     a small document gathered in r->document; runs on a worker
  *   OBJECT  bytes of an object or part (s3_upload.h); the handler runs, on a

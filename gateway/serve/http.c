@@ -489,6 +489,49 @@ static void handle_in_worker(struct request *r)
     }
 }
 
+static void handle_after_barrier(struct loop_call *call)
+{
+    struct request *r = LIST_OF(call, struct request, call);
+
+    CHECK_OBJ(r, REQUEST_MAGIC);
+    if (r->status != 0) {
+        request_done(r);
+        return;
+    }
+    meta_skip_barriers(true);
+    s3_operation(r->op)->handler(r);
+    meta_skip_barriers(false);
+}
+
+/* Runs on a thread of the catalogue. */
+static void on_barrier(void *arg, const char *failure)
+{
+    struct request *r = arg;
+
+    if (failure != NULL) {
+        struct err err;
+        reply_err(r, err_set(&err, ERR_UNAVAILABLE, "%s", failure), &err);
+    }
+    r->call.fn = handle_after_barrier;
+    loop_post(r->http->loop, &r->call);
+}
+
+/* In a cluster, a read of the catalogue first waits for the leader. Reads of
+ * objects are so frequent that no worker is spent on that wait: afterwards they
+ * run on the loop, as on a single server. */
+static void start_fast(struct request *r)
+{
+    if (r->store->cluster == NULL || r->op == S3_OP_Live ||
+        r->op == S3_OP_Ready || r->op == S3_OP_Console) {
+        s3_operation(r->op)->handler(r);
+    } else if (!r->recheck &&
+               (r->op == S3_OP_GetObject || r->op == S3_OP_HeadObject)) {
+        meta_barrier_then(r->store->meta, on_barrier, r);
+    } else {
+        request_in_worker(r, handle_in_worker);
+    }
+}
+
 /* All has come: run the operation, on the spot or on a worker. */
 static void start_operation(struct request *r)
 {
@@ -498,12 +541,7 @@ static void start_operation(struct request *r)
             s3_upload_end(r);
             break;
         case S3_BODY_FAST:
-            if (r->store->cluster != NULL && r->op != S3_OP_Live &&
-                r->op != S3_OP_Ready && r->op != S3_OP_Console) {
-                request_in_worker(r, handle_in_worker);
-            } else {
-                s3_operation(r->op)->handler(r);
-            }
+            start_fast(r);
             break;
         default:
             request_in_worker(r, handle_in_worker);

@@ -337,7 +337,7 @@ static void take(struct raft_core *c, const struct raft_event *e)
             core_lead_propose(c, e);
             break;
         case RAFT_READ:
-            core_lead_read(c, e->read);
+            core_lead_read(c, e);
             break;
         case RAFT_CHANGE:
             core_change_begin(c, e);

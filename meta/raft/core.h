@@ -71,6 +71,12 @@ struct raft_entry;
 #define RAFT_CORE_OPEN_BYTES ((size_t)64 << 20)
 #define RAFT_CORE_READS_MAX 1024
 
+/* Returns true if waiting reads may start a round trip of their own, when
+ * @open rounds await their answers and the last one began @age_ms ago. Between
+ * close servers, one round at a time serves many reads with few messages.
+ * Between distant ones, overlapping rounds save reads half of their wait. */
+bool raft_core_round_is_due(uint64_t open, uint64_t age_ms);
+
 struct raft_core_options {
     uint64_t id; /* of this member, not 0 */
     uint32_t election_ms, heartbeat_ms;
@@ -99,7 +105,8 @@ enum raft_event_type {
     RAFT_SAVED,   /* @term and the vote for @server are stored */
     RAFT_STORED,  /* entries up to @index, appended in @term, are stored */
     RAFT_PROPOSE, /* @entries; refused unless this member leads */
-    RAFT_READ,    /* which index holds all that was committed by now? */
+    RAFT_READ,    /* which index holds all that was committed by now? If another
+                   * member asks, it is @server, and it was in @term */
     RAFT_CHANGE, /* @server gets @role, or is removed; who is new is at @address
                   * and begins as a spare */
     RAFT_HAND_OVER,    /* to @server */

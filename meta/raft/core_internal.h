@@ -34,7 +34,8 @@ struct core_peer {
     uint64_t sure; /* what is in flight began behind this */
     uint64_t heard_ms, sent_ms;
     uint64_t snapshot_ms;
-    uint64_t round; /* that it confirmed */
+    uint64_t round; /* the last that it confirmed */
+    uint64_t told;  /* the commit index that it was last sent */
 };
 
 /* The members by an entry of the log, or by the snapshot. */
@@ -53,6 +54,8 @@ struct core_change {
 
 struct core_read {
     uint64_t read, index;
+    uint64_t asker; /* another member that asked; 0: none */
+    bool confirmed; /* the asker and the leader are a majority */
     uint64_t round; /* 0: it waits for an entry of this term */
 };
 
@@ -147,7 +150,7 @@ void core_lead_time(struct raft_core *c);
 void core_lead_appended(struct raft_core *c, const struct raft_message *m);
 void core_lead_confirmed(struct raft_core *c, const struct raft_message *m);
 void core_lead_propose(struct raft_core *c, const struct raft_event *e);
-void core_lead_read(struct raft_core *c, uint64_t read);
+void core_lead_read(struct raft_core *c, const struct raft_event *e);
 /* After each event: commit, go on with changes, send what is to be sent. */
 void core_lead_settle(struct raft_core *c);
 

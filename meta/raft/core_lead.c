@@ -5,6 +5,9 @@
 #include "meta/raft/raft_entry.h"
 
 #define SNAPSHOT_AGAIN_MS 2000 /* the member fetches meanwhile, or not */
+/* The clock counts whole milliseconds, so this is at least one. */
+#define ROUND_GAP_MS 2
+#define ROUNDS_OPEN_MAX 16
 
 /* ---- its term ---- */
 
@@ -188,6 +191,7 @@ static void send_append(struct raft_core *c, struct core_peer *p,
     uint64_t end =
         core_holds(c, RAFT_RULE_COMMIT_BOUND) ? index + count : c->commit;
 
+    p->told = c->commit < end ? c->commit : end; /* C1 */
     core_send(c,
               &(struct raft_message){
                   .type = RAFT_APPEND,
@@ -195,7 +199,7 @@ static void send_append(struct raft_core *c, struct core_peer *p,
                   .term = c->term,
                   .index = index,
                   .index_term = core_log_term(&c->log, index),
-                  .commit = c->commit < end ? c->commit : end, /* C1 */
+                  .commit = p->told,
                   .entries = count > 0 ? core_log_at(&c->log, index + 1) : NULL,
                   .count = count});
 }
@@ -270,13 +274,29 @@ static void feed(struct raft_core *c, struct core_peer *p)
 
 /* ---- reads ---- */
 
-void core_lead_read(struct raft_core *c, uint64_t read)
+bool raft_core_round_is_due(uint64_t open, uint64_t age_ms)
+{
+    return open == 0 || (open < ROUNDS_OPEN_MAX && age_ms >= ROUND_GAP_MS);
+}
+
+/* A question that carries the asker's term says what an answer to CONFIRM would
+ * say: after the read began, that member had seen no later term. */
+static bool asker_confirms(struct raft_core *c, const struct raft_event *e)
+{
+    const struct core_peer *p = core_peer(c, e->server);
+
+    return p != NULL && p->votes && e->term == c->term && core_settled(c) &&
+           core_majority(c, 1, true);
+}
+
+void core_lead_read(struct raft_core *c, const struct raft_event *e)
 {
     if (c->state != RAFT_LEADER || c->read_count == RAFT_CORE_READS_MAX) {
-        answer_read(c, read, 0, false);
+        answer_read(c, e->read, 0, false);
         return;
     }
-    c->reads[c->read_count++] = (struct core_read){.read = read};
+    c->reads[c->read_count++] = (struct core_read){
+        .read = e->read, .asker = e->server, .confirmed = asker_confirms(c, e)};
 }
 
 void core_lead_confirmed(struct raft_core *c, const struct raft_message *m)
@@ -301,25 +321,38 @@ static void ask_round(struct raft_core *c)
     }
 }
 
-static bool round_confirmed(const struct raft_core *c)
+/* A member that confirms a round confirms all earlier ones with it. */
+static bool round_confirmed(const struct raft_core *c, uint64_t round)
 {
     unsigned n = 0;
 
     for (unsigned i = 0; i < c->peer_count; i++) {
-        n += c->peers[i].votes && c->peers[i].round == c->round;
+        n += c->peers[i].votes && c->peers[i].round >= round;
     }
     return core_majority(c, n, true) || !core_holds(c, RAFT_RULE_READ_MAJORITY);
 }
 
+/* The asker cannot read until it knows that the index is committed. Without a
+ * new entry, only the next heartbeat would tell it. */
+static void grant_read(struct raft_core *c, const struct core_read *r)
+{
+    struct core_peer *p = core_peer(c, r->asker);
+
+    if (p != NULL && p->state == CORE_STREAM && p->told < r->index) {
+        p->now = true;
+    }
+    answer_read(c, r->read, r->index, true);
+}
+
 /* 6.4: the index is of the moment of the question, the round begins after it.
- * One round is under way at a time, for all who asked before it. */
+ * A round serves all who asked before it. */
 static void settle_reads(struct raft_core *c)
 {
     size_t kept = 0;
     bool waits = false;
 
-    if (c->confirmed < c->round && round_confirmed(c)) {
-        c->confirmed = c->round;
+    while (c->confirmed < c->round && round_confirmed(c, c->confirmed + 1)) {
+        c->confirmed++;
     }
     for (size_t i = 0; i < c->read_count; i++) {
         struct core_read r = c->reads[i];
@@ -328,15 +361,16 @@ static void settle_reads(struct raft_core *c)
             r.index = c->commit;
             r.round = c->round + 1;
         }
-        if (r.round != 0 && r.round <= c->confirmed) {
-            answer_read(c, r.read, r.index, true);
+        if (r.round != 0 && (r.confirmed || r.round <= c->confirmed)) {
+            grant_read(c, &r);
             continue;
         }
         waits = waits || r.round > c->round;
         c->reads[kept++] = r;
     }
     c->read_count = kept;
-    if (waits && c->confirmed == c->round) {
+    if (waits &&
+        raft_core_round_is_due(c->round - c->confirmed, c->now - c->round_ms)) {
         c->round++;
         ask_round(c);
         settle_reads(c); /* alone, it is a majority */

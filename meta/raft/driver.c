@@ -168,9 +168,12 @@ uint64_t raft_driver_propose(struct raft_driver *d,
     return d->actions.proposed == RAFT_DONE ? entries[0]->index : 0;
 }
 
-void raft_driver_read(struct raft_driver *d, uint64_t read)
+void raft_driver_read(struct raft_driver *d, uint64_t read, uint64_t asker,
+                      uint64_t term)
 {
-    step(d, (struct raft_event){.type = RAFT_READ, .read = read});
+    step(d,
+         (struct raft_event){
+             .type = RAFT_READ, .read = read, .server = asker, .term = term});
 }
 
 void raft_driver_change(struct raft_driver *d, uint64_t server,

@@ -85,7 +85,10 @@ void raft_driver_fetched(struct raft_driver *d, bool done);
  * it comes to apply with the same term, and lost when another does. */
 uint64_t raft_driver_propose(struct raft_driver *d,
                              struct raft_entry *const *entries, size_t count);
-void raft_driver_read(struct raft_driver *d, uint64_t read);
+/* @asker is the member that asks for this read, or 0 for our own. @term is the
+ * term that the asker had after its read began, or 0 if that is unknown. */
+void raft_driver_read(struct raft_driver *d, uint64_t read, uint64_t asker,
+                      uint64_t term);
 void raft_driver_change(struct raft_driver *d, uint64_t server,
                         const char *address, enum raft_role role, bool remove);
 void raft_driver_hand_over(struct raft_driver *d, uint64_t to);

@@ -545,7 +545,7 @@ int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
     int rc;
 
     m = meta_at_id(m, body);
-    rc = meta_read_begin(m, &db, err);
+    rc = meta_readers_take(meta_readers_of(m), &db, err);
     if (rc != 0) {
         return rc;
     }

@@ -309,12 +309,6 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
     return 0;
 }
 
-/* In a cluster another server may have to say where a part is. */
-static bool opens_at_once(const struct store_get *s)
-{
-    return s->object->parts == 0 || s->store->cluster == NULL;
-}
-
 size_t store_get_now(struct store_get *s, void *out, size_t max)
 {
     size_t n;
@@ -322,7 +316,7 @@ size_t store_get_now(struct store_get *s, void *out, size_t max)
     if (s->left == 0 || s->key != NULL) {
         return 0;
     }
-    if (s->run_left == 0 && (!opens_at_once(s) || open_run(s, NULL) != 0)) {
+    if (s->run_left == 0 && open_run(s, NULL) != 0) {
         s->run_left = 0;
         return 0;
     }

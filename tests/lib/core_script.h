@@ -14,13 +14,14 @@
  *     stand by S in T last I/T
  *     snapshot by S in T of I/T
  *     confirmed by S in T round N
- *     propose N | read N | hand over to S
+ *     propose N | hand over to S
+ *     read N [by S in T]
  *     make S voter | standby | spare | gone
  *     lead                                      all that makes it leader, told
  *                                               to nobody
  *
  * Actions are said alike, each ends in "; ". Heartbeats ("append to S" without
- * entries) are said after a beat alone.
+ * entries) are said only after a beat or another member's read.
  *
  * Threads: one.
  */
@@ -44,7 +45,7 @@ struct script {
     struct raft_core *core;
     struct raft_actions actions;
     uint64_t now_ms;
-    bool beat;
+    bool beat, asked;
     char text[SCRIPT_TEXT_MAX];
     size_t len;
 };
@@ -239,7 +240,7 @@ static void script_say_all(struct script *s)
     script_say_stores(s, a);
     for (size_t i = 0; i < a->message_count; i++) {
         const struct raft_message *m = &a->messages[i];
-        if (m->type != RAFT_APPEND || m->count > 0 || s->beat) {
+        if (m->type != RAFT_APPEND || m->count > 0 || s->beat || s->asked) {
             script_say_message(s, m);
         }
     }
@@ -251,6 +252,7 @@ static void script_say_all(struct script *s)
 static void script_step(struct script *s, struct raft_event e)
 {
     e.now_ms = s->now_ms;
+    s->asked = e.type == RAFT_READ && e.server != 0;
     raft_core_step(s->core, &e, &s->actions);
     script_say_all(s);
 }
@@ -443,7 +445,8 @@ static void script_run(struct script *s, const char *line)
         script_put(s, n);
     } else if (sscanf(line, "propose %lu", &n) == 1) {
         script_propose(s, (unsigned)n);
-    } else if (sscanf(line, "read %lu", &e.read) == 1) {
+    } else if (sscanf(line, "read %lu by %lu in %lu", &e.read, &e.server,
+                      &e.term) >= 1) {
         e.type = RAFT_READ;
         script_step(s, e);
     } else if (sscanf(line, "hand over to %lu", &e.server) == 1) {

@@ -323,6 +323,9 @@ void sim_disk_keep(struct sim_member *m, const struct sim_snapshot *p);
  * u64 round. */
 #define SIM_ASK_TERM 0xf0
 #define SIM_TELL_TERM 0xf1
+/* READ_INDEX, in the same form: the asker's term, and the last entry that was
+ * acknowledged when its read began. */
+#define SIM_ASK_INDEX 0xf2
 #define SIM_TERM_BYTES 17
 
 void sim_net_send(struct sim_member *m, unsigned to, const void *bytes,

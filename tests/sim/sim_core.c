@@ -578,6 +578,22 @@ void sim_core_see(const struct sim_member *m, struct sim_view *out)
     }
 }
 
+/* Asks itself and all others, whoever it takes for the leader: no answer may
+ * be stale. */
+static void start_read(struct sim_member *m, uint64_t term)
+{
+    uint8_t question[SIM_TERM_BYTES] = {SIM_ASK_INDEX};
+
+    raft_driver_read(m->core->driver, m->s->acked_index, 0, 0);
+    store_u64(question + 1, term);
+    store_u64(question + 9, m->s->acked_index);
+    for (unsigned to = 1; to <= m->s->knobs.servers; to++) {
+        if (to != m->id) {
+            sim_net_send(m, to, question, sizeof question);
+        }
+    }
+}
+
 static void receive(struct sim_member *m, const struct sim_event *e)
 {
     struct err err = {{0}};
@@ -585,6 +601,9 @@ static void receive(struct sim_member *m, const struct sim_event *e)
     if (e->bytes[0] == SIM_TELL_TERM) {
         raft_driver_confirmed(m->core->driver, e->from, load_u64(e->bytes + 1),
                               load_u64(e->bytes + 9));
+    } else if (e->bytes[0] == SIM_ASK_INDEX) {
+        raft_driver_read(m->core->driver, load_u64(e->bytes + 9), e->from,
+                         load_u64(e->bytes + 1));
     } else if (raft_driver_receive(m->core->driver, e->from, e->bytes, e->len,
                                    &err) != 0) {
         sim_fail(m->s, "a message cannot be decoded: %s", err.text);
@@ -633,7 +652,7 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
                                 sim_member_fetch(m, e->from, e->number));
             break;
         case SIM_CLIENT:
-            raft_driver_read(m->core->driver, m->s->acked_index);
+            start_read(m, before.term);
             propose(m, e->number);
             break;
         case SIM_CHANGE:

@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/fs.h"
+#include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "meta/meta.h"
@@ -261,6 +262,56 @@ static void any_member_writes_and_all_read_it_at_once(void **state)
     }
 }
 
+struct outcome {
+    struct latch latch;
+    const char *failure;
+};
+
+static void note_outcome(void *arg, const char *failure)
+{
+    struct outcome *o = arg;
+
+    o->failure = failure;
+    latch_signal(&o->latch);
+}
+
+/* Returns the failure of an asynchronous barrier on member @id, or NULL. */
+static const char *barrier_then(struct world *w, uint32_t id)
+{
+    struct outcome o;
+
+    latch_init(&o.latch);
+    meta_barrier_then(w->members[id].meta, note_outcome, &o);
+    assert_true(latch_wait(&o.latch, 1, UINT32_MAX));
+    latch_close(&o.latch);
+    return o.failure;
+}
+
+static int see_bucket_locally(struct world *w, uint32_t id, const char *name)
+{
+    int rc;
+
+    meta_skip_barriers(true);
+    rc = see_bucket(w, id, name);
+    meta_skip_barriers(false);
+    return rc;
+}
+
+static void after_a_barrier_the_local_copy_has_every_write(void **state)
+{
+    struct world *w = *state;
+    char name[32];
+
+    for (int i = 0; i < 60; i++) {
+        snprintf(name, sizeof name, "bucket-%d", i);
+        must_make(w, 1 + (uint32_t)i % MEMBERS, name);
+        for (uint32_t on = 1; on <= MEMBERS; on++) {
+            assert_null(barrier_then(w, on));
+            assert_int_equal(see_bucket_locally(w, on, name), 0);
+        }
+    }
+}
+
 /* Through @by; must go well. */
 static void ask(struct world *w, uint32_t by, struct buf *command,
                 struct meta_proposal *p)
@@ -353,6 +404,8 @@ static void without_a_majority_nothing_is_read_or_written(void **state)
     stop(w, left % MEMBERS + 1);
     stop(w, (left + 1) % MEMBERS + 1);
     assert_int_equal(see_bucket(w, left, "kept"), ERR_UNAVAILABLE);
+    assert_non_null(barrier_then(w, left));
+    assert_int_equal(see_bucket_locally(w, left, "kept"), 0);
     assert_int_not_equal(make_bucket(w, left, "lost", &err), 0);
     assert_true(err.text[0] != '\0');
     start(w, left % MEMBERS + 1);
@@ -683,6 +736,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(any_member_writes_and_all_read_it_at_once),
+        TEST(after_a_barrier_the_local_copy_has_every_write),
         TEST(any_member_is_told_the_version_that_it_made),
         TEST(a_lost_leader_is_followed_by_another),
         TEST(without_a_majority_nothing_is_read_or_written),
