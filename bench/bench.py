@@ -583,6 +583,13 @@ def bench_peers_cluster():
         ROUNDS, SHORT)
 
 
+def bench_ceilings():
+    """What limits large objects on this machine."""
+    import of_ceilings
+    of_ceilings.measure(Result("ceilings", "What limits large objects", SHORT),
+                        ROUNDS, SHORT)
+
+
 def bench_bundles():
     """Small objects that share chunks, and the same that do not."""
     sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
@@ -614,7 +621,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "audit": bench_audit, "peers": bench_peers,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "links": bench_links,
-           "moves": bench_moves}
+           "moves": bench_moves, "ceilings": bench_ceilings}
 
 
 def main():

@@ -54,8 +54,8 @@ bodies of the load only once, and nginx checks neither signature nor checksum.
 
 Godwit copies a body twice on its way out, to check every block in between; nginx
 hands the file to the socket and copies nothing. On its way in, Godwit computes an
-MD5, two CRCs and the parity, and writes 1.5 times the bytes, or three times for
-objects from 4 to 64 KiB. Where the disk is the limit, that bounds the ratio.
+MD5, two CRCs and the parity, and writes at least 1.5 times the bytes. Where the
+disk is the limit, that bounds the ratio; ceilings.md measures both limits.
 """
 
 

@@ -3,14 +3,15 @@
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
-# encryption seal audit cores bundles links moves peers peers-cluster; none: all of them.
+# encryption seal audit cores bundles links moves peers peers-cluster ceilings;
+# none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
-# bench_files, bench_load, bench_wire) are built by `make bench`.
+# bench_files, bench_load, bench_send, bench_wire) are built by `make bench`.
 # peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up
 # to 10 GB below /tmp until it ends.
-# BENCH_SECONDS (5; of cores, bundles, links, peers and peers-cluster 2) is the length
-# of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
+# BENCH_SECONDS (5; of ceilings, cores, bundles, links, peers and peers-cluster 2) is
+# the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
 # uploads sends for the memory figure.
 set -eu
