@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -21,6 +22,10 @@ struct loop {
     pthread_mutex_t mutex;   /* guards posted, posted_tail */
     struct loop_call *posted;
     struct loop_call **posted_tail;
+    /* Threads that have posted and have yet to wake the loop. Their calls may
+     * have run already, and may have been the last ones that the owner awaited
+     * before loop_free. */
+    atomic_uint wakers;
     atomic_bool stopping;
     _Atomic(pthread_t) owner;
     atomic_bool running;
@@ -60,6 +65,9 @@ void loop_free(struct loop *l)
         return;
     }
     CHECK(!atomic_load(&l->running));
+    while (atomic_load(&l->wakers) > 0) {
+        sched_yield();
+    }
     close(l->wake.fd);
     close(l->epoll_fd);
     pthread_mutex_destroy(&l->mutex);
@@ -83,22 +91,21 @@ static _Thread_local struct {
     struct loop *loops[CORK_MAX];
 } cork;
 
-/* True when the wake-up is put off. */
-static bool put_off(struct loop *l)
+static bool is_owed_a_wake(const struct loop *l)
 {
-    if (!cork.on) {
-        return false;
-    }
-    for (size_t i = 0; i < cork.count; i++) {
+    for (size_t i = 0; cork.on && i < cork.count; i++) {
         if (cork.loops[i] == l) {
             return true;
         }
     }
-    if (cork.count == CORK_MAX) {
-        return false;
-    }
-    cork.loops[cork.count++] = l;
-    return true;
+    return false;
+}
+
+/* This is the poster's last use of @l. */
+static void wake_for_post(struct loop *l)
+{
+    wake(l);
+    atomic_fetch_sub(&l->wakers, 1);
 }
 
 void loop_cork(void)
@@ -113,24 +120,30 @@ void loop_uncork(void)
     CHECK(cork.on);
     cork.on = false;
     for (size_t i = 0; i < cork.count; i++) {
-        wake(cork.loops[i]);
+        wake_for_post(cork.loops[i]);
     }
 }
 
 void loop_post(struct loop *l, struct loop_call *call)
 {
-    bool first;
+    bool own = atomic_load(&l->running) && loop_is_owner(l);
+    bool wakes;
 
     call->next = NULL;
     pthread_mutex_lock(&l->mutex);
-    first = l->posted == NULL;
+    wakes = l->posted == NULL && !own && !is_owed_a_wake(l);
+    if (wakes) {
+        atomic_fetch_add(&l->wakers, 1);
+    }
     *l->posted_tail = call;
     l->posted_tail = &call->next;
     pthread_mutex_unlock(&l->mutex);
-    if (first && atomic_load(&l->running) && loop_is_owner(l)) {
+    if (own) {
         l->more = true;
-    } else if (first && !put_off(l)) {
-        wake(l);
+    } else if (wakes && cork.on && cork.count < CORK_MAX) {
+        cork.loops[cork.count++] = l;
+    } else if (wakes) {
+        wake_for_post(l);
     }
 }
 

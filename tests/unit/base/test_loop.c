@@ -576,6 +576,51 @@ static void an_idle_loop_has_no_owner_but_all(void **state)
     loop_free(l);
 }
 
+struct late_waker {
+    struct ping ping;
+    struct latch posted, freed;
+    bool freed_first;
+};
+
+/* The only wait for a length of time: it gives loop_free a chance to be too
+ * early. */
+static void *post_and_wake_late(void *arg)
+{
+    struct late_waker *w = arg;
+
+    loop_cork();
+    loop_post(w->ping.loop, &w->ping.call);
+    latch_signal(&w->posted);
+    w->freed_first = latch_wait(&w->freed, 1, 100);
+    if (!w->freed_first) {
+        loop_uncork();
+    }
+    return NULL;
+}
+
+static void a_loop_is_not_freed_while_a_poster_has_yet_to_wake_it(void **state)
+{
+    struct late_waker w = {.ping = {.call.fn = answer, .loop = loop_new()}};
+    pthread_t poster;
+
+    (void)state;
+    latch_init(&w.ping.latch);
+    latch_init(&w.posted);
+    latch_init(&w.freed);
+    assert_int_equal(pthread_create(&poster, NULL, post_and_wake_late, &w), 0);
+    assert_true(latch_wait(&w.posted, 1, LONG_MS));
+    loop_stop(w.ping.loop);
+    loop_run(w.ping.loop, NULL, NULL);
+    assert_true(latch_wait(&w.ping.latch, 1, 0));
+    loop_free(w.ping.loop);
+    latch_signal(&w.freed);
+    pthread_join(poster, NULL);
+    assert_false(w.freed_first);
+    latch_close(&w.ping.latch);
+    latch_close(&w.posted);
+    latch_close(&w.freed);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -586,6 +631,7 @@ int main(void)
         cmocka_unit_test(a_call_posted_once_waits_once),
         cmocka_unit_test(what_was_posted_before_the_stop_runs),
         cmocka_unit_test(what_a_last_call_posts_runs_too),
+        cmocka_unit_test(a_loop_is_not_freed_while_a_poster_has_yet_to_wake_it),
         cmocka_unit_test(timers_fire_once_and_not_early),
         cmocka_unit_test(a_timer_may_set_itself),
         cmocka_unit_test(a_timer_may_clear_another_that_is_due),
