@@ -6,8 +6,8 @@
  *   FAST    no body; runs on the I/O loop and must not wait for drives or
  *           commits: it answers, proposes, or asks for a worker
  *           (request_in_worker). In a cluster, a read of the catalogue first
- *           asks the leader. So GetObject and HeadObject run on the loop after
- *           that answer has come, and the others run on a worker
+ *           asks the leader. So the handler runs on a worker there, except
+ *           as runs_after_barrier in serve/http.c says
  *   NONE    no body; runs on a worker
  *   XML     a small document gathered in r->document; runs on a worker
  *   OBJECT  bytes of an object or part (s3_upload.h); the handler runs, on a

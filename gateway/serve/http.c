@@ -518,14 +518,21 @@ static void on_barrier(void *arg, const char *failure)
 
 /* In a cluster, a read of the catalogue first waits for the leader. Reads of
  * objects are so frequent that no worker is spent on that wait: afterwards they
- * run on the loop, as on a single server. */
+ * run on the loop, as on a single server. With several partitions they stay on
+ * a worker, which asks only the partitions that the request turns out to need.
+ */
+static bool runs_after_barrier(const struct request *r)
+{
+    return (r->op == S3_OP_GetObject || r->op == S3_OP_HeadObject) &&
+           !r->recheck && meta_partitions(r->store->meta) == 1;
+}
+
 static void start_fast(struct request *r)
 {
     if (r->store->cluster == NULL || r->op == S3_OP_Live ||
         r->op == S3_OP_Ready || r->op == S3_OP_Console) {
         s3_operation(r->op)->handler(r);
-    } else if (!r->recheck &&
-               (r->op == S3_OP_GetObject || r->op == S3_OP_HeadObject)) {
+    } else if (runs_after_barrier(r)) {
         meta_barrier_then(r->store->meta, on_barrier, r);
     } else {
         request_in_worker(r, handle_in_worker);

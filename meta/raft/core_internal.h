@@ -55,7 +55,6 @@ struct core_change {
 struct core_read {
     uint64_t read, index;
     uint64_t asker; /* another member that asked; 0: none */
-    bool confirmed; /* the asker and the leader are a majority */
     uint64_t round; /* 0: it waits for an entry of this term */
 };
 

@@ -289,14 +289,30 @@ static bool asker_confirms(struct raft_core *c, const struct raft_event *e)
            core_majority(c, 1, true);
 }
 
+/* The asker cannot read until it knows that the index is committed. Without a
+ * new entry, only the next heartbeat would tell it. */
+static void grant_read(struct raft_core *c, const struct core_read *r)
+{
+    struct core_peer *p = core_peer(c, r->asker);
+
+    if (p != NULL && p->state == CORE_STREAM && p->told < r->index) {
+        p->now = true;
+    }
+    answer_read(c, r->read, r->index, true);
+}
+
 void core_lead_read(struct raft_core *c, const struct raft_event *e)
 {
-    if (c->state != RAFT_LEADER || c->read_count == RAFT_CORE_READS_MAX) {
-        answer_read(c, e->read, 0, false);
-        return;
+    struct core_read r = {.read = e->read, .asker = e->server};
+
+    if (asker_confirms(c, e)) {
+        r.index = c->commit;
+        grant_read(c, &r);
+    } else if (c->state == RAFT_LEADER && c->read_count < RAFT_CORE_READS_MAX) {
+        c->reads[c->read_count++] = r;
+    } else {
+        answer_read(c, r.read, 0, false);
     }
-    c->reads[c->read_count++] = (struct core_read){
-        .read = e->read, .asker = e->server, .confirmed = asker_confirms(c, e)};
 }
 
 void core_lead_confirmed(struct raft_core *c, const struct raft_message *m)
@@ -332,18 +348,6 @@ static bool round_confirmed(const struct raft_core *c, uint64_t round)
     return core_majority(c, n, true) || !core_holds(c, RAFT_RULE_READ_MAJORITY);
 }
 
-/* The asker cannot read until it knows that the index is committed. Without a
- * new entry, only the next heartbeat would tell it. */
-static void grant_read(struct raft_core *c, const struct core_read *r)
-{
-    struct core_peer *p = core_peer(c, r->asker);
-
-    if (p != NULL && p->state == CORE_STREAM && p->told < r->index) {
-        p->now = true;
-    }
-    answer_read(c, r->read, r->index, true);
-}
-
 /* 6.4: the index is of the moment of the question, the round begins after it.
  * A round serves all who asked before it. */
 static void settle_reads(struct raft_core *c)
@@ -361,7 +365,7 @@ static void settle_reads(struct raft_core *c)
             r.index = c->commit;
             r.round = c->round + 1;
         }
-        if (r.round != 0 && (r.confirmed || r.round <= c->confirmed)) {
+        if (r.round != 0 && r.round <= c->confirmed) {
             grant_read(c, &r);
             continue;
         }
