@@ -2,7 +2,7 @@
  *
  * meta/command/command_move.h gives the rules.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_META_META_MOVE_H
 #define GODWIT_META_META_MOVE_H

@@ -4,7 +4,7 @@
  * of its migration. Several writers may change it, so it is updated by
  * compare-and-swap (meta/command/command_record.h).
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_META_META_RECORD_H
 #define GODWIT_META_META_RECORD_H

@@ -4,7 +4,7 @@
  * keep time, and compares each bucket with the catalogue when that is due. On
  * every server it updates the metrics of bytes that are away.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_AWAY_SWEEP_H
 #define GODWIT_STORE_AWAY_SWEEP_H

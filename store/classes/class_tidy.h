@@ -2,7 +2,7 @@
  * moves objects between classes, calls these functions between its passes over
  * the buckets.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_CLASS_TIDY_H
 #define GODWIT_STORE_CLASS_TIDY_H

@@ -10,7 +10,7 @@
  * event password 1". The associated data is the broker's URL without its path,
  * so a stored password can never be used with another host or user name.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_EVENT_PASSWORD_H
 #define GODWIT_STORE_EVENT_PASSWORD_H

@@ -42,8 +42,9 @@ struct session {
     /* The value of meta_access_revision, plus 1, when the session was last
      * found valid. The check is repeated when that revision changes. */
     uint64_t valid_at;
-    /* For the session of a person (person.h), the user that was built for that
-     * person when the session was last found valid. Otherwise NULL. */
+    /* If the session belongs to a person (person.h), this is the user that was
+     * built for that person at the session's last successful check. Otherwise
+     * it is NULL. */
     struct access_user *person;
 };
 

@@ -3,7 +3,7 @@
  * (meta/meta_wipe.c). These traces are the keys of erased objects, and the
  * copies of keys that were wrapped by an older root key.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_CLEANNESS_H
 #define GODWIT_STORE_CLEANNESS_H

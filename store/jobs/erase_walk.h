@@ -14,7 +14,7 @@
  * Unfinished uploads are aborted before the request's log position is recorded,
  * because they would count as new objects if they were completed later.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_ERASE_WALK_H
 #define GODWIT_STORE_ERASE_WALK_H

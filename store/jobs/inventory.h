@@ -10,7 +10,7 @@
  *     PREFIX/BUCKET/ID/YYYY-MM-DDTHH-MMZ/manifest.checksum
  *
  * Source: AWS S3 User Guide, "Locating your inventory list".
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_INVENTORY_H
 #define GODWIT_STORE_INVENTORY_H

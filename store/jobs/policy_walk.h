@@ -3,7 +3,7 @@
  *
  * The policy is the bucket's own or, for a dry run, a proposed one.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_POLICY_WALK_H
 #define GODWIT_STORE_POLICY_WALK_H

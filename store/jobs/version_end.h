@@ -6,7 +6,7 @@
  * in a versioned bucket: a lifecycle rule only adds a delete marker on top of
  * it, which is always allowed.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_VERSION_END_H
 #define GODWIT_STORE_VERSION_END_H

@@ -7,7 +7,7 @@
  * 12-byte nonce, and the secret. The secret is encrypted by AES-256-GCM, with
  * the remote's name as associated data.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_REMOTE_H
 #define GODWIT_STORE_REMOTE_H

@@ -1,7 +1,7 @@
 /* link_remote.h: finds out what kind of store a remote is, and whether a bucket
  * can be replicated ("linked") to it.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_LINK_REMOTE_H
 #define GODWIT_STORE_LINK_REMOTE_H

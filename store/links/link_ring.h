@@ -14,7 +14,7 @@
  * So a site gets the bytes once, unless the site before it comes back while
  * another one is sending them.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_LINK_RING_H
 #define GODWIT_STORE_LINK_RING_H

@@ -3,7 +3,7 @@
  * The catalogue records the key that a walk has reached, so any server can
  * continue it.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_LINK_WALK_H
 #define GODWIT_STORE_LINK_WALK_H

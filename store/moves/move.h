@@ -15,7 +15,7 @@
  * An operator's request only changes the stored state of the move, and the jobs
  * then do the work.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_MOVE_H
 #define GODWIT_STORE_MOVE_H

@@ -5,7 +5,7 @@
  * how the data is split into pieces, and meta/command/command_away.h describes
  * how the catalogue tracks it.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_AWAY_PUT_H
 #define GODWIT_STORE_AWAY_PUT_H

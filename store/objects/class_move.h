@@ -5,7 +5,7 @@
  * so after a crash only the part in progress is repeated. The commit of a part
  * also releases its old bytes.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_CLASS_MOVE_H
 #define GODWIT_STORE_CLASS_MOVE_H

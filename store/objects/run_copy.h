@@ -2,7 +2,7 @@
  *
  * The bytes are copied as they are stored, so encrypted ones need no key.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_RUN_COPY_H
 #define GODWIT_STORE_RUN_COPY_H

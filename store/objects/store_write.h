@@ -1,6 +1,6 @@
 /* store_write.h: stores an object that the server itself has made in memory.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_STORE_WRITE_H
 #define GODWIT_STORE_STORE_WRITE_H

@@ -1,6 +1,6 @@
 /* upload_abort.h: aborts a multipart upload on the store's own behalf.
  *
- * Threads: any that may block.
+ * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_UPLOAD_ABORT_H
 #define GODWIT_STORE_UPLOAD_ABORT_H

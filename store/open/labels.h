@@ -2,7 +2,7 @@
  * storage classes (erasure/map_label.h). It works both on a single server and
  * in a cluster.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_LABELS_H
 #define GODWIT_STORE_LABELS_H

@@ -1,6 +1,6 @@
 /* layout.h: loads or creates the layout, which assigns shards to drives.
  *
- * Threads: any that may block on the catalogue.
+ * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
 #ifndef GODWIT_STORE_LAYOUT_H
 #define GODWIT_STORE_LAYOUT_H
