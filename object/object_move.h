@@ -17,8 +17,9 @@
  *        sends the shard if that copy is missing or damaged. It deletes the
  *        stray only once the new drive has a good copy.
  *
- * If a drive does not answer, a put stores its shard on another drive. That
- * shard is a stray too, and step 4 later moves it to its proper drive.
+ * A put that would otherwise miss its write quorum stores a shard on another
+ * drive. That shard is a stray too, and step 4 later moves it to its proper
+ * drive.
  *
  * Step 4 has a known race. Two servers with different layouts may each regard
  * their own copy of a shard as a stray, and both delete it at the same moment.

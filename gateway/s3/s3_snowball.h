@@ -1,9 +1,9 @@
 /* s3_snowball.h: a PUT of a tar whose members become objects.
  *
- *     x-amz-meta-snowball-auto-extract: true    each file of the tar an object
- *     x-amz-meta-snowball-prefix: TEXT          before each key, with a '/'
- *     x-amz-meta-snowball-ignore-dirs: true     folders: no key that ends in
- * '/' x-amz-meta-snowball-ignore-errors: true   go on behind a bad member
+ *     x-amz-meta-snowball-auto-extract: true   store each file as an object
+ *     x-amz-meta-snowball-prefix: TEXT         put TEXT and '/' before each key
+ *     x-amz-meta-snowball-ignore-dirs: true    store no keys for folders
+ *     x-amz-meta-snowball-ignore-errors: true  continue after a bad member
  *
  * (also x-amz-meta-minio-snowball-*.) The tar comes in as any object, to the
  * drives and with its digests compared, so nothing of one that is cut or

@@ -14,9 +14,9 @@
  * over, but it quickly skips the runs that are already recoded.
  *
  * A bucket's policy can also ask for objects to be recoded at a certain age,
- * and every walk applies those rules too. Once per --lifecycle-interval, an
- * extra walk looks for the objects that have reached that age since the
- * previous walk. A new leader checks all objects.
+ * and every walk applies those rules too. At most once a day, an extra walk
+ * looks for the objects that have reached that age since the previous walk.
+ * A new leader checks all objects.
  *
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object, whose shards were all verified before it was committed.
