@@ -63,7 +63,7 @@ const struct config_row agent_table[] = {
     {"when-full", CONFIG_STRING, AT(when_full), "refuse", 0, 0,
      "refuse|oldest|class",
      "When the spool is full: refuse new objects, drop the oldest, or drop the "
-     "oldest of the lowest class."},
+     "oldest of the class with the lowest priority."},
     {"commit-delay", CONFIG_DURATION, AT(commit_delay), NULL, 0, 30000, "TIME",
      "Wait up to this long for more small objects before writing and "
      "acknowledging them. Each write takes at least 4 KiB of flash."},
@@ -135,7 +135,8 @@ const struct config_row agent_table[] = {
      "and prefix: move them there, or drop them. Without this option, enroll "
      "fails if such objects exist."},
     {"insecure", CONFIG_BOOL, AT(insecure), NULL, 0, 0, NULL,
-     "Allow a gateway without TLS on another machine. For tests only."},
+     "Allow a gateway, S3 endpoint or MQTT broker on another machine without "
+     "TLS. For tests only."},
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
      "Deliver the newest first within a class, not the oldest."},
     {"rate", CONFIG_SIZE, AT(rate), NULL, 0, 0, "SIZE",
