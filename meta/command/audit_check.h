@@ -31,8 +31,8 @@ struct err;
 
 struct audit_check {
     uint8_t keys[AUDIT_CHECK_KEYS_MAX][AUDIT_KEY]; /* the trusted keys */
-    /* The number of trusted keys. If it is 0, the check trusts the key that
-     * signed the first checkpoint, and adds it to @keys. */
+    /* The number of trusted keys. If the number is 0, the check trusts the key
+     * that signed the first checkpoint, and adds that key to @keys. */
     size_t key_count;
     /* The next fields are the results of the check. */
     uint64_t lines, entries, checkpoints;
@@ -50,9 +50,9 @@ struct audit_check {
 
 /* Starts a check. @c must be zeroed, except for the keys. */
 void audit_check_begin(struct audit_check *c);
-/* Checks the next line of the log, which is passed without its newline. If the
- * line is wrong, it returns ERR_CORRUPT with a message that names the line and
- * the problem. The check cannot continue after such an error. */
+/* Checks the next line of the log. Pass the line without its newline. If the
+ * line is wrong, the function returns ERR_CORRUPT with a message that names the
+ * line and the problem. The check cannot continue after such an error. */
 int audit_check_line(struct audit_check *c, const char *line, size_t len,
                      struct err *err);
 int audit_check_end(struct audit_check *c, struct err *err);

@@ -139,27 +139,28 @@ struct audit_entry {
     struct audit_bytes text[AUDIT_TEXT_COUNT];
 };
 
-/* These set a text field without copying it. Text that is too long is
- * truncated, and invalid UTF-8 becomes "?". */
+/* These functions set a text field of the entry, without copying the text. Text
+ * that is too long is truncated, and invalid UTF-8 becomes "?". */
 void audit_set_text(struct audit_entry *e, enum audit_text which,
                     const char *s);
 void audit_set_bytes(struct audit_entry *e, enum audit_text which,
                      const void *p, size_t len);
 
-/* Appends the draft of an entry, which is its encoding without the first 16
- * bytes (the number and the cluster time). */
+/* Appends the draft of an entry to @out. A draft is the entry's encoding
+ * without the first 16 bytes (the number and the cluster time). */
 void audit_draft_put(struct buf *out, const struct audit_entry *e);
 /* Decodes a draft (see audit_draft_put); the texts in @out point into @p. If
- * the draft is malformed, it returns ERR_CORRUPT with a message that says
- * where. */
+ * the draft is malformed, the function returns ERR_CORRUPT with a message that
+ * says where the problem is. */
 int audit_draft_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
 /* Like audit_draft_read, but decodes a whole entry, including its number and
  * cluster time. */
 int audit_entry_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
-/* Computes the next hash of the chain. On entry, @hash is the hash of the
- * previous log entry; on return, it is the hash of the log entry at @p. */
+/* Computes the next hash of the chain. Before the call, @hash must hold the
+ * hash of the previous log entry. Afterwards it holds the hash of the log entry
+ * at @p. */
 void audit_chain(uint8_t hash[AUDIT_HASH], const void *p, size_t len);
 /* Writes the text that is logged instead of a key when hash_keys is set. */
 void audit_hash_key(const char *bucket, size_t bucket_len, const char *key,

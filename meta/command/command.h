@@ -1,16 +1,16 @@
 /* command.h: the commands that change the catalogue, and their encoding.
  *
- * A server (the "proposer") proposes a command to the Raft log. Once it is
- * committed, every server executes it; that step is called "apply". A command
- * carries everything that apply needs, so that the same log gives the same rows
- * on every server. The proposer therefore chooses ids and times, and apply
- * evaluates the conditions. Up to COMMAND_BATCH_MAX commands form one log
+ * A server (the "proposer") proposes a command to the Raft log. Once the
+ * command is committed, every server executes it; that step is called "apply".
+ * A command carries everything that apply needs, so that the same log gives the
+ * same rows on every server. The proposer therefore chooses ids and times, and
+ * apply evaluates the conditions. Up to COMMAND_BATCH_MAX commands form one log
  * entry.
  *
  * Each encoder appends one command to a buf (docs/DISK.md gives the encoding).
- * Its comment describes what applying the command does, and which errors the
- * proposer can get. The answer (struct meta_proposal) also has two numbers,
- * @body and @version, in which some commands return a result.
+ * The encoder's comment describes what applying the command does, and which
+ * errors the proposer can get. The answer (struct meta_proposal) also has two
+ * numbers, @body and @version, in which some commands return a result.
  *
  * Strings are NUL-terminated, and keys are 1..1024 bytes of UTF-8 without NUL.
  * "attrs" are an object's headers, in an encoding that only the gateway reads.
@@ -118,10 +118,10 @@ void command_user_rename(struct buf *out, const char *name, const char *to);
  * @out. The command then fails with ERR_EXISTS if the name is already used in
  * the same account, ignoring case. Call this before command_add_actor. */
 void command_add_alone(struct buf *out, size_t start);
-/* Removes a user and its access keys. If the user is an account, its groups
- * (named NAME/...) are removed too. Fails with ERR_NOT_FOUND if there is no
- * such user, and with ERR_PRECONDITION if the user owns buckets or is an
- * account that still has users. */
+/* Removes a user and its access keys. If the user is an account, the account's
+ * groups (named NAME/...) are removed too. Fails with ERR_NOT_FOUND if there is
+ * no such user. Fails with ERR_PRECONDITION if the user owns buckets, or if it
+ * is an account that still contains other users. */
 void command_user_remove(struct buf *out, const char *name);
 /* These are like command_user_put and command_user_replace, but for a group. A
  * group's policy applies to all its members. */
@@ -134,12 +134,12 @@ void command_group_replace(struct buf *out, const char *name, const void *read,
 void command_group_rename(struct buf *out, const char *name, const char *to);
 void command_group_remove(struct buf *out, const char *name);
 /* Adds a user to a group if @in is set, or else removes the user from it. Fails
- * with ERR_LIMIT if the user is in too many groups; with ERR_NOT_FOUND if the
- * group, user or membership does not exist. */
+ * with ERR_LIMIT if the user is in too many groups, and with ERR_NOT_FOUND if
+ * the group, user or membership does not exist. */
 void command_group_member(struct buf *out, const char *group, const char *user,
                           bool in);
-/* Adds an access key. Fails with ERR_NOT_FOUND if there is no such user; with
- * ERR_EXISTS if the key is taken. */
+/* Adds an access key. Fails with ERR_NOT_FOUND if there is no such user, and
+ * with ERR_EXISTS if the access key already exists. */
 void command_key_put(struct buf *out, const char *user, const char *access_key,
                      const char *secret_key, uint64_t time_ms);
 /* Removes an access key. Fails with ERR_NOT_FOUND. */
@@ -150,10 +150,11 @@ void command_key_remove(struct buf *out, const char *access_key);
 void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 
 /* Adds version @number of the master key @name; versions count from 1. @wrapped
- * is the key, encrypted with the root key. Fails with ERR_EXISTS if that
- * version exists; with ERR_NOT_FOUND if the previous version does not exist;
- * with ERR_LIMIT if there are too many master keys; with ERR_PRECONDITION if
- * the key is disabled. */
+ * is the master key, encrypted with the root key. The command fails with:
+ * - ERR_EXISTS if that version exists;
+ * - ERR_NOT_FOUND if the previous version does not exist;
+ * - ERR_LIMIT if there are too many master keys;
+ * - ERR_PRECONDITION if the master key is disabled. */
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
@@ -164,10 +165,10 @@ void command_master_key_state(struct buf *out, const char *name, bool disabled);
  * keys, encrypted with the new root key. Afterwards, adding a master key that
  * is encrypted with any other root key fails with ERR_MISMATCH.
  *
- * The proposer must first send the new key to the servers in the registry.
- * @revision is the revision of the registry that it used for this, or 0 on a
- * standalone server. Fails with ERR_PRECONDITION if the master keys, the
- * registry or the root key have changed meanwhile. */
+ * The proposer must first send the new root key to the servers in the registry.
+ * @revision is the registry's revision at the time when the proposer listed
+ * those servers, or 0 on a standalone server. Fails with ERR_PRECONDITION if
+ * the master keys, the registry or the root key have changed meanwhile. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -175,17 +176,18 @@ void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
 
 /* ---- the audit log: audit_entry.h ---- */
 
-/* Appends @count entries to the audit log. Write them to @drafts with
- * command_audit_draft; apply adds their numbers, times and hashes. If @set is
- * not NULL, the command also changes the audit settings and logs that
- * change. */
+/* Appends @count entries to the audit log. The caller encodes the entries into
+ * @drafts with command_audit_draft; apply adds their numbers, times and hashes.
+ * If @set is not NULL, the command also changes the audit settings, and records
+ * this change in the log. */
 void command_audit_append(struct buf *out, const struct audit_settings *set,
                           const void *drafts, size_t len, uint32_t count);
 void command_audit_draft(struct buf *out, const struct audit_entry *e);
-/* Stores a signed checkpoint of the audit log. It also drops expired entries,
- * always cutting the log at a checkpoint. Apply does not check the signature;
- * that is left to whoever verifies the log. Fails with ERR_PRECONDITION if the
- * entry that @c names is missing or has a different hash. */
+/* Stores a signed checkpoint of the audit log. The command also drops expired
+ * entries from the log, and always cuts the log at a checkpoint. Apply does not
+ * check the signature; that is left to whoever verifies the log. Fails with
+ * ERR_PRECONDITION if the entry that @c names is missing or has a different
+ * hash. */
 void command_audit_checkpoint(struct buf *out,
                               const struct audit_checkpoint *c);
 
@@ -195,9 +197,9 @@ struct command_actor {
     uint32_t server;
     const char *request, *user, *access_key, *address; /* or NULL */
 };
-/* Adds @actor to the last command in @out, which begins at offset @start. Does
- * nothing if that command already has an actor. Call this after all other
- * command_add_* functions. */
+/* Adds @actor to the last command in @out. That command begins at offset
+ * @start. Does nothing if that command already has an actor. Call this after
+ * all other command_add_* functions. */
 void command_add_actor(struct buf *out, size_t start,
                        const struct command_actor *actor);
 
@@ -207,9 +209,9 @@ void command_add_actor(struct buf *out, size_t start,
 
 /* Creates a device, or replaces its IAM policy and settings. @code_hash is the
  * hash of a new enrolment code, with which the device can enrol (or enrol
- * again) until @expires_ms. If it is NULL, any pending code stays valid. The
- * device's state does not change until it enrols. Fails with ERR_EXISTS if
- * another device has the same code. */
+ * again) until @expires_ms. If @code_hash is NULL, any pending code stays
+ * valid. The device's state does not change until the device enrols. Fails with
+ * ERR_EXISTS if another device has the same code. */
 void command_device_put(struct buf *out, const char *name, const void *policy,
                         size_t policy_len, const void *settings,
                         size_t settings_len, const uint8_t *code_hash,
@@ -218,15 +220,16 @@ void command_device_put(struct buf *out, const char *name, const void *policy,
  * ERR_NOT_FOUND if the code is unknown or already used; with ERR_TIMEOUT if the
  * code has expired; with ERR_EXISTS if another device has the same public key.
  *
- * Enrolling, revoking or removing a device invalidates its previous number. All
- * three commands return that number in the answer's @version, or 0 if there was
- * none. */
+ * Enrolling, revoking or removing a device invalidates its previous number. The
+ * commands for these three actions return the invalidated number in the
+ * answer's @version, or 0 if the device had no number. */
 void command_device_enroll(struct buf *out,
                            const uint8_t code_hash[META_CODE_HASH],
                            const uint8_t fingerprint[META_FINGERPRINT],
                            uint64_t time_ms);
 /* Replaces a device's public key. Fails with ERR_DENIED if the device is not
- * enrolled or was revoked; with ERR_EXISTS if another device has the key. */
+ * enrolled or was revoked, and with ERR_EXISTS if another device has the same
+ * key. */
 void command_device_key(struct buf *out, uint64_t number,
                         const uint8_t fingerprint[META_FINGERPRINT],
                         uint64_t time_ms);
@@ -265,8 +268,9 @@ struct meta_content {
     /* The data itself, if it is stored inline. It has @size_bytes bytes, at
      * most META_INLINE_MAX. */
     const void *inline_bytes;
-    /* Says where the shards are. It is opaque to the catalogue, except for the
-     * first 24 bytes, which identify the run. */
+    /* The manifest says where the shards are. The catalogue interprets only the
+     * manifest's first 24 bytes, which identify the run (the chunks of one
+     * upload). */
     const void *manifest;
     size_t manifest_len;
 };
@@ -285,9 +289,10 @@ struct command_erase {
     const char *bucket;
     enum meta_erase_selector selector;
     const char *key; /* the key or prefix to erase, or "" */
-    /* For META_ERASE_VERSION, this is the version to erase. For the other
-     * selectors, it is the current position in the Raft log (meta_position);
-     * versions that are written after that position are not erased. */
+    /* For META_ERASE_VERSION, this field is the version to erase. For the other
+     * selectors, the field is the current position in the Raft log
+     * (meta_position); versions that are written after that position are not
+     * erased. */
     uint64_t version;
     /* For META_ERASE_SUBJECT, these are the metadata field and the value to
      * match. For META_ERASE_DEVICE, @value is the device's name. Unused fields
@@ -303,17 +308,18 @@ enum meta_erased_how {
      * deletion. */
     META_ERASED_BYTES,
     META_ERASED_MARKER, /* it was a delete marker, which has no bytes */
-    /* The bytes are still readable, because a copy of the object shares them
-     * and their encryption key. Commands never carry this value; apply detects
-     * the case itself. */
+    /* The erased version's bytes are still readable, because a copy of the
+     * object uses the same bytes and the same encryption key. Commands never
+     * carry this value; apply detects the case itself. */
     META_ERASED_SHARED,
     META_ERASED_HOWS
 };
 struct command_erased {
     const char *key;
     uint64_t version; /* a number or META_VERSION_NULL */
-    /* The version's modification time and size, as the proposer read them. The
-     * version is skipped if they have changed since. */
+    /* These fields hold the version's modification time and size, as the
+     * proposer read them. The command skips the version if either value has
+     * changed since then. */
     uint64_t modified_ms, size_bytes;
     enum meta_erased_how how;
 };
@@ -328,7 +334,7 @@ struct command_more {
     const uint64_t *versions;
     /* The next fields give the tags, retention and legal hold of the version
      * that a put, copy or upload creates. OBJECT_TAGS, OBJECT_RETAIN and
-     * OBJECT_HOLD set them on an existing version. */
+     * OBJECT_HOLD use the same fields to change an existing version. */
     const void *tags; /* if NULL, OBJECT_COPY keeps the source's tags */
     size_t tags_len;
     enum meta_lock_mode lock; /* NONE: the bucket's default */
@@ -336,28 +342,29 @@ struct command_more {
     bool hold;
     bool bypass; /* the requester may bypass GOVERNANCE retention */
     bool locked; /* BUCKET_CREATE: enable Object Lock and versioning */
-    /* For OBJECT_PUT, these say that the object came from a POST form or from a
-     * copy. They select the type of the event notification. */
+    /* For OBJECT_PUT, these flags say that the object came from a POST form or
+     * from a copy request. The flags select the type of the event
+     * notification. */
     bool posted, copied;
     /* These fields make OBJECT_PUT, OBJECT_DELETE and UPLOAD_COMPLETE
      * idempotent when a device sends them. @device is the device's number, or 0
-     * for other clients. @sequence numbers the device's deliveries, from 1.
-     * @floor is the lowest sequence number that the device may still send; all
-     * lower numbers count as delivered.
+     * for other clients. @sequence is the number of this delivery; a device
+     * counts its deliveries from 1. @floor is the lowest sequence number that
+     * the device may still send; all lower numbers count as delivered.
      *
      * A repeated delivery changes nothing and fails with ERR_EXISTS. The
      * command fails with ERR_DENIED if the device is unknown or revoked, and
      * with ERR_LIMIT if @sequence - @floor >= META_DELIVERED_MAX. */
     uint64_t device, sequence, floor;
-    /* A fingerprint of the object that the device delivers, or 0. It can be set
-     * only once the cluster uses data format 7 or later. If a device repeats a
-     * sequence number with a different fingerprint, the command fails with
-     * ERR_MISMATCH. */
+    /* A fingerprint of the object that the device delivers, or 0. The field may
+     * be set only if the cluster uses data format 7 or later. If a device
+     * repeats a sequence number with a different fingerprint, the command fails
+     * with ERR_MISMATCH. */
     uint64_t mark;
     struct command_replica replica;
 };
-/* Adds the optional fields @more to the last command in @out, which begins at
- * offset @start. Call this at most once for each command. */
+/* Adds the optional fields @more to the last command in @out. That command
+ * begins at offset @start. Call this function at most once for each command. */
 void command_add_more(struct buf *out, size_t start,
                       const struct command_more *more);
 
@@ -376,8 +383,8 @@ void command_bucket_delete(struct buf *out, const char *bucket);
  * OBJECT_LOCK is the default retention: u8 mode (0 for none), u8 unit (1 for
  * days, 2 for years), u16 zero, u32 count.
  *
- * STORE_POLICY is a document (policy/store_policy.h). A change that weakens its
- * compliance retention fails with ERR_POLICY. */
+ * STORE_POLICY is a document (policy/store_policy.h). A change that weakens the
+ * policy's compliance retention fails with ERR_POLICY. */
 #define META_CONFIG_TABLE(X) \
     X(VERSIONING, 1)         \
     X(OBJECT_LOCK, 2)        \
@@ -421,18 +428,22 @@ enum meta_config_kind {
  * NOTIFICATION value starts with event rules (event.h), and a REPLICATION value
  * names a remote store (command_link.h).
  *
- * Fails with ERR_NO_BUCKET; with ERR_NOT_FOUND if the value names an unknown
- * event target or remote; with ERR_BUCKET_STATE if the bucket would have Object
- * Lock or replication without versioning. */
+ * The command fails with:
+ * - ERR_NO_BUCKET if there is no such bucket;
+ * - ERR_NOT_FOUND if the value names an unknown event target or remote store;
+ * - ERR_BUCKET_STATE if the bucket would have Object Lock or replication
+ *   without versioning. */
 void command_bucket_config(struct buf *out, const char *bucket,
                            enum meta_config_kind kind, const void *value,
                            size_t len);
-/* Stores an object. In a bucket without versioning it replaces the old object,
- * whose bytes become garbage unless a copy shares them. Fails with
- * ERR_NO_BUCKET; with ERR_PRECONDITION or ERR_NO_KEY if @condition does not
- * hold; with ERR_NO_LOCK if the object needs Object Lock and the bucket does
- * not have it enabled; with ERR_RETAINED if a locked version would be
- * replaced. */
+/* Stores an object. In a bucket without versioning, the new object replaces the
+ * old one, whose bytes become garbage unless a copy shares them. The command
+ * fails with:
+ * - ERR_NO_BUCKET if there is no such bucket;
+ * - ERR_PRECONDITION or ERR_NO_KEY if @condition does not hold;
+ * - ERR_NO_LOCK if the object needs Object Lock, but the bucket does not have
+ *   Object Lock enabled;
+ * - ERR_RETAINED if a locked version would be replaced. */
 void command_object_put(struct buf *out, const char *bucket, const char *key,
                         const struct meta_condition *condition,
                         const struct meta_content *content, const char *etag,
@@ -441,26 +452,28 @@ void command_object_put(struct buf *out, const char *bucket, const char *key,
  * the same bytes. @body is the id of the object's data. @part is the number of
  * the part to replace, or 0 if the object has no parts.
  *
- * @hi and @lo are the id of the run of chunks that holds the old bytes; the low
- * 24 bits of @lo must be cleared. Both are 0 if the old bytes are inline. The
- * old run becomes garbage unless it is shared. Fails with ERR_PRECONDITION if
- * the data was replaced, deleted or re-encoded meanwhile. */
+ * @hi and @lo are the id of the run (the chunks of one upload) that holds the
+ * old bytes. The low 24 bits of @lo must be cleared. If the old bytes are
+ * inline, @hi and @lo are both 0. The old run becomes garbage unless it is
+ * shared. Fails with ERR_PRECONDITION if the data was replaced, deleted or
+ * re-encoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
 /* Deletes an object or one of its versions. If the bucket is versioned and the
- * command names no version, it creates a delete marker instead. A missing key
- * or version is an error only if @condition has if_match. Fails with
- * ERR_NO_BUCKET or ERR_RETAINED. */
+ * command names no version, the command creates a delete marker instead. A
+ * missing key or version is an error only if @condition has if_match. Fails
+ * with ERR_NO_BUCKET or ERR_RETAINED. */
 void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            const struct meta_condition *condition,
                            uint64_t time_ms);
 /* command_objects_delete deletes up to META_DELETE_MAX keys. @etags[i] is the
- * ETag that key i must have, or NULL. The answer has one byte for each key,
- * which holds a status (META_CODE_STATUS) and the two flags below. */
+ * ETag that key i must have, or NULL. The answer has one byte for each key.
+ * Each byte holds a status (META_CODE_STATUS) and the two flags below. */
 
-/* This flag says that deleting key i created a delete marker. Unless the marker
- * is the key's null version, its version is the answer's @version + i. */
+/* In the answer to OBJECTS_DELETE, this flag says that deleting key i created a
+ * delete marker. The marker's version is the answer's @version + i, unless the
+ * marker is the key's null version. */
 #define META_CODE_MADE_MARKER 0x80
 #define META_CODE_WAS_MARKER 0x40 /* the removed version was a marker */
 #define META_CODE_STATUS 0x3f
@@ -469,8 +482,9 @@ void command_objects_delete(struct buf *out, const char *bucket,
                             size_t count, uint64_t time_ms);
 /* Copies an object without copying its data: the new object has @attrs and
  * @etag, and shares the source's bytes. @body is the id of the source's data,
- * as the proposer read it. If the source has a different id by now, the command
- * fails with ERR_PRECONDITION, and the proposer must read the source again. */
+ * as the proposer read it. If the source's data has a different id by now, the
+ * command fails with ERR_PRECONDITION, and the proposer must read the source
+ * again. */
 void command_object_copy(struct buf *out, const char *src_bucket,
                          const char *src_key, uint64_t body, const char *bucket,
                          const char *key,
@@ -480,8 +494,9 @@ void command_object_copy(struct buf *out, const char *src_bucket,
 /* Sets a version's tags, retention or legal hold to the value in @more; @type
  * selects which of the three. Fails with ERR_NO_BUCKET, ERR_NO_KEY,
  * ERR_NO_VERSION, ERR_IS_MARKER or ERR_NO_LOCK. Setting a retention also fails
- * with ERR_BAD_INPUT if it does not end in the future, and with ERR_RETAINED if
- * it weakens a retention that the requester may not bypass. */
+ * with ERR_BAD_INPUT if the new retention does not end in the future. The
+ * command fails with ERR_RETAINED if the new retention is weaker than the
+ * current one, and the requester may not bypass the current one. */
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
@@ -497,8 +512,9 @@ void command_upload_create(struct buf *out, const char *bucket, const char *key,
                            const uint8_t upload[META_UPLOAD_ID],
                            const void *attrs, size_t attrs_len,
                            uint64_t time_ms);
-/* Stores or replaces part @number (1..META_PARTS_MAX). @check is NULL or the
- * part's checksum as text, which listings show. Fails with ERR_NO_UPLOAD. */
+/* Stores or replaces part @number (1..META_PARTS_MAX). @check is the part's
+ * checksum as text, or NULL. Listings of the parts show this checksum. Fails
+ * with ERR_NO_UPLOAD. */
 void command_part_put(struct buf *out, const uint8_t upload[META_UPLOAD_ID],
                       uint32_t number, const struct meta_content *content,
                       const char *etag, const char *check, uint64_t time_ms);
@@ -512,10 +528,13 @@ struct command_part {
  * not listed become garbage. The proposer computes the object's @etag and
  * @attrs from the parts.
  *
- * Fails with ERR_NO_UPLOAD if the key has no such upload; with ERR_BAD_PART if
- * a part has changed; with ERR_PART_ORDER if the parts are out of order; with
- * ERR_PART_TOO_SMALL if a part other than the last has fewer than @part_min
- * bytes; with ERR_PRECONDITION if @condition does not hold. */
+ * The command fails with:
+ * - ERR_NO_UPLOAD if the key has no such upload;
+ * - ERR_BAD_PART if a part has changed;
+ * - ERR_PART_ORDER if the parts are out of order;
+ * - ERR_PART_TOO_SMALL if a part other than the last has fewer than @part_min
+ *   bytes;
+ * - ERR_PRECONDITION if @condition does not hold. */
 void command_upload_complete(
     struct buf *out, const char *bucket, const char *key,
     const uint8_t upload[META_UPLOAD_ID], const struct command_part *parts,
@@ -525,9 +544,9 @@ void command_upload_complete(
 void command_upload_abort(struct buf *out, const char *bucket, const char *key,
                           const uint8_t upload[META_UPLOAD_ID],
                           uint64_t time_ms);
-/* Removes the rows @ids from the garbage table, which lists the runs of chunks
- * that are waiting to be deleted. Propose it after deleting those chunks from
- * the drives. */
+/* Removes the rows @ids from the garbage table. Each row of that table names a
+ * run of chunks that is waiting to be deleted. Propose the command after
+ * deleting those chunks from the drives. */
 void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
 
 /* Sets the layout (store/open/layout.h), which apply stores without parsing it.
@@ -596,20 +615,22 @@ enum command_refusal {
 #undef X
 };
 
-/* Returns the message for the enum command_refusal in an answer's @body, or
- * NULL if @body is not one of those values. */
+/* Returns the message that explains why a command was refused. Pass the
+ * answer's @body, which holds an enum command_refusal. Returns NULL if @body is
+ * not a value of that enum. */
 const char *command_refusal_text(uint64_t body);
 
 /* ---- expiry, erasure and the cluster time ---- */
 
-/* command_expire deletes up to META_DELETE_MAX versions that a bucket's rules
- * have expired; this struct describes one of them. If @version is
- * META_VERSION_CURRENT, the item acts like a delete without a version id.
- * Otherwise it must name a noncurrent version, which is removed permanently.
+/* command_expire deletes up to META_DELETE_MAX versions that have expired under
+ * a bucket's rules. This struct describes one such version. If @version is
+ * META_VERSION_CURRENT, the command acts like a delete without a version id.
+ * Otherwise @version must name a noncurrent version, which is removed
+ * permanently.
  *
- * The command silently skips a version if it is locked, if its time or size has
- * changed, or if the cluster time has not reached @due_ms. It fails with
- * ERR_NO_BUCKET. */
+ * The command silently skips a version if the version is locked, if its
+ * modification time or size has changed, or if the cluster time has not reached
+ * @due_ms. The command fails with ERR_NO_BUCKET if there is no such bucket. */
 struct command_expiry {
     const char *key;
     uint64_t version;
@@ -619,34 +640,35 @@ struct command_expiry {
 void command_expire(struct buf *out, const char *bucket,
                     const struct command_expiry *items, size_t count,
                     uint64_t time_ms);
-/* command_due_rules sets the state of a bucket's expiry index, which tells the
- * lifecycle job when to check each key (meta_due.h). @rules is one of three
- * values.
+/* A bucket's expiry index tells the lifecycle job when to check each key
+ * (meta_due.h). command_due_rules sets the state of this index, and fails with
+ * ERR_NO_BUCKET if there is no such bucket. There are three cases:
  *
- * META_DUE_FILLING says that the index is being built.
- *
- * The id of the bucket's expiry rules says that the index is complete for those
- * rules. @position is then the log position (meta_position) at which the build
- * started. The command fails with ERR_PRECONDITION if another build has begun
- * or the bucket was recreated since then.
- *
- * META_DUE_NONE removes the index. One command deletes up to META_DELETE_MAX
- * rows, and the answer's @body is 1 if more rows remain.
- *
- * The command fails with ERR_NO_BUCKET if there is no such bucket. */
+ * - If @rules is META_DUE_NONE, the command removes the index. One command
+ *   deletes up to META_DELETE_MAX rows. The answer's @body is 1 if more rows
+ *   remain.
+ * - If @rules is META_DUE_FILLING, the command records that a build of the
+ *   index has begun.
+ * - Otherwise @rules is the id of the bucket's expiry rules, and the command
+ *   records that the index is complete for those rules. @position must be the
+ *   log position (meta_position) at which the build began. The command fails
+ *   with ERR_PRECONDITION if, after that position, another build has begun or
+ *   the bucket was recreated. */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
                        uint64_t position);
-/* command_due_times stores in a bucket's expiry index (meta_due.h) when the
- * lifecycle job must next check each of up to META_DELETE_MAX keys. This struct
- * gives that time, @at_ms, for one key. If it is 0, the key is checked again
- * only when it changes. The index also has a numbered list of changed keys, and
- * the command marks its entries up to number @changes as processed.
+/* A bucket's expiry index (meta_due.h) tells the lifecycle job when to check
+ * each key next. command_due_times stores these times for up to META_DELETE_MAX
+ * keys, and this struct gives the time for one key. If @at_ms is 0, the key is
+ * checked again only when the key changes.
+ *
+ * The index also has a numbered list of the keys that have changed. The command
+ * marks the entries of that list as processed, up to entry number @changes.
  *
  * @position is the log position (meta_position) at which the caller began to
- * read the keys. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if another
- * caller has read keys at a later position. */
+ * read the keys. The command fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
+ * if another caller has read keys at a later position. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -660,9 +682,10 @@ void command_due_times(struct buf *out, const char *bucket, uint64_t position,
 void command_erase_begin(struct buf *out, const struct command_erase *e,
                          uint64_t time_ms);
 /* Permanently removes up to META_DELETE_MAX versions for the erasure @request,
- * skipping any that have changed. Versions under legal hold or under retention
- * (governance or compliance) are kept. The request counts them as "held" or as
- * "retained"; a version with both counts as held.
+ * and skips any version that has changed. The command keeps versions that are
+ * under legal hold or under retention (governance or compliance). The request
+ * counts versions under legal hold as "held", and versions under retention as
+ * "retained". A version with both a legal hold and a retention counts as held.
  *
  * One pass over the bucket can take many commands. Set @begin in the first
  * command, to reset the two counts. Set @end in the last command, to complete
@@ -671,31 +694,33 @@ void command_erase_begin(struct buf *out, const struct command_erase *e,
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* Splits the ERASE_SOME command @some by partition: it encodes a command with
- * only the items that belong to partition @which. @of[i] is the partition of
- * item i. The answer's @body is the number of versions that this partition had
- * to keep.
+/* Encodes one partition's share of the ERASE_SOME command @some. The new
+ * command has only the items that belong to partition @which. @of[i] is the
+ * partition of item i. The answer's @body is the number of versions that this
+ * partition had to keep because of a legal hold or retention.
  *
- * The first partition stores the erasure request, and the others store only
- * their own results. So set @kept to tell the first partition that another
- * partition kept a version. */
+ * The first partition stores the erasure request, and the other partitions
+ * store only their own results. If another partition has kept a version, set
+ * @kept in the command for the first partition, so that the request is not
+ * marked as complete. */
 void command_erase_share(struct buf *out, const struct command *some,
                          const char *bucket, const uint16_t *of, unsigned which,
                          bool kept);
 /* Records a partition's current log position for the erasure @request, so that
- * the request erases only versions written before that position. The command is
- * for the partitions other than the first, and is idempotent. */
+ * the request erases only versions written before that position. Propose the
+ * command to every partition except the first. The command is idempotent. */
 void command_erase_place(struct buf *out, const char *bucket, uint64_t request);
 /* Cancels an erasure request; versions that it has not erased yet are kept.
  * Fails with the same errors as command_erase_some. */
 void command_erase_cancel(struct buf *out, uint64_t request);
-/* Records that the catalogue files on @server no longer hold any data that was
- * erased up to log index @upto. */
+/* Records that the catalogue files on @server no longer hold any of the data
+ * that erasures removed at or before log index @upto. */
 void command_erase_clean(struct buf *out, uint32_t server, uint64_t upto);
-/* The time on one server's clock. command_clock_vote uses these readings to
- * advance the cluster time, which is the shared clock that decides when locks
- * and objects expire. The new cluster time is the latest time that the clocks
- * of a majority of the active meta servers have reached.
+/* This struct holds one reading of a server's clock. command_clock_vote uses
+ * such readings to advance the cluster time. The cluster time is the shared
+ * clock that decides when locks and objects expire. The command sets the
+ * cluster time to the latest time that has been reached on a majority of the
+ * active meta servers.
  *
  * @votes must be sorted by server id; a standalone server may use any id. The
  * command fails with ERR_PRECONDITION if it has readings from fewer than a
@@ -711,11 +736,11 @@ void command_clock_vote(struct buf *out, const struct command_clock *votes,
  * highest cluster time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* Confirms that the cluster time was wrong before it moved back
- * (command_clock_follow). Until then, new retention periods start from the
- * highest time that the cluster has ever reached; afterwards they start from
- * the current cluster time. An operator requests this command. @latest_ms is
- * that highest time, and is used only for the audit log. */
+/* After the cluster time has moved back (command_clock_follow), new retention
+ * periods still start from the highest time that the cluster has ever reached.
+ * With this command, an operator confirms that this highest time was wrong. New
+ * retention periods then start from the current cluster time. @latest_ms is the
+ * highest time, and is used only for the audit log. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
 
@@ -727,13 +752,13 @@ enum meta_shadow_state {
     META_SHADOW_GONE, /* there is no such bucket */
     META_SHADOW_OPEN, /* the bucket exists */
     /* The bucket is being deleted. If this partition holds no data of the
-     * bucket, it refuses requests for the bucket with ERR_BUSY, so that the
-     * bucket stays empty. */
+     * bucket, the partition refuses requests for the bucket with ERR_BUSY, so
+     * that the bucket stays empty. */
     META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
-/* A partition's copy of a bucket's settings, called a shadow.
- * command_bucket_shadow updates the copy to @revision, and fails with
+/* This struct describes a "shadow", which is a partition's copy of a bucket's
+ * settings. command_bucket_shadow updates the copy to @revision, and fails with
  * ERR_PRECONDITION if the partition already has a newer revision.
  *
  * If the partition still holds data of the bucket, setting META_SHADOW_CLOSED
@@ -755,23 +780,26 @@ void command_bucket_shadow(struct buf *out, const struct command_shadow *s);
 /* Takes or releases a bucket's deletion lock, which the first partition stores.
  * The lock allows only one deletion of the bucket at a time.
  *
- * If @ticket is 0, the command takes the lock and answers with a new ticket
- * that identifies the holder. It fails with ERR_BUSY if the lock is already
- * taken. If @ticket is not 0, the command releases the lock that was taken with
- * that ticket; releasing it twice is harmless. */
+ * If @ticket is 0, the command takes the lock, and the answer's @body is a new
+ * ticket that identifies the lock's holder. The command fails with ERR_BUSY if
+ * the lock is already taken.
+ *
+ * If @ticket is not 0, the command releases the lock that was taken with that
+ * ticket. Releasing the lock twice is harmless. */
 void command_bucket_close(struct buf *out, const char *bucket, uint64_t ticket);
 /* Copies the BUCKET_DELETE command at @p to @out, and adds the @ticket from
  * command_bucket_close. The deletion fails with ERR_BUSY if the ticket is
  * wrong. */
 void command_with_ticket(struct buf *out, const void *p, size_t len,
                          uint64_t ticket);
-/* Marks an AUDIT_APPEND command as forwarding audit entries from @partition to
- * the audit log in the first partition. The entries have the numbers @after + 1
- * to @upto. The command must be the last one in @out, and begin at offset
- * @start.
+/* Marks an AUDIT_APPEND command as one that forwards audit entries from
+ * @partition to the audit log in the first partition. The entries have the
+ * numbers @after + 1 to @upto. The command must be the last one in @out, and
+ * begin at offset @start.
  *
- * So that no entry is appended twice, the command fails with ERR_PRECONDITION
- * unless @after is the last entry forwarded so far. */
+ * The command fails with ERR_PRECONDITION unless @after is the number of the
+ * last entry that was forwarded from @partition. This check keeps an entry from
+ * being appended twice. */
 void command_of_partition(struct buf *out, size_t start, unsigned partition,
                           uint64_t after, uint64_t upto);
 /* Copies the OBJECTS_DELETE, EXPIRE or GARBAGE_DONE command at @p to @out,
@@ -781,18 +809,19 @@ void command_select(struct buf *out, const void *p, size_t len,
                     const uint16_t *of, unsigned which);
 /* ---- events: event.h ---- */
 
-/* Creates or changes a target for event notifications. @secret signs the
- * notifications, and NULL keeps the current secret. @room is the size of the
- * target's queue. Fails with ERR_LIMIT if there are too many targets, and with
- * ERR_BAD_INPUT if a new target has no secret. */
+/* Creates or changes a target for event notifications. @secret is used to sign
+ * the notifications. If @secret is NULL, the target keeps its current secret.
+ * @room is the size of the target's queue. Fails with ERR_LIMIT if there are
+ * too many targets, and with ERR_BAD_INPUT if a new target has no secret. */
 void command_event_target(struct buf *out, const char *name, const char *url,
                           const char *secret, uint64_t room, uint64_t time_ms);
-/* Removes a target and its queued events. Fails with ERR_NOT_FOUND; with
- * ERR_PRECONDITION if the rules of a bucket use it. */
+/* Removes a target for event notifications, together with its queued events.
+ * Fails with ERR_NOT_FOUND if there is no such target, and with
+ * ERR_PRECONDITION if a bucket's notification rules use the target. */
 void command_event_target_remove(struct buf *out, const char *name);
-/* Records that the target @name has accepted all events up to number @upto,
- * which is 0 if it accepted none. @trouble says why a delivery failed, or is
- * "". */
+/* Records that the target @name has accepted all events up to number @upto.
+ * @upto is 0 if the target accepted no events. @trouble says why a delivery
+ * failed, or is "". */
 void command_event_sent(struct buf *out, const char *name, uint64_t upto,
                         const char *trouble, uint64_t time_ms);
 

@@ -10,8 +10,9 @@
  *            This store never deletes them from the remote.
  *   sealed   This store encrypted the bytes and uploaded them under a random
  *            name, to move them to a storage class. The manifest holds the only
- *            copy of their key. A row of the table "away" tracks them from
- *            before the upload until after their deletion, in these states:
+ *            copy of the encryption key. A row of the table "away" tracks the
+ *            bytes from before their upload until after their deletion. The row
+ *            passes through these states:
  *
  *                BEGUN -> USED -> RELEASED -> DOOMED -> (no row)
  *                  \-------\--------------------^  (abandoned, or erased)
@@ -46,19 +47,21 @@
 #define META_CLASSES_MAX 64 /* storage classes in a cluster */
 
 struct meta_away {
-    /* Identifies the remote bytes, as a run's id identifies chunks on the
-     * drives. It is random, except that bytes 8 to 10 are zero. */
+    /* This id identifies the bytes in the remote store, just as a run's id
+     * identifies chunks on the drives. The id is random, except that its bytes
+     * 8 to 10 are zero. */
     uint8_t id[META_AWAY_ID];
     uint64_t bytes; /* size of this body or part, at least 1 */
-    /* The label under which these bytes are counted in the usage totals
-     * (meta_away.h). For bytes that this store encrypted and uploaded
-     * (@sealed), it is the name of their storage class. For other bytes, it may
-     * be any name that contains a '/'. */
+    /* These bytes are counted under this label in the usage totals
+     * (meta_away.h). If this store encrypted and uploaded the bytes (@sealed),
+     * the label is the name of their storage class. Otherwise the label may be
+     * any name that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
-    /* The key of the remote object. Sealed bytes are split into several remote
-     * objects, and this is the common prefix of their keys. */
+    /* The key of the remote object. If @sealed is true, the bytes are split
+     * into several remote objects, and this field is the common prefix of those
+     * objects' keys. */
     char key[META_KEY_MAX + 1];
     bool sealed;
 
@@ -75,8 +78,8 @@ struct meta_away {
     /* The next fields are used only if @sealed is true. @wrapped and @copy
      * point into the manifest that was decoded. */
     uint8_t piece_shift; /* each remote object holds 2^piece_shift bytes */
-    /* The wrapped key that encrypts the bytes. Only the manifest holds it; in a
-     * row of the table "away" it is empty. */
+    /* The data key that encrypts the bytes, in wrapped form. Only the manifest
+     * holds this key. In a row of the table "away", the field is empty. */
     struct command_bytes wrapped;
     /* If the bytes were restored to the local drives, this is the manifest of
      * that copy. */
@@ -112,8 +115,9 @@ enum meta_away_state {
 void command_away_begin(struct buf *out, const struct meta_away *a,
                         uint64_t time_ms);
 
-/* The changes that command_away_change can make to rows of the table "away". It
- * skips rows that are not in the state that the change expects. */
+/* This enum lists the changes that command_away_change can make to rows of the
+ * table "away". The command skips a row if the row is not in the state that the
+ * change expects. */
 enum meta_away_change {
     META_AWAY_DOOM = 1, /* BEGUN or RELEASED becomes DOOMED */
     META_AWAY_FORGET,   /* a DOOMED row is removed */
@@ -133,9 +137,9 @@ struct command_place_event {
     uint64_t expires_ms; /* when the restored copy expires, or 0 */
 };
 
-/* Describes a change of where one version's bytes are stored, such as a
- * transition or a restore. The read_* fields hold the values that the proposer
- * read, which must still be current. */
+/* Describes a transition, a restore or another change to the location of one
+ * version's bytes. The read_* fields hold the values that the proposer read.
+ * These values must still be current when the command is applied. */
 struct command_place {
     const char *bucket, *key;
     uint64_t version; /* META_VERSION_NULL or a number */
@@ -143,8 +147,9 @@ struct command_place {
     /* The version's attributes before and after the change. */
     struct command_bytes read_attrs, attrs;
     /* The command replaces the manifest @read_manifest with @manifest. @part is
-     * the number of the part that the manifest belongs to, or 0 if it belongs
-     * to the whole object. If @manifest is empty, no manifest changes. */
+     * the number of the part that the manifest belongs to, or 0 if the manifest
+     * belongs to the whole object. If @manifest is empty, the command does not
+     * replace any manifest. */
     uint32_t part;
     struct command_bytes read_manifest, manifest;
     /* The event notification to record with the change, or NULL. The proposer
@@ -152,24 +157,27 @@ struct command_place {
     const struct command_place_event *event;
 };
 /* Changes where a version's bytes are stored, as @p describes. If the version
- * shares its body (the record of its data) with a copy, it first gets a body of
- * its own. The answer's @body is the version's body id afterwards.
+ * shares its body (the record of its data) with a copy, the version first gets
+ * a body of its own. The answer's @body is the version's body id afterwards.
  *
- * Fails with ERR_NO_BUCKET; with ERR_PRECONDITION if the version has changed;
- * with ERR_BUSY if the bytes at the new location may already have been deleted;
- * with ERR_RETAINED if a version under retention or legal hold would leave the
- * local drives; with ERR_POLICY if the bytes would leave the zones that the
- * bucket's policy allows. */
+ * The command fails with:
+ * - ERR_NO_BUCKET if there is no such bucket;
+ * - ERR_PRECONDITION if the version has changed;
+ * - ERR_BUSY if the bytes at the new location may already have been deleted;
+ * - ERR_RETAINED if a version under retention or legal hold would leave the
+ *   local drives;
+ * - ERR_POLICY if the bytes would leave the zones that the bucket's policy
+ *   allows. */
 void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms);
 
-/* Creates, changes or removes the storage class @name. @document is its new
- * definition, which apply does not parse; an empty one removes the class. @read
- * is the current document, or "" to create the class. @remote is the remote
- * store that the class uses, or "". That remote cannot be removed while the
- * class exists.
+/* Creates, changes or removes the storage class @name. @document is the new
+ * definition of the class; apply does not parse it. An empty @document removes
+ * the class. @read is the current definition, as the proposer read it, or "" to
+ * create the class. @remote is the remote store that the class uses, or "".
+ * That remote cannot be removed while the class exists.
  *
- * Fails with ERR_PRECONDITION if the stored document no longer equals @read;
+ * Fails with ERR_PRECONDITION if the stored definition no longer equals @read;
  * with ERR_NOT_FOUND if the remote is unknown; with ERR_LIMIT if there are too
  * many classes. */
 void command_class_put(struct buf *out, const char *name, const char *remote,

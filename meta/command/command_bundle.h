@@ -1,9 +1,10 @@
 /* command_bundle.h: commands for small objects that share one chunk.
  *
  * The data of an object is called its body. A body in a shared chunk has a
- * manifest of version 3 (object/manifest.h), which names the chunk and the byte
- * range ("slice") that the body occupies in it. The catalogue reads only those
- * fields of the manifest that this file exposes.
+ * manifest in version 3 of the manifest encoding (object/manifest.h). The
+ * manifest names the chunk, and the byte range ("slice") that the body occupies
+ * in the chunk. The catalogue reads only some of the manifest's fields, and
+ * this file gives access to those fields.
  *
  * Pure functions. Threads: any.
  */
@@ -19,19 +20,20 @@ struct command;
 struct command_bytes;
 struct meta_content;
 
-/* The maximum number of object bodies that one command may move to a new chunk,
- * and therefore the maximum that one chunk may hold. Applying such a command
- * takes up to 20 ms, during which no other command is applied. */
+/* One command may move at most this many object bodies to a new shared chunk. A
+ * shared chunk therefore holds at most this many bodies. Applying a command of
+ * that size takes up to 20 ms, during which no other command is applied. */
 #define META_BUNDLE_BODIES_MAX 1000
 
 /* The shared chunks with the highest percentage of dead space are compacted
- * first. A chunk that holds erased data is recorded with this percentage, which
- * is above 100, so that it comes before all others. */
+ * first. A chunk that holds erased data is recorded with this percentage. The
+ * value is above 100, so such a chunk is compacted before all others. */
 #define META_HOLLOW_ERASED 101
-/* When an object in a shared chunk is re-encoded, its old bytes stay behind.
- * The chunk's recorded percentage of dead space is then raised to at least this
- * value. It is just below the threshold for immediate compaction
- * (BUNDLE_HOLLOW), so the chunk is compacted in the next hourly pass. */
+/* When an object in a shared chunk is re-encoded, the object's old bytes stay
+ * in the chunk. The chunk's recorded percentage of dead space is then raised to
+ * at least this value. The value is just below the threshold for immediate
+ * compaction (BUNDLE_HOLLOW), so the chunk is compacted in the next hourly
+ * pass. */
 #define META_HOLLOW_RECODED 49
 
 struct command_slice {
@@ -56,10 +58,11 @@ struct command_bundled {
 };
 
 /* Records that the data of several small objects (@bodies) was copied into one
- * new shared chunk. The command skips a body that is no longer stored in the
- * run given by its @run_hi and @run_lo. @content describes the new chunk: pass
- * the new manifest of any one of the bodies. All bodies must be in the same
- * partition. Fails with ERR_PRECONDITION if every body was skipped. */
+ * new shared chunk. For each body, @run_hi and @run_lo identify the run that
+ * held the data when it was copied. The command skips the body if it is no
+ * longer stored in that run. @content describes the new chunk: pass the new
+ * manifest of any one of the bodies. All bodies must be in the same partition.
+ * Fails with ERR_PRECONDITION if every body was skipped. */
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);

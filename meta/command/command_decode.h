@@ -2,7 +2,7 @@
  * commands into one entry of the Raft log (a "batch").
  *
  * Decoding copies no strings. A decoded command points into the encoded bytes,
- * so those bytes must stay valid while it is in use.
+ * so those bytes must stay valid while the decoded command is in use.
  *
  * Threads: any.
  */
@@ -31,9 +31,9 @@ struct command {
     struct command_bytes etag, attrs, check;
     enum command_content kind;
     uint64_t size_bytes;
-    /* The command's payload. Depending on the type, it is an object's inline
-     * bytes, a manifest, a layout, a configuration value, or the attrs that
-     * OBJECT_ATTRS expects to find. */
+    /* The command's payload. Depending on the command's type, the payload is an
+     * object's inline bytes, a manifest, a layout, a configuration value, or
+     * the attrs that OBJECT_ATTRS expects to find. */
     struct command_bytes content;
     uint64_t time_ms;
     uint64_t body;         /* OBJECT_COPY, BODY_RECODE */
@@ -69,8 +69,9 @@ struct command {
     enum meta_config_kind config;
     /* The next fields are decoded from struct command_more. */
     uint64_t version;
-    /* The version to delete for each key, as a u64. If it is NULL, the current
-     * version of each key is meant. */
+    /* This array holds one u64 for each key. Each u64 names the version to
+     * delete. If the array is NULL, the command acts on the current version of
+     * each key. */
     struct command_bytes versions;
     struct command_bytes tags; /* NULL: not given */
     enum meta_lock_mode lock;
@@ -87,8 +88,8 @@ struct command {
     uint64_t request; /* the other ERASE_* commands */
     bool begin, end;  /* ERASE_SOME, _SHARE */
     /* If true, an erasure checks whether a copy still shares the erased bytes
-     * (META_ERASED_SHARED). Only erasure commands from older releases leave it
-     * false. */
+     * (META_ERASED_SHARED). The field is false only in erasure commands that
+     * older releases wrote. */
     bool sees_copies;
     bool kept; /* ERASE_SHARE */
     /* The hash of an enrolment code or of an audit checkpoint, or NULL. It has
@@ -111,18 +112,20 @@ struct command {
      * - EVENT_SENT has the event number in @revision and the error in @reason.
      * - REMOTE_PUT has its URL in @address, its region in @field and its users
      *   in @by.
-     * - OWED_TOLD has the row number in @revision, the retry time in @after,
+     * - OWED_TOLD has the change number in @revision, the retry time in @after,
      *   the number of failures in @number and the error in @reason.
      * - OWED_WALK has its id in @revision and the key it reached in @value. */
 
     /* For AUDIT_APPEND, this is the partition that forwards the entries, or 0
      * if they come from a gateway. */
     unsigned partition;
-    /* The meaning of these two fields depends on the command. For AUDIT_APPEND,
-     * the entries @after + 1 to @upto are forwarded from @partition. For
-     * DUE_TIMES and DUE_RULES, @after holds the encoder's argument @position,
-     * and for DUE_TIMES @upto holds its argument @changes. For CLOCK_SET_BACK,
-     * @after holds the argument @latest_ms. */
+    /* The meaning of these two fields depends on the command:
+     * - AUDIT_APPEND forwards the entries with the numbers @after + 1 to @upto
+     *   from @partition.
+     * - DUE_TIMES has its argument @position in @after, and its argument
+     *   @changes in @upto.
+     * - DUE_RULES has its argument @position in @after.
+     * - CLOCK_SET_BACK has its argument @latest_ms in @after. */
     uint64_t after, upto;
 };
 
@@ -152,9 +155,9 @@ int command_decode(const void *p, size_t len, struct command *out,
  * and call this at most @c->count times. */
 void command_item(const struct command *c, size_t *at,
                   struct command_item *out);
-/* Gets who requested the command: @out receives the request id, user, access
- * key and address. Returns false if the command has no actor
- * (command_add_actor). */
+/* Reads who requested the command @c. *@server receives the server's id, and
+ * @out receives the request id, user, access key and address. Returns false if
+ * the command has no actor (command_add_actor). */
 bool command_read_actor(const struct command *c, uint32_t *server,
                         struct command_bytes out[4]);
 /* Returns the type of an encoded command without decoding the rest, or 0 if

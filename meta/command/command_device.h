@@ -3,8 +3,8 @@
  *
  * A group holds the default settings and the policy for its new devices. It can
  * also have one enrolment code, with which a limited number of devices can
- * enrol. The catalogue does not interpret the defaults or the policy. A
- * device's settings name its group.
+ * enrol. The catalogue does not interpret the defaults or the policy. The name
+ * of a device's group is stored in the device's settings.
  *
  * Threads: any.
  */
@@ -33,8 +33,8 @@ struct command_device {
 };
 
 /* Like command_device_put, but only if the device still has @old_policy and
- * @old_settings. Fails with ERR_PRECONDITION if they have changed, and with
- * ERR_NOT_FOUND if there is no such device. */
+ * @old_settings. Fails with ERR_PRECONDITION if the policy or the settings have
+ * changed, and with ERR_NOT_FOUND if there is no such device. */
 void command_device_put_if(struct buf *out, const struct command_device *d,
                            const char *old_policy, const char *old_settings,
                            uint64_t time_ms);
@@ -51,7 +51,7 @@ struct command_device_group {
 };
 
 /* Creates or changes a group of devices. Fails with ERR_NOT_FOUND if the group
- * does not exist and @g has no defaults to create it with. Fails with
+ * does not exist and cannot be created because @g has no defaults. Fails with
  * ERR_EXISTS if a group already has the same enrolment code. */
 void command_device_group_put(struct buf *out,
                               const struct command_device_group *g,
@@ -67,12 +67,14 @@ void command_device_group_if(struct buf *out,
 void command_device_group_remove(struct buf *out, const char *name,
                                  uint64_t time_ms);
 
-/* Creates a device and enrols it with a group's enrolment code, which then has
- * one use fewer. The answer's @body is the device's number. Fails with
- * ERR_NOT_FOUND if the code is unknown; with ERR_TIMEOUT if it has expired;
- * with ERR_LIMIT if it is used up; with ERR_EXISTS if another device has the
- * same public key; with ERR_PRECONDITION if another device has the same
- * name. */
+/* Creates a device and enrols it with a group's enrolment code. This consumes
+ * one use of the code. The answer's @body is the device's number. The command
+ * fails with:
+ * - ERR_NOT_FOUND if the code is unknown;
+ * - ERR_TIMEOUT if the code has expired;
+ * - ERR_LIMIT if the code is used up;
+ * - ERR_EXISTS if another device has the same public key;
+ * - ERR_PRECONDITION if another device has the same name. */
 void command_device_join(struct buf *out, const char *name, const char *policy,
                          const char *settings,
                          const uint8_t code_hash[META_CODE_HASH],

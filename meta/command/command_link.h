@@ -1,11 +1,12 @@
 /* command_link.h: commands for replicating buckets to other stores.
  *
  * A *remote* is another store, given by an address and an access key. A bucket
- * with META_CONFIG_REPLICATION set replicates to a bucket of a remote, and is
- * called *linked*. Each change to its versions adds a row to a replication
- * *queue*, in the same transaction. The change is *owed*, and the row stays,
- * until the remote has confirmed it (docs/DISK.md). A *walk* scans the bucket
- * for versions that existed before it was linked.
+ * is *linked* if it has a META_CONFIG_REPLICATION value, and then replicates to
+ * a bucket of a remote. Each change to a linked bucket's versions adds a row to
+ * a replication *queue*, in the same transaction. Until the remote has
+ * confirmed the change, the change is *owed* and its row stays in the queue
+ * (docs/DISK.md). A *walk* scans the bucket for versions that existed before
+ * the bucket was linked.
  *
  * When three sites replicate to each other, a bucket has two queues, so that
  * each of the two other sites confirms a change separately.
@@ -14,9 +15,9 @@
  * carries a struct command_replica. Such commands behave as follows:
  *
  * - OBJECT_PUT and UPLOAD_COMPLETE insert the version among the versions of its
- *   key in order of time, so it does not always become the current one. They
- *   fail with ERR_EXISTS if the version already exists or was removed, and with
- *   ERR_BUCKET_STATE unless versioning is enabled.
+ *   key in order of time, so the new version does not always become the current
+ *   one. They fail with ERR_EXISTS if the version already exists or was
+ *   removed, and with ERR_BUCKET_STATE unless versioning is enabled.
  * - OBJECT_DELETE inserts a delete marker in the same way, or removes the
  *   version. After a removal, the answer's @body is 1 if the version was known.
  * - OBJECT_TAGS and OBJECT_HOLD take effect only if their timestamp is later
@@ -24,14 +25,19 @@
  *   the retention stricter. All three succeed even if the version is missing.
  *
  * If the struct command_replica has an S3 version id, the version gets that id,
- * unless another version of the key already has it. Versions from stores other
- * than Godwit (REPLICA_SITE_FOREIGN) have three special rules. They are
- * inserted after any versions with the same time. They are accepted even if
- * versioning is suspended. A version with the id "null" is accepted even by an
- * unversioned bucket, and replaces an older null version.
+ * unless another version of the key already has that id.
  *
- * As a result, sites that exchange the same changes end up with the same
- * versions in the same order, even if the changes are reordered or repeated.
+ * Three special rules apply to versions from stores other than Godwit
+ * (REPLICA_SITE_FOREIGN):
+ *
+ * - Such a version is inserted after any versions with the same time.
+ * - It is accepted even if versioning is suspended.
+ * - If its id is "null", it is accepted even by an unversioned bucket, and
+ *   replaces an older null version.
+ *
+ * As a result of all these rules, sites that exchange the same changes end up
+ * with the same versions in the same order, even if the changes are reordered
+ * or repeated.
  *
  * Pure functions. Threads: any.
  */
@@ -77,13 +83,13 @@ enum meta_owed_what {
     META_OWED_OLDER = 64,
 };
 /* The removal of a version gets its own row in the replication queue, with this
- * bit set in the row's version number. The row therefore sorts after the key's
- * other rows, and does not delay them if the remote store refuses the
- * removal. */
+ * bit set in the row's version number. The removal therefore sorts after the
+ * key's other changes. If the remote store refuses the removal, those other
+ * changes are not delayed. */
 #define META_OWED_REMOVAL ((uint64_t)1 << 62)
-/* A row of the replication queue that records the removal of a version also
- * holds that version's modification time. The time shares one integer with the
- * META_OWED_* flags, and is shifted left by this many bits. */
+/* When the replication queue records the removal of a version, the queue's row
+ * also holds that version's modification time. The time shares one integer with
+ * the META_OWED_* flags, and is shifted left by this many bits. */
 #define META_OWED_TIME_SHIFT 8
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
@@ -91,9 +97,9 @@ enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
  * for each of the two other sites. This macro gives the id of such a queue in
  * the tables "link" and "owed". */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
-/* To refer to a bucket's second replication queue instead of its first, set
- * this bit in the version number for command_owed_told, or in the @id for
- * command_owed_walk. The bit needs data format 8. */
+/* This bit selects a bucket's second replication queue instead of the first.
+ * Set the bit in the version number that you pass to command_owed_told, or in
+ * the @id that you pass to command_owed_walk. The bit needs data format 8. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
@@ -103,14 +109,15 @@ enum command_replica_how {
 };
 /* If two sites change the same version's tags or legal hold, the change with
  * the higher stamp wins. A stamp is the time of the change, shifted left by
- * this many bits. Its low bits are a hash of the new value, which breaks
- * ties. */
+ * this many bits. The stamp's low bits hold a hash of the new value, and serve
+ * to break ties. */
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
 
 /* Returns the hash of an object key. The table "replica" stores this hash
- * instead of the key, because it must not keep the names of erased objects. */
+ * instead of the key, because the table must not keep the names of erased
+ * objects. */
 uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
@@ -126,19 +133,20 @@ struct command_remote {
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms);
 /* Removes a remote store. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if
- * a bucket's replication, a migration or a storage class still uses it. */
+ * a bucket's replication, a migration or a storage class still uses the remote
+ * store. */
 void command_remote_remove(struct buf *out, const char *name);
 
-/* The result of one attempt to replicate a queued change. command_owed_told
- * records it, and can fail with ERR_NO_BUCKET.
+/* This struct holds the result of one attempt to replicate a queued change.
+ * command_owed_told records the result, and can fail with ERR_NO_BUCKET.
  *
  * @number is the change number that the sender read from the queue's row. If
  * the row has a different number by now, the version has changed again, and so
  * the row stays in the queue.
  *
- * @again_ms is 0 if the remote store confirmed the change. Otherwise it is the
- * time of the next attempt, and @trouble says why this attempt failed. @trouble
- * is "" if the change was only postponed. */
+ * @again_ms is 0 if the remote store confirmed the change. Otherwise @again_ms
+ * is the time of the next attempt, and @trouble says why this attempt failed.
+ * @trouble is "" if the change was only postponed. */
 struct command_owed {
     const char *key;
     /* The version number in the queue's row. META_OWED_SECOND may be set in
@@ -156,15 +164,15 @@ void command_owed_told(struct buf *out, const char *bucket,
  * The caller finds them with a scan of the bucket (a "walk"), and describes
  * each version with this struct. The command takes up to META_DELETE_MAX
  * versions, all in one partition. It skips noncurrent versions unless @history
- * is set, which needs data format 8.
+ * is set. Setting @history needs data format 8.
  *
- * It also records that the walk @id has reached the key @reached or, if @end is
- * set, the end of the bucket. It fails with ERR_NO_BUCKET, or with
- * ERR_PRECONDITION if the bucket is not replicated.
+ * The command also records the progress of the walk @id: the walk has reached
+ * the key @reached or, if @end is set, the end of the bucket. The command fails
+ * with ERR_NO_BUCKET, or with ERR_PRECONDITION if the bucket is not replicated.
  *
- * If @id has the bit META_OWED_SECOND, the command opens the bucket's second
- * queue, which gets all changes from then on. If @id has only that bit, the
- * command closes the second queue. */
+ * If the bit META_OWED_SECOND is set in @id, the command opens the bucket's
+ * second queue, which gets all changes from then on. But if no other bit is set
+ * in @id, the command closes the second queue instead. */
 struct command_walked {
     const char *key;
     uint64_t version;
@@ -174,9 +182,10 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
 
-/* Makes the bucket give its new versions ids that are unique across sites
- * (version_name_shared). This cannot be undone while the bucket exists. Propose
- * the command to every partition. Fails with ERR_NO_BUCKET. */
+/* After this command, each new version in the bucket gets an id that is unique
+ * across sites (version_name_shared). The command cannot be undone while the
+ * bucket exists. Propose the command to every partition. Fails with
+ * ERR_NO_BUCKET. */
 void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
 
 /* Writes the start of a META_CONFIG_REPLICATION value; the caller then appends
@@ -185,8 +194,8 @@ void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
 void command_link_begin(struct buf *out, const char *remote);
 /* Returns true if the replication configuration @value uses ordered
  * replication, which keeps a key's versions in the same order on all sites
- * (BUCKET_ORDERED in meta/db/meta_db.h). Only configurations that were written
- * in data formats 5 and 6 do not. */
+ * (BUCKET_ORDERED in meta/db/meta_db.h). All configurations use ordered
+ * replication, except those that were written in data formats 5 and 6. */
 bool command_link_is_ordered(const void *value, size_t len);
 /* Gets the remote's name from the META_CONFIG_REPLICATION @value. Returns the
  * offset of the configuration document in @value, or 0 if @value is

@@ -30,9 +30,10 @@ struct site_item {
     /* The remaining fields describe this cluster's own state. A command stores
      * @seen and @trouble only if @local is true. */
     bool local;
-    /* Detects local changes to the user, bucket or setting that the item
-     * describes. It is a digest of the local value at the time when this
-     * cluster last compared that value with the item (site_seen). */
+    /* This digest is used to detect local changes to the user, bucket or
+     * setting that the item describes. It is the digest that the local value
+     * had when this cluster last compared that value with the item
+     * (site_seen). */
     uint64_t seen;
     char *trouble; /* why the value could not be applied here, or NULL */
     /* A number that increases whenever a new value is stored. It is not part of

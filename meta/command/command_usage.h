@@ -1,10 +1,11 @@
-/* command_usage.h: commands that count the usage of buckets, and limit it.
+/* command_usage.h: commands that count and limit the usage of buckets.
  *
- * A limit applies to a *subject*, which is either a bucket's name or "account/"
- * followed by a bucket owner. The first partition stores the limits. A command
- * sees only its own partition, so apply cannot check a limit directly. Instead
- * each partition gets a share of the limit, called its *allowance*, and apply
- * enforces that. meta/meta_limit.h keeps the sum of the allowances within the
+ * A limit applies to a *subject*, which is a bucket or an account. A subject is
+ * named either by the bucket's name, or by "account/" followed by the name of a
+ * bucket owner. The first partition stores the limits. A command sees only its
+ * own partition, so apply cannot check a limit directly. Instead each partition
+ * gets a share of the limit, called its *allowance*, and apply enforces the
+ * allowance. meta/meta_limit.h keeps the sum of the allowances within the
  * limit.
  *
  * Pure functions. Threads: any.
@@ -25,9 +26,10 @@ struct buf;
 /* One command counts at most this many rows, because other commands must wait
  * while it runs. */
 #define META_COUNT_ROWS_MAX 10000
-/* Existing objects are counted once, bucket by bucket (command_usage_count),
- * and the catalogue stores which bucket the count has reached. This value is
- * stored instead once all buckets have been counted. */
+/* A one-time scan counts the existing objects, bucket by bucket
+ * (command_usage_count). The catalogue stores the id of the bucket that the
+ * scan has reached. Once all buckets have been counted, the catalogue stores
+ * this value in place of a bucket id. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
 
 /* The counters of a bucket. */
@@ -53,16 +55,16 @@ enum meta_limit_kind {
 };
 /* The names of the limits in the admin API and the audit log. */
 extern const char *const meta_limit_names[META_LIMIT_KINDS];
-/* The number of limits that are quotas: one on bytes and one on objects. These
- * two come first in enum meta_count and in enum meta_limit_kind. */
+/* Two of the limits are quotas: the limit on bytes and the limit on objects.
+ * These two come first in enum meta_count and in enum meta_limit_kind. */
 #define META_QUOTAS 2
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */
 
 /* Takes one step of the one-time scan that adds a partition's existing objects
  * to the usage counters. The step counts about @rows more rows
- * (1..META_COUNT_ROWS_MAX). Once a key has been counted, every change to it
- * updates the counters. The answer's @body is 1 when all rows have been
+ * (1..META_COUNT_ROWS_MAX). Once a key has been counted, every change to that
+ * key updates the counters. The answer's @body is 1 when all rows have been
  * counted.
  *
  * Older releases do not count usage, so they refuse to open the database after
@@ -70,26 +72,27 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
 void command_usage_count(struct buf *out, uint32_t rows);
 
 /* Changes the limits of @subject, which is a bucket or an account. Fails with
- * ERR_NO_BUCKET, or with ERR_BAD_INPUT if it sets META_LIMIT_WARN although the
- * subject has no limit on bytes or objects. */
+ * ERR_NO_BUCKET, or with ERR_BAD_INPUT if the command sets META_LIMIT_WARN
+ * although the subject has no limit on bytes or objects. */
 void command_limit_set(struct buf *out, const char *subject,
                        const uint64_t value[META_LIMIT_KINDS],
                        uint64_t time_ms);
 
-/* The first step of redistributing the quota of @subject among the partitions
- * (meta/meta_limit.h). @turn is the number of this redistribution. The command
- * lowers one partition's share of the quota (its "allowance") to at most
- * @amount.
+/* This command is the first step in redistributing the quota of @subject among
+ * the partitions (meta/meta_limit.h). @turn is the number of this
+ * redistribution. The command lowers one partition's share of the quota (its
+ * "allowance") to at most @amount.
  *
- * It answers with the new allowance, or with the partition's usage if that is
+ * The answer holds the new allowance or the partition's usage, whichever is
  * higher. The answer's @body is the number of bytes, and its @version is the
  * number of objects. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if a
- * redistribution with this number or a higher one has already begun. */
+ * redistribution with the number @turn or a higher number has already begun. */
 void command_allowance_lower(struct buf *out, const char *subject,
                              uint64_t turn, const uint64_t amount[META_QUOTAS]);
-/* The second step of redistributing a quota, after command_allowance_lower. It
- * sets the partition's allowance to @amount. Fails with ERR_NO_BUCKET, or with
- * ERR_PRECONDITION if another redistribution has begun since @turn. */
+/* This command is the second step in redistributing a quota, after
+ * command_allowance_lower. It sets the partition's share of the quota (its
+ * "allowance") to @amount. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
+ * if another redistribution has begun since redistribution number @turn. */
 void command_allowance_set(struct buf *out, const char *subject, uint64_t turn,
                            const uint64_t amount[META_QUOTAS]);
 
@@ -106,9 +109,9 @@ uint64_t command_amount(const struct command *c, unsigned i);
 
 /* A command that would exceed its partition's share of a quota fails with
  * ERR_QUOTA, and the answer's @version says how much quota the command needs.
- * These functions encode and decode that value. It holds the number of bytes
- * needed, and one bit that says whether the command also needs quota for an
- * object. */
+ * These functions encode and decode that value. The value holds the number of
+ * bytes that the command needs, and one bit that says whether the command also
+ * increases the object count. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

@@ -20,8 +20,8 @@ struct buf;
 
 #define EVENT_RULES_MAX 100 /* per bucket, as in AWS */
 #define EVENT_ID_MAX 255    /* bytes of a rule's id */
-/* The maximum size of the encrypted password for a message broker. It is stored
- * as the secret of the event target. */
+/* The maximum size of the encrypted password for a message broker. The
+ * encrypted password is stored as the secret of the event target. */
 #define EVENT_SEALED_MAX 2048
 
 /* Returns true if the EVENT_TARGET command @c names a message broker instead of
@@ -80,9 +80,10 @@ struct event_rules {
     const uint8_t *p;
     size_t left;
 };
-/* Starts reading the encoded rules at @p. It validates all of them first, and
- * returns false if any is malformed. The gateway's configuration document
- * follows the last rule; event_rules_end gives its offset. */
+/* Starts reading the encoded rules at @p. The function first validates all the
+ * rules, and returns false if any rule is malformed. The gateway's
+ * configuration document follows the last rule; event_rules_end gives the
+ * document's offset. */
 bool event_rules_open(const void *p, size_t len, struct event_rules *out);
 bool event_rules_next(struct event_rules *r, struct event_rule *out);
 /* Returns the length in bytes of the encoded rules at the start of @p, or 0 if
@@ -104,8 +105,8 @@ struct event {
     uint64_t version;
     struct command_bytes bucket, key, etag, rule;
     struct command_bytes request, user, access_key, address; /* who did it */
-    /* The S3 version id as text. It is set only if the id came from another
-     * store, because @version is then just a hash of the id. */
+    /* The S3 version id as text. This field is set only if the id came from
+     * another store, because @version is then just a hash of the id. */
     struct command_bytes id;
     /* The next fields are only for restore and transition events. */
     struct command_bytes class; /* the version's class afterwards */

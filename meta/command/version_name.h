@@ -1,9 +1,10 @@
 /* version_name.h: the names of versions, and the S3 ids that they stand for.
  *
- * A version has two 64-bit values. Its *number* orders it among the versions of
- * its key in this catalogue. Its *name* is the internal form of its S3 version
- * id, and commands and reads use the name to find it. SHARED and HASHED in this
- * table are the bits META_VERSION_SHARED and META_VERSION_HASHED:
+ * A version has two 64-bit values. Its *number* gives its position among the
+ * versions of its key in this catalogue. Its *name* is the internal form of its
+ * S3 version id. Commands and reads use the name to find the version. In the
+ * table below, SHARED and HASHED stand for the bits META_VERSION_SHARED and
+ * META_VERSION_HASHED:
  *
  *     name                    S3 version id
  *     META_VERSION_NULL       "null"
@@ -29,8 +30,9 @@
 #define META_VERSION_NULL 1
 #define META_VERSION_HASHED ((uint64_t)1 << 60)
 #define META_VERSION_SHARED ((uint64_t)1 << 61)
-/* Set this bit in the version passed to meta_version_get to look the version up
- * by its internal sequence number instead of its S3 version id. */
+/* If this bit is set in the version argument of meta_version_get, the function
+ * finds the version by its internal sequence number instead of its S3 version
+ * id. */
 #define META_VERSION_NUMBER ((uint64_t)1 << 62)
 /* This bit is set in the version that a command returns if that version is a
  * delete marker. */
@@ -39,13 +41,14 @@
 /* The maximum length of an S3 version id. It is enough for the long ids of
  * Backblaze B2. */
 #define META_VERSION_ID_MAX 128
-/* The first data format in which the name that identifies a version can differ
- * from the number that orders it. */
+/* From this data format on, a version's name (the internal form of its S3
+ * version id) can differ from its number (which orders the versions of a
+ * key). */
 #define META_FORMAT_IDS 8
 
-/* The value of command_replica.site for a version that does not come from
- * Godwit's own replication, but from any other store. command_replica.origin
- * then holds the internal form of the version's S3 id (its "name"). */
+/* command_replica.site has this value if a version comes from another store by
+ * any means other than Godwit's own replication. command_replica.origin then
+ * holds the internal form of the version's S3 id (its "name"). */
 #define REPLICA_SITE_FOREIGN 1
 
 /* Marks a change as replicated from another bucket. Each bucket that takes part
@@ -73,7 +76,8 @@ struct command_replica {
      * command's encoding. */
     uint64_t name;
     /* True if the version was migrated from an old store (command_move.h), and
-     * so does not count as a replica. It is used only together with @id. */
+     * so does not count as a replica. This flag is used only together with
+     * @id. */
     bool moved;
 };
 
@@ -86,9 +90,9 @@ uint64_t version_name_of(const char *text, size_t len);
 const char *version_name_text(uint64_t name, char out[META_VERSION_ID_MAX + 1]);
 bool version_name_is_hashed(uint64_t name);
 
-/* Returns the name that the replicated bucket with the site id @site gives to
- * its version @number. Versions that one command creates get consecutive
- * names. */
+/* Returns the name (the internal form of the S3 version id) of version @number
+ * in a replicated bucket. @site is the bucket's site id. If one command creates
+ * several versions, they get consecutive names. */
 uint64_t version_name_shared(uint64_t site, uint64_t number);
 /* Returns the number of the version @name. This is the inverse of
  * version_name_shared. */

@@ -4,9 +4,9 @@
  * higher range. The versions that the command creates use at most the first
  * META_DELETE_MAX numbers. The rest of the range is reserved for *late
  * replicas*. A late replica is a version that arrives from another store after
- * a newer version of its key, and must sort before that version. It gets a
- * reserved number from an earlier command's range, so its number does not tell
- * when it was stored.
+ * a newer version of its key, and must sort before that newer version. The late
+ * replica gets a reserved number from an earlier command's range, so its number
+ * does not tell when it was stored.
  *
  * Pure functions. Threads: any.
  */
@@ -20,8 +20,8 @@
 
 /* Returns true if the version @number is known to have been stored in its
  * partition before the log position @place. @body is the id of the version's
- * data, or 0 for a delete marker. It returns false for a delete marker that was
- * replicated late, because its time of arrival is unknown. */
+ * data, or 0 for a delete marker. If a delete marker was replicated late, its
+ * time of arrival is unknown, and so the function returns false. */
 static inline bool version_came_before(uint64_t number, uint64_t body,
                                        uint64_t place)
 {
@@ -29,8 +29,8 @@ static inline bool version_came_before(uint64_t number, uint64_t body,
         return number < place;
     }
     /* The version was replicated late, so its number does not tell when it
-     * arrived. @body does, because it is the id of the command that stored the
-     * version. */
+     * arrived. But @body does tell that, because @body is the id of the command
+     * that stored the version. */
     return body != 0 && partition_unmark(body) * NUMBERS_PER_COMMAND < place;
 }
 
