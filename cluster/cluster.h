@@ -2,9 +2,9 @@
  *
  * This module loads the server's keys and certificates, and founds or joins a
  * cluster if needed. It opens the cluster port, and updates the peers'
- * addresses from the catalogue. On the leader it also chooses the Raft voters:
- * up to CLUSTER_VOTERS servers with the role meta (cluster/members.h). Start
- * and stop it in this order:
+ * addresses from the catalogue. On the leader, the module also chooses the Raft
+ * voters, which are up to CLUSTER_VOTERS servers with the role meta
+ * (cluster/members.h). Start and stop the module in this order:
  *
  *     cluster_open      loads the keys and opens the cluster port
  *     meta_open         takes the results of cluster_net and cluster_server
@@ -60,8 +60,8 @@ struct cluster_keys {
 };
 #define CLUSTER_KEYS 2
 
-/* Parses a list of roles such as "gateway,node". If a role is unknown, it
- * returns ERR_BAD_INPUT with a message that names the role. */
+/* Parses a list of roles such as "gateway,node". If a role is unknown, the
+ * function returns ERR_BAD_INPUT with a message that names the role. */
 int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
 struct cluster_options {
@@ -88,13 +88,13 @@ struct cluster_options {
     const char *master_key_path;
     uint64_t repair_after_ms; /* a drive absent for this long counts as lost */
     /* This callback stores the root credentials that the server receives when
-     * it joins. It runs before the join is recorded as complete, because a
-     * completed join is never repeated. It may be NULL. */
+     * it joins. The callback runs before the join is recorded as complete,
+     * because a completed join is never repeated. The callback may be NULL. */
     int (*keep_credentials)(void *arg,
                             const struct cluster_keys keys[CLUSTER_KEYS],
                             struct err *err);
     /* This callback copies this server's root credentials to @out, so that they
-     * can be sent to a joining server. The caller frees them. */
+     * can be sent to a joining server. The caller frees the copies. */
     void (*give_credentials)(void *arg, struct cluster_keys out[CLUSTER_KEYS]);
     void *arg;
 };
@@ -118,14 +118,14 @@ unsigned cluster_partitions(const struct cluster *c);
 const char *cluster_address(const struct cluster *c);
 /* Returns true if this server must create the catalogue, and false if it must
  * fetch the catalogue from its peers (meta_options.join). Only the server that
- * founded the cluster creates it, and only while that server has no peers. This
- * keeps the founder from creating a second catalogue after losing its own copy.
- * Call this before cluster_start. */
+ * founded the cluster creates the catalogue, and only while that server has no
+ * peers. The second condition keeps the founder from creating a second
+ * catalogue after losing its own copy. Call this before cluster_start. */
 bool cluster_founds(const struct cluster *c);
 
 /* Updates the table of drives (cluster_use_drives) with the other servers'
- * drives, as listed in the registry @r. The object store needs this before it
- * can be opened with the layout in @r. Any thread may call this after
+ * drives, as listed in the registry @r. Call this function before opening the
+ * object store with the layout in @r. Any thread may call this after
  * cluster_use_drives. */
 void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
 /* Gives the cluster the table of local and remote drives. The cluster then
@@ -133,9 +133,9 @@ void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
  * cluster_start; @d must stay valid. */
 void cluster_use_drives(struct cluster *c, struct drives *d);
 /* Gives the cluster the open object store. The cluster then updates the store's
- * placement groups whenever the layout changes. On the leader, it also moves
- * shards between drives. Before closing the store, call this with NULL, which
- * waits until the cluster has stopped using the store. */
+ * placement groups whenever the layout changes. On the leader, the cluster also
+ * moves shards between drives. Before closing the store, call this function
+ * with NULL. That call waits until the cluster has stopped using the store. */
 void cluster_use_objects(struct cluster *c, struct object_store *s);
 
 /* Callbacks that read and store this server's root keys (crypto/root_key.h).
@@ -154,9 +154,9 @@ struct cluster_root_keys {
 void cluster_use_root_keys(struct cluster *c,
                            const struct cluster_root_keys *keys);
 /* Sends a new root key and the current one to every other server with the role
- * gateway or meta, and waits for the answers. Sets *@revision to the revision
- * of the registry that listed these servers. If a server does not accept the
- * keys, the error message names it. */
+ * gateway or meta, and waits for the answers. The list of servers comes from
+ * the registry, and *@revision is set to the registry's revision. If a server
+ * does not accept the keys, the error message names that server. */
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
                             uint64_t *revision, struct err *err);
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
@@ -205,17 +205,19 @@ void cluster_version(struct cluster *c, uint32_t server,
  * early to count it as down (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 
-/* Returns true if another server is still writing the run (the chunks of one
- * upload) with the id @hi, @lo. It also returns true if any server does not
- * answer, because that server might be the writer. A run's id is the id of one
- * of its chunks, with the low 24 bits of @lo cleared. The call blocks. */
+/* Returns true if another server is still writing the run with the id @hi, @lo.
+ * Also returns true if any server does not answer, because that server might be
+ * the writer. A run consists of the chunks of one upload. The run's id is the
+ * id of any of these chunks, with the low 24 bits of @lo cleared. The call
+ * blocks. */
 bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
 
 /* Lists the shard moves in progress. A move copies the shards of one slot of a
  * placement group to a new drive, and the layout shows that drive only once the
- * move is committed. @out needs room for OBJECT_ARRIVALS_MAX entries. If a move
- * that an earlier call listed is missing, it was either committed or abandoned.
- * After an error, moves may still be in progress. The call blocks. */
+ * move is committed. @out needs room for OBJECT_ARRIVALS_MAX entries. If an
+ * earlier call listed a move and this call does not, the move was either
+ * committed or abandoned. If the call fails, the caller must assume that moves
+ * may still be in progress. The call blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
@@ -257,10 +259,12 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 
 /* Creates a join token that can be used @uses times before @expires_ms. The
  * caller wipes and frees *@out. @by is the requester for the audit log, or
- * NULL. Returns ERR_BAD_INPUT if a value exceeds its limit
- * (meta/command/command_cluster.h), ERR_PRECONDITION while the cluster is being
- * founded, ERR_LIMIT if there are too many tokens, and ERR_UNAVAILABLE if the
- * catalogue is unavailable. */
+ * NULL. The function can return:
+ * - ERR_BAD_INPUT if a value exceeds its limit
+ *   (meta/command/command_cluster.h);
+ * - ERR_PRECONDITION while the cluster is being founded;
+ * - ERR_LIMIT if there are too many tokens;
+ * - ERR_UNAVAILABLE if the catalogue is unavailable. */
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);

@@ -11,8 +11,8 @@
  *     DATA/identity/https.key    the S3 port's key, if --tls auto is used
  *     DATA/identity/https.crt    the S3 port's certificate
  *
- * A standalone server also creates a CA when it needs one. If it later founds a
- * cluster, that CA becomes the cluster's.
+ * A standalone server also creates a CA when it needs one. If the server later
+ * founds a cluster, that CA becomes the cluster's CA.
  *
  * The folder also holds the files "drives" (see own_drives.c) and "servers".
  * Each line of "servers" has the form "<id> <address>", and names a peer to
@@ -50,9 +50,9 @@ struct identity {
     struct buf https_key, https_cert;
 };
 
-/* Reads DATA/identity. If files are missing, their fields stay empty and
- * @out->server is 0. Returns ERR_CORRUPT, naming the file, if one is damaged or
- * belongs to another cluster. */
+/* Reads DATA/identity. If a file is missing, its field in @out stays empty. If
+ * server.crt is missing, @out->server is 0. Returns ERR_CORRUPT if a file is
+ * damaged or belongs to another cluster; the error message names the file. */
 int identity_load(const char *data, struct identity *out, struct err *err);
 void identity_free(struct identity *id); /* wipes */
 
@@ -60,15 +60,15 @@ void identity_free(struct identity *id); /* wipes */
  * cluster @cluster. Returns the same errors as identity_ca. */
 int identity_found(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                    uint64_t now_s, struct err *err);
-/* Creates the CA of @cluster if it is missing, and renews its certificate if
- * needed (identity_ca_renew). Returns ERR_CORRUPT if the CA belongs to another
- * cluster or lacks its key or certificate. */
+/* Creates the CA of @cluster if the CA is missing, and renews the CA's
+ * certificate if needed (identity_ca_renew). Returns ERR_CORRUPT if the CA
+ * belongs to another cluster or lacks its key or certificate. */
 int identity_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
                 uint64_t now_s, struct err *err);
-/* Renews the CA's certificate, keeping its key, if the certificate is invalid
- * at @now_s or expires within a year. Does nothing if this server lacks the
- * CA's key. In a cluster, one server renews the certificate and sends it to the
- * others. */
+/* Renews the CA's certificate if the certificate is invalid at @now_s or
+ * expires within a year. The CA's key stays the same. Does nothing if this
+ * server lacks the CA's key. In a cluster, one server renews the certificate
+ * and sends it to the others. */
 int identity_ca_renew(struct identity *id, uint64_t now_s, bool *renewed,
                       struct err *err);
 /* Replaces the CA's certificate. Returns ERR_BAD_INPUT, and writes nothing, if
@@ -86,9 +86,10 @@ int identity_https_accept(struct identity *id, const struct buf *cert,
 /* Creates the key and certificate request for a join, and stores them durably.
  */
 int identity_request(struct identity *id, struct err *err);
-/* Stores the certificates and the CA key that this server received when it
- * joined. @ca_key may be empty. Returns ERR_BAD_INPUT, and writes nothing, if
- * @cert does not match @ca_cert and this server's key. */
+/* Stores the CA's certificate, the CA's key and this server's own certificate.
+ * The server receives these three when it joins. @ca_key may be empty. Returns
+ * ERR_BAD_INPUT, and writes nothing, if @cert does not match @ca_cert and this
+ * server's key. */
 int identity_accept(struct identity *id, const struct buf *ca_cert,
                     const struct buf *ca_key, const struct buf *cert,
                     struct err *err);

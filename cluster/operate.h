@@ -29,8 +29,8 @@ int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
 
 /* The next two functions start draining a server or drive, or cancel the
  * draining if @on is false. If the cluster will survive fewer failures once the
- * draining is done, they explain that in @warning. Otherwise @warning is
- * empty. */
+ * draining is done, the functions write an explanation to @warning. Otherwise
+ * @warning is empty. */
 #define CLUSTER_WARNING_MAX 512
 int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
                          const struct command_actor *by,
@@ -42,10 +42,10 @@ int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
 enum cluster_remove {
     /* Remove the server or drive only if it has been drained and is empty. */
     CLUSTER_REMOVE_EMPTY,
-    /* Remove the server or drive although it still has shards, and rebuild them
-     * from the shards on other drives. The removal is refused if too few shards
-     * are left for that. It is also refused if the server or drive is healthy
-     * and is not being drained. */
+    /* Remove the server or drive although it still has shards, and rebuild
+     * those shards from the shards on other drives. The removal is refused if
+     * too few shards are left for the rebuild. The removal is also refused if
+     * the server or drive is healthy and is not being drained. */
     CLUSTER_REMOVE_GONE,
     /* Remove the server or drive even if too few shards are left to rebuild its
      * data. */
@@ -65,8 +65,9 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
  * ERR_UNAVAILABLE if there is no leader. */
 int cluster_rebalance(struct cluster *c, struct err *err);
 
-/* Revokes the join token whose hash begins with @id, which is 8 to 32 bytes
- * written in hex. Returns ERR_NOT_FOUND if there is no such token. */
+/* Revokes the join token whose hash begins with the prefix @id. The prefix must
+ * be 8 to 32 bytes, written in hex. Returns ERR_NOT_FOUND if there is no such
+ * token. */
 int cluster_token_revoke(struct cluster *c, const char *id,
                          const struct command_actor *by, struct err *err);
 
@@ -89,9 +90,10 @@ int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
 int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
                         bool look_only, struct err *err);
 
-/* The current state of a drive, for display. cluster_drive_look fills it in for
- * drive @i of the registry @r. Its argument @maps is the layout decoded from
- * @r, or is empty if there is no layout yet. */
+/* This struct holds the current state of a drive, for display.
+ * cluster_drive_look fills in the struct for drive @i of the registry @r. The
+ * function's argument @maps is the layout decoded from @r, or is empty if there
+ * is no layout yet. */
 struct cluster_drive {
     const struct meta_drive *row;
     /* The number of placement group slots that are assigned to the drive. */
@@ -102,8 +104,8 @@ struct cluster_drive {
     bool awaited;
     bool up, failed;
     char reason[160]; /* why the drive is not up */
-    /* Says what prevents removing the drive without --force, for example "still
-     * accepts new data". It is "" if nothing prevents that. */
+    /* The reason why the drive cannot be removed without --force, for example
+     * "still accepts new data". The text is "" if the drive can be removed. */
     char holds[96];
     uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
 };
@@ -111,8 +113,8 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);
 
-/* A summary of the layout, including the failures that the data would survive
- * with the drives in their current state. */
+/* This struct summarises the layout. It also says which failures the data would
+ * survive, given the current state of the drives. */
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
@@ -124,9 +126,9 @@ struct cluster_layout {
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
                          const struct map_list *maps,
                          struct cluster_layout *out);
-/* Decodes the layout in the registry @r into @maps, which is empty if there is
- * no layout yet. Free @maps with map_list_free. Can return ERR_CORRUPT or
- * ERR_VERSION. */
+/* Decodes the layout that the registry @r holds, and stores it in @maps. If
+ * there is no layout yet, @maps is empty. Free @maps with map_list_free. Can
+ * return ERR_CORRUPT or ERR_VERSION. */
 int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
                         struct err *err);
 /* Reads the registry into @r and its layout into @maps. The caller must zero
