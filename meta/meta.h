@@ -1,16 +1,17 @@
 /* meta.h: the interface of the catalogue: propose commands and read rows.
  *
  * To write, a caller proposes a command (meta/command/command.h). All waiting
- * commands are batched into one Raft log entry. Once that is durable, it is
- * applied to SQLite in one transaction, which also stores the entry's index.
+ * commands are batched into one Raft log entry. Once that entry is durable, it
+ * is applied to SQLite in one transaction, which also stores the entry's index.
  * Only then are the commands acknowledged. A read sees every write that was
  * acknowledged before it began (read-after-write and list-after-write
  * consistency: promise P2 in docs/ARCHITECTURE.md).
  *
- * Noncurrent versions are kept in a separate table, and so are the contents of
- * small objects. A listing or a GET therefore reads only short rows, even for a
- * key with a thousand versions. The cost is that an overwrite must move a row
- * to the table of noncurrent versions.
+ * The table of current versions holds neither noncurrent versions nor the
+ * contents of small objects; those are in separate tables. A listing or a GET
+ * therefore reads only short rows, even for a key with a thousand versions. The
+ * cost is that an overwrite must move a row to the table of noncurrent
+ * versions.
  *
  * A *body* is the content of an object version. Copies of an object can share
  * one body.
@@ -36,8 +37,8 @@ struct net;
 struct meta_options {
     const char *dir; /* DIR/meta; created if missing */
     /* If the disk has fewer free bytes than this, proposals that add data fail
-     * with ERR_FULL. Unless this is 0, the catalogue also keeps a reserve file
-     * (meta_reserve.h), so that deletes succeed on a full disk. */
+     * with ERR_FULL. Unless @reserve_bytes is 0, the catalogue also keeps a
+     * reserve file (meta_reserve.h), so that deletes succeed on a full disk. */
     uint64_t reserve_bytes;
     uint64_t log_segment_bytes; /* 0: 16 MiB */
     /* The number of log entries between two snapshots. 0 means 8192. */
@@ -46,18 +47,18 @@ struct meta_options {
      * members can catch up. 0 means 4096. */
     uint32_t trailing_entries;
     /* The cluster's network, or NULL if this server is the only voter. The
-     * fields @server, @address and @join are used only in a cluster. The
-     * network must be open but not yet started. The caller keeps it valid, and
-     * stops it before meta_close. */
+     * network must be open but not yet started. The caller must keep it valid,
+     * and must stop it before calling meta_close. The fields @server, @address
+     * and @join below are used only in a cluster. */
     struct net *net;
     uint32_t server;     /* this server's id, from 1 */
     const char *address; /* this server's address on the cluster port */
     /* If set, the server does not create a catalogue, but waits until it is
      * added to an existing cluster. */
     bool join;
-    /* The number of partitions of the catalogue, each of which is a Raft group
-     * (meta/command/partition.h); 0 means 1. It must be the number that the
-     * catalogue was created with, or lookups will not find their rows. */
+    /* The number of partitions of the catalogue; 0 means 1. Each partition is a
+     * Raft group (meta/command/partition.h). The catalogue must have been
+     * created with the same number, or lookups will not find their rows. */
     unsigned partitions;
     /* Opens the database of a stopped server, clustered or not, for reading
      * only. The log is not opened, nothing may be proposed, and @net must be
@@ -66,15 +67,16 @@ struct meta_options {
 };
 
 /* Opens or creates the catalogue. On a single server, the call returns once the
- * log is applied and the server is the leader. If the disk is too full for that
- * (meta_room.h), the catalogue serves only reads. In a cluster, the call
+ * log is applied and the server is the leader. If a full disk prevents these
+ * steps (meta_room.h), the catalogue serves only reads. In a cluster, the call
  * returns at once, and the catalogue is ready when meta_barrier succeeds. Fails
- * with ERR_VERSION, ERR_IO or ERR_CORRUPT. The message of ERR_CORRUPT gives the
- * file and offset. */
+ * with ERR_VERSION, ERR_IO or ERR_CORRUPT. For ERR_CORRUPT, the message gives
+ * the file and offset. */
 int meta_open(const struct meta_options *options, struct meta **out,
               struct err *err);
-/* Prepares for meta_close. Running and later reads fail with ERR_CLOSED. Writes
- * are still accepted unless they would have to wait for a leader. */
+/* Prepares for meta_close. Reads that are in progress or that start later fail
+ * with ERR_CLOSED. Writes are still accepted unless they would have to wait for
+ * a leader. */
 void meta_leave(struct meta *m);
 void meta_close(struct meta *m);
 
@@ -101,17 +103,20 @@ struct meta *meta_partition(struct meta *m, unsigned i);
  * from one key to the other share the stored bytes. */
 bool meta_together(const struct meta *m, const char *bucket, const char *key,
                    const char *other_bucket, const char *other_key);
-/* Writes the number of the key's partition into @id, the id of a new multipart
- * upload, so that the upload can be found by its id alone. */
+/* Embeds a partition number in @id, the id of a new multipart upload, so that
+ * the upload can later be found by its id alone. The embedded number identifies
+ * the partition that holds @key. */
 void meta_mark_upload(const struct meta *m, const char *bucket, const char *key,
                       uint8_t id[META_UPLOAD_ID]);
-/* Finishes any creation, change or deletion of a bucket that reached only some
- * partitions because a gateway crashed. Call it periodically on the leader. It
- * does nothing if there is only one partition. */
+/* Finishes interrupted bucket operations. If a gateway crashes while it
+ * creates, changes or deletes a bucket, the operation may have reached only
+ * some partitions. Call this function periodically on the leader. It does
+ * nothing if there is only one partition. */
 int meta_settle_buckets(struct meta *m, struct err *err);
-/* Copies the audit entries that the other partitions recorded for object
- * changes into the audit log, which is in the first partition. Each entry is
- * copied exactly once. Call it periodically on the leader. */
+/* Collects audit entries into the audit log. The log is in the first partition,
+ * but the other partitions record their own entries when their objects change.
+ * This function copies each of those entries exactly once. Call it periodically
+ * on the leader. */
 int meta_gather_audit(struct meta *m, struct err *err);
 
 /* ---- writes ---- */
@@ -122,25 +127,26 @@ struct meta_proposal {
     void (*done)(struct meta_proposal *p);
     /* The following fields hold the result. They are valid once done() is
      * called. */
-    /* The status is 0, an error that command.h lists for the command, ERR_FULL,
-     * ERR_BUSY or ERR_UNKNOWN. After ERR_UNKNOWN, the command may or may not
-     * have been applied. */
+    /* The status is 0 on success. Otherwise it is ERR_FULL, ERR_BUSY,
+     * ERR_UNKNOWN or one of the errors that command.h lists for the command.
+     * After ERR_UNKNOWN, the command may or may not have been applied. */
     int status;
     struct err err;
     /* The id of the content that OBJECT_PUT, OBJECT_COPY or UPLOAD_COMPLETE
      * stored (see struct meta_object). */
     uint64_t body;
-    /* The id of the version that the command created, in its 64-bit form
-     * (version_name.h), or a META_VERSION_* value. The bit META_VERSION_MARKER
-     * is set if a delete marker was created or removed. The field is 0 if the
-     * bucket was never versioned. */
+    /* The version that the command created. The value is either a version id in
+     * its 64-bit form (version_name.h) or a META_VERSION_* value. The bit
+     * META_VERSION_MARKER is set if a delete marker was created or removed. The
+     * value is 0 if the bucket was never versioned. */
     uint64_t version;
     /* For OBJECTS_DELETE, this array receives a result code for each key. The
      * caller supplies META_DELETE_MAX bytes, or NULL. */
     uint8_t *codes;
     /* For OBJECTS_DELETE, the caller may supply an array of META_DELETE_MAX
      * elements here. For each key whose code is META_CODE_MADE_MARKER,
-     * meta_propose_wait stores the version of the new delete marker in it. */
+     * meta_propose_wait stores the version of the new delete marker in that
+     * key's element. */
     uint64_t *markers;
     void *owner;        /* for the caller's use */
     uint64_t queued_us; /* this and @next are private to the catalogue */
@@ -149,8 +155,8 @@ struct meta_proposal {
 
 void meta_propose(struct meta *m, struct meta_proposal *p);
 
-/* Proposes a command, waits for the answer and returns its status. @p may be
- * NULL; its done() is not called. */
+/* Proposes a command, waits for the answer and returns its status. @p receives
+ * the full result, and may be NULL. @p->done is not called. */
 int meta_propose_wait(struct meta *m, const struct buf *command,
                       struct meta_proposal *p, struct err *err);
 
@@ -158,15 +164,17 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
  * Every read below does this first. Returns ERR_UNAVAILABLE if no majority
  * confirms a leader in time. */
 int meta_barrier(struct meta *m, struct err *err);
-/* The asynchronous form of meta_barrier. Some thread calls @done once, possibly
- * before this function returns; @done must not block. Its @failure is NULL on
- * success. Otherwise it is a static text, and stands for ERR_UNAVAILABLE. */
+/* The asynchronous form of meta_barrier. @done is called once, on an
+ * unspecified thread and possibly before this function returns. @done must not
+ * block. On success, its argument @failure is NULL. Otherwise @failure is a
+ * static error message, and the caller should treat the error as
+ * ERR_UNAVAILABLE. */
 void meta_barrier_then(struct meta *m,
                        void (*done)(void *arg, const char *failure), void *arg);
 /* While @skip is true, the calling thread's reads use the local copy without a
- * barrier, so they never wait for another server. This is correct only while
- * the thread serves a request that arrived before a successful
- * meta_barrier_then was called. */
+ * barrier, so they never wait for another server. Skip barriers only while
+ * serving a request that a barrier already covers: meta_barrier_then must have
+ * been called after the request arrived, and must have succeeded. */
 void meta_skip_barriers(bool skip);
 
 /* Gets the current log position of partition @m, or of the first partition if
@@ -180,8 +188,8 @@ int meta_position(struct meta *m, uint64_t *out, struct err *err);
 
 enum meta_role { META_SPARE, META_STANDBY, META_VOTER };
 
-/* The maximum number of Raft members. All active servers are members, and
- * servers that were just removed may still be. */
+/* The maximum number of Raft members. Every active server is a member. A server
+ * that was just removed from the cluster may also still be a member. */
 #define META_MEMBERS_MAX 512
 
 struct meta_member {
@@ -191,15 +199,16 @@ struct meta_member {
 /* Fills @out with the Raft members as this server knows them, and returns their
  * count. */
 size_t meta_members(struct meta *m, struct meta_member out[META_MEMBERS_MAX]);
-/* Adds @server (as a spare), changes its role, or removes it if @remove is set.
- * Only one change can run at a time. Returns ERR_UNAVAILABLE if this server is
- * not the leader or another change is in progress. */
+/* Changes the Raft membership: adds @server as a spare, changes its role or, if
+ * @remove is set, removes it. Only one change can run at a time. Returns
+ * ERR_UNAVAILABLE if this server is not the leader or another change is in
+ * progress. */
 int meta_member_change(struct meta *m, uint32_t server, const char *address,
                        enum meta_role role, bool remove, struct err *err);
 
 /* Transfers leadership to the voter @server before this server stops. Returns
- * true if @server now leads, or if this server was not the leader. It takes up
- * to one election timeout (500 ms), during which proposals wait. */
+ * true if @server now leads, or if this server was not the leader. The transfer
+ * takes up to one election timeout (500 ms), during which proposals wait. */
 bool meta_give_lead(struct meta *m, uint32_t server);
 /* Returns true if other servers are still waiting for the results of proposals
  * that they forwarded to this server. It also returns true shortly after such a
@@ -220,23 +229,25 @@ struct meta_bucket {
     char *owner;
     uint64_t created_ms;
     /* Listings of buckets do not fill in these fields: */
-    /* Identifies the expiry rules that the bucket's expiry index (meta_due.h)
-     * was built for. It is META_DUE_FILLING while the index is being built.
-     * command_due_rules sets it. */
+    /* Identifies the expiry rules for which the bucket's expiry index
+     * (meta_due.h) was built. While the index is being built, the value is
+     * META_DUE_FILLING. command_due_rules sets this field. */
     uint64_t due;
     struct meta_config config[META_CONFIG_END]; /* by enum meta_config_kind */
 };
 int meta_bucket_get(struct meta *m, const char *bucket, struct meta_bucket *out,
                     struct err *err);
 void meta_bucket_free(struct meta_bucket *b);
-/* Lists up to @max buckets in name order, after @after unless that is NULL.
- * Free each of the *@count elements, then the array. */
+/* Lists up to @max buckets in name order. The list starts after the name
+ * @after, or at the first bucket if @after is NULL. Free each of the *@count
+ * elements, then the array. */
 int meta_buckets(struct meta *m, const char *after, size_t max,
                  struct meta_bucket **out, size_t *count, struct err *err);
 
 /* Like meta_buckets, but lists only buckets that have their own setting for
- * erasure coding, compression or zones. That means any of META_CONFIG_ERASURE,
- * META_CONFIG_COMPRESSION, META_CONFIG_RECODED and META_CONFIG_STORE_POLICY. */
+ * erasure coding, compression or zones. These are the buckets that have any of
+ * the settings META_CONFIG_ERASURE, META_CONFIG_COMPRESSION,
+ * META_CONFIG_RECODED and META_CONFIG_STORE_POLICY. */
 int meta_buckets_told(struct meta *m, const char *after, size_t max,
                       struct meta_bucket **out, size_t *count, struct err *err);
 
@@ -260,8 +271,8 @@ struct meta_object {
     uint64_t version;
     /* The number that orders the versions of this key, or META_VERSION_NULL. */
     uint64_t number;
-    /* If the version id came from another store, this is its text, and @version
-     * is a hash of it. Otherwise this is "". */
+    /* The version id as text, if the id came from another store, and otherwise
+     * "". For an id from another store, @version is a hash of this text. */
     char id[META_VERSION_ID_MAX + 1];
     /* True if the version was migrated from an old store. @is_replica is then
      * true too. */
@@ -305,11 +316,12 @@ struct meta_part {
     uint8_t *manifest;
     size_t manifest_len;
 };
-/* Gets the part of a multipart object that contains byte @offset, including the
- * part's inline bytes or manifest. Returns ERR_NOT_FOUND if that content has
- * since been deleted. @body must come from a struct meta_object that this
- * server has read. The local copy then has the parts too, so this function
- * needs no barrier. */
+/* Finds the part that contains byte @offset of a multipart object, and gets
+ * that part with its inline bytes or manifest. @body is the id of the object's
+ * content, and must come from a struct meta_object that this server has read.
+ * The local copy of the catalogue then has the parts too, so this function
+ * needs no barrier. Returns ERR_NOT_FOUND if the content has been deleted since
+ * the object was read. */
 int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
                  struct meta_part *out, struct err *err);
 /* Gets the @number-th part of a multipart object, counting from 1. */
@@ -331,8 +343,9 @@ int meta_upload_get(struct meta *m, const char *bucket, const char *key,
                     const uint8_t id[META_UPLOAD_ID], struct meta_upload *out,
                     struct err *err);
 void meta_upload_free(struct meta_upload *u);
-/* Lists up to @max parts of an open upload after part number @after, with their
- * content if @with_content is set. Free each element, then the array. */
+/* Lists up to @max parts of an open upload, starting after the part number
+ * @after. If @with_content is set, the parts' contents are included. Free each
+ * element, then the array. */
 int meta_upload_parts(struct meta *m, const uint8_t id[META_UPLOAD_ID],
                       uint32_t after, size_t max, bool with_content,
                       struct meta_part **out, size_t *count, struct err *err);
@@ -344,15 +357,19 @@ struct meta_list_query {
      * @prefix. */
     bool exact;
     const char *delimiter; /* "" for none; may be longer than one byte */
-    /* The listing starts after this key or common prefix, or at the beginning
-     * if this is "". If it is a common prefix that ends in the delimiter, all
-     * keys under it are skipped. */
+    /* The key or common prefix after which the listing starts, or "" to start
+     * at the beginning. If @after is a common prefix that ends in the
+     * delimiter, all keys under that prefix are skipped. */
     const char *after;
-    /* A listing of uploads resumes after this upload of the key @after. If this
-     * is NULL, it resumes at the next key. */
+    /* For a listing of uploads, the id of the last upload that was already
+     * listed. That upload's key must be in @after. The listing continues with
+     * the key's remaining uploads or, if @after_upload is NULL, with the next
+     * key. */
     const uint8_t *after_upload;
-    /* A listing of versions resumes after this version of the key @after. If
-     * this is 0, it resumes at the next key. */
+    /* For a listing of versions, the id of the last version that was already
+     * listed. That version's key must be in @after. The listing continues with
+     * the key's remaining versions or, if @after_version is 0, with the next
+     * key. */
     uint64_t after_version;
     /* The page size, from 1 to 1000. Both keys and common prefixes count. */
     size_t max;
@@ -377,8 +394,8 @@ struct meta_list_entry {
     /* The remaining fields are set only in a listing of versions. @version is
      * the S3 version id in its 64-bit form (version_name.h). */
     uint64_t version;
-    /* If the version id came from another store, this is its text, and @version
-     * is a hash of it. Otherwise this is NULL. */
+    /* The version id as text, if the id came from another store, and otherwise
+     * NULL. For an id from another store, @version is a hash of this text. */
     char *id;
     /* The creation order of the version: within a partition, a later version
      * has a higher value. The exception is a replicated version that arrived
@@ -392,8 +409,8 @@ struct meta_list {
     size_t count;
     bool truncated; /* more entries follow */
 };
-/* Lists keys in byte order. The cost depends only on the page size, because it
- * seeks past a common prefix instead of reading the keys under it. */
+/* Lists keys in byte order. The cost depends only on the page size, because the
+ * function seeks past a common prefix instead of reading the keys under it. */
 int meta_list_objects(struct meta *m, const struct meta_list_query *q,
                       struct meta_list *out, struct err *err);
 /* Lists the uploads in progress, ordered by key and then by creation time. */
@@ -416,19 +433,19 @@ struct meta_garbage {
     uint8_t *manifest;
     size_t manifest_len;
 };
-/* Lists up to @max runs that are garbage, because the last reference to them
- * was removed before @before_ms. A run is the set of chunks that one upload
- * wrote. */
+/* Lists up to @max unreferenced runs, for garbage collection. A run is the set
+ * of chunks that one upload wrote. A run is listed only if its last reference
+ * was removed before @before_ms. */
 int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct meta_garbage **out, size_t *count,
                       struct err *err);
 void meta_garbage_free(struct meta_garbage *g);
 
-/* Returns true if the catalogue knows a run (the chunks that one upload wrote),
- * because an object, a part or the garbage list refers to it. To name the run,
- * pass the id of any of its chunks in @hi and @lo, with the low 24 bits
- * cleared. The function also returns true on an error, so that the caller
- * deletes nothing. */
+/* Returns true if an object, a part or the garbage list refers to the given
+ * run. A run is the set of chunks that one upload wrote. @hi and @lo are the
+ * run's id, which is the id of any of its chunks with the low 24 bits cleared.
+ * The function also returns true on an error, so that the caller deletes
+ * nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
 /* Like meta_run_known, but ignores the garbage list. So it returns true if the
  * run's bytes are still needed. */
@@ -478,19 +495,20 @@ struct meta_stats {
     /* True while free pages are being returned to the file system
      * (meta_shrink.h). */
     bool shrinking;
-    /* The cluster time, which is the latest time that the clocks of a majority
-     * of the catalogue's servers have reached. It is 0 if not yet set. */
+    /* The cluster time, or 0 if it is not yet set. It is the latest time that a
+     * majority of the catalogue's servers have reached on their own clocks. */
     uint64_t clock_ms;
-    /* The highest cluster time so far. It exceeds @clock_ms if clocks were set
-     * back or a machine's clock was reset. */
+    /* The highest cluster time so far. It exceeds @clock_ms if the cluster time
+     * has moved back, because the servers' clocks were set back or were reset
+     * at boot. */
     uint64_t latest_ms;
     uint64_t waiting; /* proposals not yet in a log entry */
 };
 void meta_stats(struct meta *m, struct meta_stats *out);
 /* Releases the database's free pages to the file system, now or as soon as the
- * disk has enough space to do so. This also happens automatically when many
- * pages are free. If the catalogue has a leader, the call first waits until
- * this server has applied all earlier deletions. */
+ * disk has enough space to do so. The catalogue also releases them
+ * automatically when many pages are free. If the catalogue has a leader, the
+ * call first waits until this server has applied all earlier deletions. */
 void meta_shrink(struct meta *m);
 /* Returns the cluster time without waiting. */
 uint64_t meta_clock_ms(struct meta *m);

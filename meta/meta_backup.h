@@ -7,11 +7,11 @@
  *       8    4  version: 1 if plain, 2 if sealed (encrypted)
  *      12    4  format of the database (META_FORMAT)
  *      16   16  id of the cluster
- *      32    8  index of the last log entry that it holds
+ *      32    8  index of the last log entry applied to the database
  *      40    8  era (meta_era.h)
  *      48    8  creation time, milliseconds since 1970
  *      56    8  n, bytes of the database
- *      64    4  server that made it
+ *      64    4  server that made the backup
  *      68    8  version 2: mark of the root key (crypto/root_key.h)
  *      76   32  version 2: salt
  *     108    2  number of this partition
@@ -32,9 +32,10 @@
  * A partitioned catalogue repeats all of this for each partition, in order.
  *
  * A file is intact if all checksums match, all partitions are present and
- * nothing follows the last trailer. Checking this needs no root key, but
- * reading a sealed backup does. So destroying that root key ensures that an old
- * backup cannot bring back data that was erased after the backup was made.
+ * nothing follows the last trailer. No root key is needed to check a file, but
+ * a sealed backup can be read only with the root key that sealed it. So once
+ * that key is destroyed, the backup cannot bring back data that was erased
+ * after the backup was made.
  *
  * Threads: only one thread at a time may use a backup.
  */
@@ -73,10 +74,11 @@ struct meta_backup_info {
     uint16_t partition, partitions;
 };
 
-/* Copies the database at @from, which may be in use, to the new file @to, using
- * SQLite itself. Fails with ERR_FULL, ERR_IO or ERR_CORRUPT. @r is optional. If
- * it is an open catalogue's pool of read connections, the copy stops with
- * ERR_CLOSED when meta_leave is called on that catalogue. If it is NULL, the
+/* Uses SQLite to copy the database at @from to the new file @to. The database
+ * may be in use. Fails with ERR_FULL, ERR_IO or ERR_CORRUPT.
+ *
+ * @r is an open catalogue's pool of read connections, or NULL. If meta_leave is
+ * called on that catalogue, the copy stops with ERR_CLOSED. If @r is NULL, the
  * copy cannot be interrupted. */
 int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
                      struct err *err);
@@ -96,7 +98,8 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
                      struct err *err);
 /* Like meta_backup_open, but backs up a running catalogue. The backup includes
  * every acknowledged write. Returns ERR_BUSY if another backup is being made,
- * ERR_FULL if the disk has no space for a copy, or ERR_UNAVAILABLE. */
+ * and ERR_FULL if the disk has no space for a copy. It can also fail with
+ * ERR_UNAVAILABLE. */
 int meta_backup_now(struct meta *m, const uint8_t cluster[16],
                     const uint8_t *root, struct meta_backup **out,
                     struct err *err);
@@ -126,8 +129,9 @@ int meta_backup_check(const char *path, struct meta_backup_info *out,
                       struct err *err);
 /* Checks that the backup at @path is intact, and writes the database of
  * @partition durably to the new file @db_path. @roots holds the keys to try on
- * an encrypted backup, and may be NULL. If none of them decrypts the backup,
- * this returns ERR_DENIED but still fills @out. */
+ * an encrypted backup, and may be NULL. If none of the keys decrypts the
+ * backup, the function returns ERR_DENIED, but still fills @out with the
+ * backup's header. */
 int meta_backup_extract(const char *path, unsigned partition,
                         const char *db_path, const struct root_keys *roots,
                         struct meta_backup_info *out, struct err *err);

@@ -10,9 +10,9 @@
  *
  * INVARIANT: the sum of the allowances never exceeds the limit. An interrupted
  * turn only leaves the allowances lower. If two turns overlap, the earlier turn
- * may still try to raise an allowance. If the raise arrives before step 1 of
- * the later turn, the later turn counts it. If it arrives afterwards, the
- * partition refuses it.
+ * may still try to raise an allowance. If that increase reaches the partition
+ * before step 1 of the later turn, the later turn takes the increase into
+ * account. Otherwise the partition refuses the increase.
  *
  * Threads: any except event loops and apply threads, unless noted otherwise.
  */
@@ -30,19 +30,21 @@ struct meta;
 struct meta_limit;
 struct meta_proposal;
 
-/* Counts about @rows more rows in each partition toward the buckets' usage.
- * This initial count covers the objects that were stored before usage counting
- * began. Sets *@all once every row is counted. Returns ERR_UNSUPPORTED if a
- * server runs a version of Godwit that does not count usage. */
+/* Continues the initial count of the buckets' usage, by reading about @rows
+ * more rows in each partition. The initial count covers the objects that were
+ * stored before usage counting began. Sets *@all to true once every row is
+ * counted. Returns ERR_UNSUPPORTED if a server runs a version of Godwit that
+ * does not count usage. */
 int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
 
 /* Divides the quota of @subject (a bucket or an account) among the partitions.
- * Call it after LIMIT_SET. It does nothing until meta_count_usage has counted
- * all rows. Returns ERR_BUSY if concurrent redistributions interrupted it
- * repeatedly. */
+ * Call it after the command LIMIT_SET. It does nothing until meta_count_usage
+ * has finished the initial count of usage. Returns ERR_BUSY if the call was
+ * repeatedly interrupted by concurrent redistributions of the same quota. */
 int meta_limit_enforce(struct meta *m, const char *subject, struct err *err);
-/* Calls meta_limit_enforce if the local copy of the catalogue shows that the
- * partitions' shares of @limit are wrong or unevenly distributed. */
+/* Redistributes @limit among the partitions (meta_limit_enforce) if their
+ * shares of it are wrong or uneven. The check reads the local copy of the
+ * catalogue. */
 int meta_limit_tend(struct meta *m, const struct meta_limit *limit,
                     struct err *err);
 
@@ -51,17 +53,18 @@ int meta_limit_tend(struct meta *m, const struct meta_limit *limit,
  * crashes after removing a limit but before updating the partitions. */
 int meta_limit_sweep(struct meta *m, struct err *err);
 
-/* Checks whether @amount more bytes and objects fit within the quotas of
- * @bucket and of its account. If not, it returns ERR_QUOTA with a message for
- * the client. With @local it reads the local copy without waiting, so an event
- * loop may call it. */
+/* Checks whether the bytes and objects in @amount can be added without
+ * exceeding the quotas of @bucket and of its account. If not, the function
+ * returns ERR_QUOTA with a message for the client. If @local is set, it reads
+ * the local copy of the catalogue without waiting, so an event loop may call
+ * it. */
 int meta_limit_judge(struct meta *m, bool local, const char *bucket,
                      const uint64_t amount[META_QUOTAS], struct err *err);
 
 /* Retries a write that failed only because one partition had used up its share
- * of a quota. @command is the write, @bucket and @key name its object, and @p
- * holds its result. If the result is ERR_QUOTA but the quota as a whole still
- * has room, this function enlarges the share of the key's partition and
+ * of a quota. @command is the write, and @p holds its result. @bucket and @key
+ * name the object to write. If the result is ERR_QUOTA but the quota as a whole
+ * still has room, this function enlarges the share of the key's partition and
  * proposes @command again. @p then holds the result of the last attempt. */
 void meta_limit_retry(struct meta *m, const char *bucket, const char *key,
                       const struct buf *command, struct meta_proposal *p);

@@ -17,9 +17,9 @@ struct meta;
  * it is false, they stop and discard what they recorded. */
 int meta_move_watch(struct meta *m, const char *bucket, bool on,
                     struct err *err);
-/* Checks whether a client of this store has deleted a version that the old
- * store still has. If so, it sets *@gone to true, and the migration must not
- * copy the version. @which and @modified_ms are the version's id and
+/* Checks whether a version from the old store has already been deleted in this
+ * store by a client. If so, the function sets *@gone to true, and the migration
+ * must not copy the version. @which and @modified_ms are the version's id and
  * modification time in the old store. */
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,

@@ -1,11 +1,11 @@
 /* meta_rebuild.h: rebuilds the catalogue with this server as the only voter.
  *
- * The server must be stopped. The source is a backup or, if the majority is
- * permanently lost, the server's own copy. The new folder is built completely
- * beside the old one and then replaces it; the old one is kept as
- * DIR.aside-<milliseconds>. The new catalogue gets a new generation number,
- * called its era (meta_era.h), and its log begins with a snapshot. So every
- * other member must fetch a full copy.
+ * The server must be stopped. The catalogue is rebuilt from a backup or, if a
+ * majority of the voters is permanently lost, from the server's own copy. The
+ * new catalogue folder is built completely beside the old folder and then
+ * replaces it. The old folder is kept as DIR.aside-<milliseconds>. The new
+ * catalogue gets a new generation number, called its era (meta_era.h), and its
+ * log begins with a snapshot. So every other member must fetch a full copy.
  *
  * Threads: one, with exclusive use of the folder.
  */
@@ -52,20 +52,21 @@ struct meta_rebuild {
  * error of meta_backup_extract or meta_open. */
 int meta_rebuild(struct meta_rebuild *r, struct err *err);
 
-/* Renames the catalogue folder @dir, so that this server fetches a new copy
- * from another server. Sets *@aside to the new path. */
+/* Renames the catalogue folder @dir, so that this server fetches a new copy of
+ * the catalogue from another server. Sets *@aside to the path of the renamed
+ * folder. */
 int meta_set_aside(const char *dir, char **aside, struct err *err);
 
-/* Looks for a leftover catalogue folder next to @dir: either one that was set
- * aside, or a DIR.new from a rebuild that a power cut interrupted. Sets *@aside
- * to the path of one such folder, or to NULL if there is none. The caller frees
- * the path. */
+/* Looks for a leftover catalogue folder next to @dir. That is either a folder
+ * that was set aside (renamed), or the folder DIR.new, which remains if a power
+ * cut interrupts a rebuild. Sets *@aside to the path of one such folder, or to
+ * NULL if there is none. The caller frees the path. */
 int meta_find_aside(const char *dir, char **aside, struct err *err);
 
 /* Like meta_backup_open, but backs up all @partitions of a stopped server's
  * catalogue in @dir. With @log, the backup also includes the log entries that
  * were not yet applied. Set @log only if this server is the only voter, because
- * otherwise those entries may not be committed. */
+ * otherwise those entries might be uncommitted. */
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
                         unsigned partitions, bool log, const uint8_t *root,
                         struct meta_backup **out, struct err *err);

@@ -1,8 +1,8 @@
 /* meta_record.h: reads and changes the records of buckets.
  *
- * A record is an opaque value that is stored with a bucket, such as the state
- * of its migration. Several writers may change it, so it is updated by
- * compare-and-swap (meta/command/command_record.h).
+ * A record is an opaque value that is stored with a bucket. One example is the
+ * state of the bucket's migration. Several writers may change a record, so it
+ * is updated by compare-and-swap (meta/command/command_record.h).
  *
  * Threads: any that is allowed to block.
  */
@@ -37,8 +37,8 @@ struct meta_record_change {
     enum meta_record_kind kind;
     /* Computes the new value from the @old one. An empty value, old or new,
      * means that there is no record. If another writer changes the record in
-     * the meantime, the function is called again. If it returns an error, the
-     * change is abandoned. */
+     * the meantime, this callback is called again. If the callback returns an
+     * error, the change is abandoned. */
     int (*change)(void *arg, const struct buf *old, struct buf *out,
                   struct err *err);
     void *arg;
@@ -48,8 +48,8 @@ struct meta_record_change {
     const struct command_actor *actor;
 };
 /* Changes a record atomically. Returns ERR_LIMIT if the new value has more than
- * META_CONFIG_MAX bytes, or any error from the callback @change or from
- * proposing the command. */
+ * META_CONFIG_MAX bytes. It also passes on any error from the callback @change
+ * or from proposing the command. */
 int meta_record_change(struct meta *m, const struct meta_record_change *c,
                        struct err *err);
 

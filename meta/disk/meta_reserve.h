@@ -1,10 +1,11 @@
 /* meta_reserve.h: disk space that is reserved for the catalogue.
  *
  * A delete must first write to the Raft log, the WAL and the database. So if
- * other programs filled the disk, deleting could not free any space. To prevent
- * that, each catalogue folder has a file that only occupies space. A writer
- * that finds the disk full shrinks this file by what it needs, and retries. The
- * file grows back when the disk has space again.
+ * other programs filled the disk, even deletes would fail, and no space could
+ * be freed. To prevent that, each catalogue folder has a file whose only
+ * purpose is to occupy space. A writer that finds the disk full shrinks this
+ * file by the amount that the write needs, and retries. The file grows back
+ * when the disk has space again.
  *
  * No state is kept in memory; the file's size is the remaining reserve.
  * Threads: any.

@@ -26,22 +26,23 @@ struct meta_away_count {
     /* The number and total size of the runs that object versions and multipart
      * uploads refer to. */
     uint64_t runs, bytes;
-    /* The number of runs that this store encrypted and uploaded to a remote
-     * store, but that nothing refers to. Either the upload is unfinished, or
-     * the run awaits deletion. */
+    /* The number of unreferenced runs that this store encrypted and uploaded to
+     * a remote store. A run is unreferenced while its upload is unfinished, and
+     * while it awaits deletion. */
     uint64_t unused;
     /* The number of runs that this store uploaded and that the remote store has
      * since lost. */
     uint64_t missing;
 };
 /* Gets the counts of remotely stored data, summed over all partitions. @place
- * selects one place, such as a storage class, and NULL selects all. With @local
- * it reads this server's copy and does not wait. */
+ * is the name under which the data is counted, such as the name of a storage
+ * class, or NULL for all remote data. If @local is set, the function reads this
+ * server's copy of the catalogue and does not wait. */
 int meta_away_count(struct meta *m, const char *place, bool local,
                     struct meta_away_count *out, struct err *err);
 
-/* Sets *@away to whether the object content with the id @body, or any of its
- * parts, is kept in a remote store. */
+/* Sets *@away to whether an object's content, or any part of that content, is
+ * kept in a remote store. @body is the id of the content. */
 int meta_body_is_away(struct meta *m, uint64_t body, bool *away,
                       struct err *err);
 
@@ -52,9 +53,10 @@ struct meta_away_row {
     uint8_t *manifest; /* without its data key */
     size_t manifest_len;
 };
-/* Lists up to @max of the rows that track remotely stored data for @place (a
- * storage class) in the partition @one. They are ordered by id, starting at
- * @from. Free them with meta_away_rows_free. */
+/* Lists up to @max rows of the table that tracks remotely stored data. The
+ * function reads the partition @one, and lists only the rows for @place (a
+ * storage class). The rows are ordered by id, starting at @from. Free them with
+ * meta_away_rows_free. */
 int meta_away_rows(struct meta *one, const char *place,
                    const uint8_t from[META_AWAY_ID], size_t max,
                    struct meta_away_row **out, size_t *count, struct err *err);
@@ -69,8 +71,9 @@ void meta_away_rows_free(struct meta_away_row *rows, size_t count);
 struct meta_class {
     char *name, *document;
 };
-/* Lists all storage classes in name order. With @local it reads this server's
- * copy and does not wait. Free them with meta_classes_free. */
+/* Lists all storage classes in name order. If @local is set, the function reads
+ * this server's copy of the catalogue and does not wait. Free the classes with
+ * meta_classes_free. */
 int meta_classes(struct meta *m, bool local, struct meta_class **out,
                  size_t *count, struct err *err);
 void meta_classes_free(struct meta_class *list, size_t count);

@@ -1,7 +1,8 @@
 /* meta_bundle.h: finds shared chunks that are worth compacting.
  *
- * Several small objects can share one chunk, in which each has a slice. The
- * slices of deleted objects are dead space until the chunk is rewritten.
+ * Several small objects can share one chunk, and each of them occupies a slice
+ * of it. The slices of deleted objects are dead space until the chunk is
+ * rewritten.
  *
  * Threads: any that may wait for the catalogue.
  */
@@ -29,8 +30,9 @@ int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err);
 
 /* Lists up to @max shared chunks that contain deleted data and were written
- * before @before_ms, oldest first. For paging, only chunks whose @hi (the high
- * half of the id) is above @after_hi are listed. Free the array with free(). */
+ * before @before_ms, oldest first. @after_hi is the paging cursor: a chunk is
+ * listed only if the high half of its id (@hi) is above @after_hi. Free the
+ * array with free(). */
 int meta_hollow_older(struct meta *one, uint64_t after_hi, uint64_t before_ms,
                       size_t max, struct meta_hollow **out, size_t *count,
                       struct err *err);
@@ -48,9 +50,9 @@ int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct err *err);
 void meta_bundled_free(struct meta_bundled *list, size_t count);
 
-/* Like meta_garbage_list, but lists the old chunks that have been rewritten and
- * are kept only because backups of the catalogue may refer to them.
- * meta_garbage_list omits these chunks. */
+/* Like meta_garbage_list, but lists old chunks whose data has been rewritten
+ * elsewhere. These chunks are kept only because backups of the catalogue may
+ * refer to them. meta_garbage_list omits these chunks. */
 int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
                    struct meta_garbage **out, size_t *count, struct err *err);
 

@@ -1,7 +1,7 @@
 /* meta_cluster.h: reads the registry of servers, drives and join tokens.
  *
- * The commands that change it are in meta/command/command_cluster.h. A read
- * sees every write acknowledged before it began, except in the *_local
+ * The commands that change the registry are in meta/command/command_cluster.h.
+ * A read sees every write acknowledged before it began, except in the *_local
  * functions. Results include removed servers and drives, in the state REMOVED.
  *
  * Servers and drives are listed by id, and tokens by age. The caller frees an
@@ -93,7 +93,8 @@ int meta_registry_get(struct meta *m, struct meta_registry *out,
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
 /* Like meta_layout (meta/meta.h), but reads the local, possibly stale copy. It
- * works on a single server too, which has no registry. */
+ * does not need the registry, so it also works on a single server, which has
+ * none. */
 int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
                       struct err *err);
 /* Frees the contents of @r, which may be zeroed or already freed. */

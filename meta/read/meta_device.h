@@ -46,11 +46,12 @@ int meta_device_by_key(struct meta *m,
                        const uint8_t fingerprint[META_FINGERPRINT],
                        struct meta_device *out, struct err *err);
 /* Gets the expiry time of the pending enrolment code with this hash. Returns
- * ERR_NOT_FOUND if no device has that code, or it was already used. */
+ * ERR_NOT_FOUND if no device has that code, or if the code was already used. */
 int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
                      uint64_t *expires_ms, struct err *err);
-/* Lists up to @max devices in name order, after @after ("" for the start). Free
- * each element, then the array. */
+/* Lists up to @max devices in name order. The list starts after the name
+ * @after, or at the first device if @after is "". Free each element, then the
+ * array. */
 int meta_devices(struct meta *m, const char *after, size_t max,
                  struct meta_device **out, size_t *count, struct err *err);
 
@@ -83,8 +84,8 @@ void meta_device_group_free(struct meta_device_group *g);
 bool meta_knows_fleets(const struct meta *m);
 
 /* Returns true if the cluster's format (meta/format.h) supports conditional
- * changes of devices and groups. Without them, the cluster cannot offer agent
- * updates to a group's devices. */
+ * changes to devices and device groups. Without such changes, the cluster
+ * cannot offer agent updates to a group's devices. */
 bool meta_knows_updates(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
@@ -99,17 +100,18 @@ int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
 
 /* Returns the floor of device @number, which is the lowest sequence number that
  * the device may still send. @told is the floor that the caller already knows.
- * Each partition stores its own floor, and a delivery updates only the one in
- * the partition of the object's key. So the function returns the maximum of
- * @told and the floors in this server's copies of all partitions. If there is
- * only one partition, it returns @told. */
+ * Each partition stores its own floor for the device, and a delivery updates
+ * the floor only in the partition that holds the object's key. So the function
+ * reads the floor from this server's copy of every partition, and returns the
+ * highest of these floors and @told. If there is only one partition, it returns
+ * @told. */
 uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
 /* Sets *@yes to whether a device's @delivery to this key was already applied.
- * Use it to detect a retry whose command cannot be proposed again, for example
- * because the multipart upload was completed and no longer exists. Returns
- * ERR_MISMATCH if the earlier delivery had a different fingerprint
- * (@delivery->mark). */
+ * Use this function to recognize a retry when the delivery's command cannot be
+ * proposed again, for example because the multipart upload was completed and no
+ * longer exists. Returns ERR_MISMATCH if the earlier delivery had a different
+ * fingerprint (@delivery->mark). */
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);

@@ -1,12 +1,14 @@
 /* meta_due.h: the index that tells the lifecycle job which keys to check.
  *
- * A bucket with expiry rules has two lists. The first holds the changed keys in
- * log order. A key is added whenever one of its versions is created, removed or
- * modified (meta/apply/apply_due.c). The second list holds keys with their due
- * time, which is when a rule next applies to one of their versions. The
- * lifecycle job (store/jobs/lifecycle_walk.h) reads the first list and writes
- * the second. So it finds due versions by index, whatever the size of the
- * bucket, and scans the whole bucket only when the rules change.
+ * A bucket with expiry rules has two lists.
+ * - The list of changed keys is in log order. A key is added whenever one of
+ *   its versions is created, removed or modified (meta/apply/apply_due.c).
+ * - The list of due keys holds each key's due time, which is when a rule next
+ *   applies to one of the key's versions.
+ *
+ * The lifecycle job (store/jobs/lifecycle_walk.h) reads the first list and
+ * writes the second. So the job finds due versions by index, whatever the size
+ * of the bucket, and scans the whole bucket only when the rules change.
  *
  * Each function works on a single partition (meta_partition).
  * Threads: any.
@@ -41,12 +43,12 @@ struct meta_due_place {
  *
  * META_DUE_BY_TIME selects the keys whose due time is at most @until, ordered
  * by that time. META_DUE_BY_CHANGE selects the keys whose change number is at
- * most @until, ordered by that number. A key that was written again is not
- * listed at its earlier change, but only when the listing reaches the later
- * one.
+ * most @until, ordered by that number. If a key was written again after a
+ * change, that change is skipped, and the key is listed when the listing
+ * reaches the later change.
  *
- * An empty list marks the end. @out->truncated is set if the last key has more
- * versions. */
+ * An empty list marks the end. @out->truncated is set if the last key in the
+ * list has more versions than were listed. */
 int meta_due_list(struct meta *one, const char *bucket, enum meta_due_by by,
                   uint64_t until, size_t max, struct meta_due_place *place,
                   struct meta_list *out, struct err *err);

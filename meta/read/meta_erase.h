@@ -3,10 +3,11 @@
  * An erasure request makes selected object versions permanently unrecoverable.
  * It scans its bucket in passes (command_erase_some), a thousand versions at a
  * time, so that no command blocks the catalogue for long. A version under legal
- * hold or retention blocks the request, and the next pass checks it again.
- * After a pass, each server removes all traces of the erased versions from its
- * log, its database and their spare files. It then reports the log index up to
- * which it is clean (table erase_clean).
+ * hold or retention blocks the request, and the next pass checks that version
+ * again. After a pass, each server removes all traces of the erased versions
+ * from its Raft log (including the spare segment files) and from its database.
+ * The server then records, in the table erase_clean, the log index up to which
+ * it has removed the traces.
  *
  * In a partitioned catalogue each partition erases its own keys. These
  * functions return the combined result.
@@ -30,8 +31,8 @@ struct meta_erase {
     char *bucket;
     enum meta_erase_selector selector;
     /* @key is the key or prefix to erase, or "". For META_ERASE_VERSION,
-     * @version is the version to erase. For the other selectors, it is the log
-     * position (meta_position) at the time of the request. */
+     * @version is the version to erase. For the other selectors, @version is
+     * the log position (meta_position) at the time of the request. */
     char *key;
     uint64_t version;
     char *field, *value, *reason, *by;
@@ -40,11 +41,12 @@ struct meta_erase {
     /* The numbers of versions erased and of encryption keys destroyed. */
     uint64_t versions, keys;
     uint64_t bytes;
-    /* The numbers of versions that the last pass had to keep because of a legal
-     * hold, and because of a retention period. */
+    /* The numbers of versions that the last pass could not erase. @held counts
+     * those under a legal hold, and @retained counts those in a retention
+     * period. */
     uint64_t held, retained;
-    /* If retention prevented the erasure of some versions, this is when the
-     * first of their retention periods ends. Otherwise it is 0. */
+    /* If retention periods block this request, this is the time at which the
+     * first of those periods ends. Otherwise the value is 0. */
     uint64_t until_ms;
     /* The last digest of a hash chain over the erased versions, in order. Each
      * step computes the SHA-256 of these fields, with integers in
@@ -57,24 +59,26 @@ struct meta_erase {
     uint64_t done_ms; /* when the request finished, in cluster time, or 0 */
     /* The index of the last Raft log entry that contains erased data, or 0. */
     uint64_t entry;
-    /* For each partition after the first, the index of its last Raft log entry
-     * that contains erased data. @entry holds that index for the first
-     * partition. This is NULL if there is only one partition. */
+    /* An array with one element for each partition except the first. Each
+     * element is the index of that partition's last Raft log entry that
+     * contains erased data. The first partition's index is in @entry. The array
+     * is NULL if there is only one partition. */
     uint64_t *shares;
-    /* The log position at which each partition after the first recorded the
-     * request. The first partition's position is in @version. */
+    /* An array with one element for each partition except the first. Each
+     * element is the log position at which that partition recorded the request.
+     * The first partition's position is in @version. */
     uint64_t *places;
     /* True if some partition has not yet recorded its log position for this
-     * request. That position determines which versions the request covers.
-     * Propose command_erase_place to record it. */
+     * request. That position determines which versions the request covers. To
+     * record the position, propose command_erase_place. */
     bool unplaced;
 };
 void meta_erase_free(struct meta_erase *e);
 
-/* Returns the log position that the partition of @key had when the erasure @e
- * was requested. The erasure covers the versions whose @order (struct
- * meta_list_entry) is lower. If the result is 0, the caller must instead
- * compare each version's time with the time of the request. */
+/* Returns the log position that @key's partition had reached when the erasure
+ * @e was requested. The erasure covers the versions whose @order (struct
+ * meta_list_entry) is below that position. If the result is 0, the caller must
+ * instead compare each version's time with the time of the request. */
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 
@@ -116,8 +120,9 @@ int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,
                        size_t *count, struct err *err);
 
 /* Reports this server's progress in removing the traces of erased data from its
- * files. *@clean is the log index up to which it has done so, or 0 before the
- * first erasure. *@wanted is the index that it must reach. */
+ * files. *@clean is the log index up to which the server has removed them, or 0
+ * before the first erasure. *@wanted is the index up to which it must remove
+ * them. */
 void meta_erase_own(struct meta *m, uint64_t *clean, uint64_t *wanted);
 
 #endif

@@ -39,15 +39,16 @@ struct meta_event {
     size_t len; /* the length of @content, which event_read decodes */
 };
 /* Lists the first @max events queued for @target, in order. @m must be a single
- * partition (meta_partition). The command EVENT_SENT has the same requirement.
- * Free the events with meta_events_free. */
+ * partition (meta_partition). The command EVENT_SENT must also be proposed to a
+ * single partition. Free the events with meta_events_free. */
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);
 
-/* Registers @fn to be called whenever this server records events or a target
- * changes. @fn runs on the apply thread and must be quick. Register it before
- * the first proposal, and unregister it with NULL after the last. */
+/* Registers @fn to be called whenever an event target changes, and whenever
+ * this server records events. @fn runs on the apply thread and must be quick.
+ * Register @fn before the first proposal. After the last proposal, unregister
+ * it by passing NULL. */
 void meta_on_events(struct meta *m, void (*fn)(void *arg), void *arg);
 
 #endif

@@ -1,8 +1,8 @@
 /* meta_link.h: reads remote stores, replicated buckets and their backlog.
  *
- * A *remote* is another S3 store, and a bucket is *linked* if it is replicated
- * to one. A change is *owed* until the remote has confirmed it. A *walk* scans
- * a bucket for versions that are older than the link.
+ * A *remote* is another S3 store. A bucket is *linked* if it is replicated to a
+ * remote. A change is *owed* until the remote has confirmed it. A *walk* scans
+ * a bucket for the versions that existed before the bucket was linked.
  * meta/command/command_link.h gives the details.
  *
  * Threads: any.
@@ -36,8 +36,8 @@ int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
                     struct err *err);
 void meta_remote_free(struct meta_remote *r); /* accepts a zeroed struct */
 
-/* The changes of a bucket that are waiting to be replicated to one remote
- * store. All fields are zero if the queue was never opened. */
+/* Describes a queue in which a bucket's changes wait to be replicated to one
+ * remote store. All fields are zero if the queue was never opened. */
 struct meta_queue {
     uint64_t owed;   /* changes not yet replicated */
     uint64_t bytes;  /* bytes of new versions not yet replicated */
@@ -86,12 +86,14 @@ int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
-/* Returns the replication state of the version with the number @version:
- * whether any queue holds a pending or a failed change for it. A scan queues
- * the objects that existed before replication was turned on. If that scan has
- * finished in the key's partition, *@walked is set to the scan's id, and
- * otherwise to 0. The function reads the local copy and does not wait for other
- * servers. */
+/* Returns the replication state of the version with the number @version. The
+ * state says whether any queue holds a pending or a failed change for that
+ * version. The function reads the local copy and does not wait for other
+ * servers.
+ *
+ * Objects that existed before replication was turned on are queued by a
+ * background scan. If that scan has finished in the key's partition, *@walked
+ * is set to the scan's id. Otherwise *@walked is set to 0. */
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
                                   const char *key, uint64_t version,
                                   uint64_t *walked);
@@ -101,10 +103,10 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err);
 
-/* The identity of a version across all sites that replicate to each other
- * (struct command_replica). @site is the site that created the version, and
- * @origin is its version number there. @tags_stamp and @hold_stamp are the
- * timestamps of the last changes to its tags and to its legal hold. */
+/* Identifies a version across all sites that replicate to each other (struct
+ * command_replica). @site is the site that created the version, and @origin is
+ * the version's number at that site. @tags_stamp and @hold_stamp are the
+ * timestamps of the last changes to the version's tags and legal hold. */
 struct meta_replica {
     /* The site that created the version; 0 if it was created in this bucket. */
     uint64_t site;
@@ -112,8 +114,8 @@ struct meta_replica {
     uint64_t tags_stamp, hold_stamp; /* 0: never changed */
 };
 /* Gets the cross-site identity of the version with the number @version, even if
- * that version has been removed. If the catalogue has no such record, the
- * version is reported as created in this bucket. */
+ * that version has been removed. If the catalogue stores no identity for the
+ * version, the function reports that the version was created in this bucket. */
 int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err);

@@ -18,8 +18,8 @@ struct meta;
  * and settings with other sites (command_site.h). */
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
 
-/* Builds a list of items (name and value pairs) that describes the buckets,
- * users, groups and keys that now exist in this cluster. All are read from one
+/* Describes the buckets, users, groups and keys that now exist in this cluster,
+ * as a list of items (name and value pairs). All items are read from one
  * snapshot. Within a name or a value, line feeds separate the fields. Each
  * value begins with '+':
  *

@@ -1,9 +1,10 @@
 /* meta_usage.h: reads bucket usage, and the limits of buckets and accounts.
  *
  * Each partition updates its usage counters in every commit, so they are exact.
- * A read costs one row for each bucket and partition, however many objects
- * there are. With @local a function reads the local, possibly stale copy
- * without waiting; otherwise it sees every write that was acknowledged before.
+ * Reading the usage takes one row for each bucket and partition, regardless of
+ * the number of objects. If @local is set, a function reads the local, possibly
+ * stale copy without waiting. Otherwise it sees every write that was
+ * acknowledged before the call.
  *
  * Threads: any.
  */
@@ -43,8 +44,8 @@ struct meta_limit {
  * byte order of their names. Free the array with free(). */
 int meta_limits(struct meta *m, bool local, struct meta_limit **out,
                 size_t *count, struct err *err);
-/* Gets the limits of @subject, which names a bucket or an account. They are all
- * 0 if it has none. */
+/* Gets the limits of @subject, which names a bucket or an account. If the
+ * subject has no limits, all values are 0. */
 int meta_limit_get(struct meta *m, bool local, const char *subject,
                    struct meta_limit *out, struct err *err);
 /* Gets the limits of a bucket and of its account, or returns ERR_NO_BUCKET. */
@@ -57,7 +58,7 @@ int meta_limits_of_bucket(struct meta *m, bool local, const char *bucket,
 int meta_allowed_local(struct meta *one, struct meta_limit **out, size_t *count,
                        struct err *err);
 /* Gets, for each partition, the usage of @subject (a bucket or an account) and
- * the partition's share of its quota. @out needs one entry for each
+ * the partition's share of the subject's quota. @out needs one entry for each
  * partition. */
 int meta_shares(struct meta *m, bool local, const char *subject,
                 struct meta_share *out, struct err *err);

@@ -76,8 +76,8 @@ int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
                      size_t *count, struct err *err);
 
 /* Describes the current root key, which encrypts the master keys. @changed_ms
- * is when it replaced the previous root key, and @entry is the log index of
- * that change. meta_root_key returns ERR_NOT_FOUND if the root key was never
+ * is when this root key replaced the previous one, and @entry is the log index
+ * of that change. meta_root_key returns ERR_NOT_FOUND if the root key was never
  * replaced. */
 struct meta_root_key {
     uint8_t mark[META_ROOT_MARK];
@@ -85,8 +85,9 @@ struct meta_root_key {
 };
 int meta_root_key(struct meta *m, struct meta_root_key *out, struct err *err);
 
-/* Returns a number that changes whenever a user, a key, a master key, or a
- * bucket's owner or configuration changes. */
+/* Returns a revision number for access control. The number changes whenever a
+ * user, an access key or a master key changes, and whenever a bucket's owner or
+ * configuration changes. */
 uint64_t meta_access_revision(struct meta *m);
 
 #endif
