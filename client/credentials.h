@@ -59,11 +59,11 @@ int credentials_of_file(const char *path, struct credentials *out,
 /* Reads the section @profile of an INI text. Returns ERR_NOT_FOUND if the
  * section is missing, and ERR_BAD_INPUT for a malformed line or a missing key.
  *
- * As in AWS's SDKs, '#' or ';' starts a comment at the beginning of a line or
- * after a space. Quotes around a value are removed. But a secret key that a
- * person chose may really contain quotes. So the secret key's quotes are
- * removed only if the access key is quoted too, or if the secret looks
- * generated (40 base64 characters). */
+ * As in AWS's SDKs, a '#' or ';' starts a comment if it is at the beginning of
+ * a line or follows a space. Quotes around a value are removed. However, in a
+ * secret key that a person chose, the quotes may be part of the key. So the
+ * secret key's quotes are removed only if the access key is quoted too, or if
+ * the secret looks generated (40 base64 characters). */
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err);
 

@@ -3,9 +3,9 @@
  * A request body comes from memory or from a callback. The response body is
  * collected in memory or, for a 2xx status, streamed to a sink. Connections are
  * reused, and all IPv6 and IPv4 addresses of a name are tried. HTTPS uses
- * HTTP/2 if the server does. Before it sends a large body, the client waits up
- * to HTTP_EXPECT_WAIT_MS for "100 Continue", so a refused request uploads
- * nothing.
+ * HTTP/2 if the server supports it. Before it sends a large body, the client
+ * waits up to HTTP_EXPECT_WAIT_MS for "100 Continue", so a refused request
+ * uploads nothing.
  *
  * Proxies come from http_proxy, https_proxy, all_proxy and no_proxy, as in
  * curl, but are never used for a loopback address. Redirects are not followed,
@@ -84,9 +84,9 @@ struct http_request {
     void *body_arg;
     uint64_t body_size;
 
-    /* Receives the body of a 2xx response as it arrives. A non-zero result ends
-     * the request with that code. If NULL, the body is collected in the
-     * response. */
+    /* An optional callback that receives the body of a 2xx response as it
+     * arrives. If the callback returns an error code, the request ends with
+     * that code. If @sink is NULL, the body is collected in the response. */
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
@@ -102,11 +102,15 @@ struct http_request {
  * @response must be empty before the call, and the caller frees it after a
  * success.
  *
- * Returns ERR_UNAVAILABLE if nothing was sent, ERR_DENIED for a bad
- * certificate, ERR_LIMIT if the response body is too large to collect in
- * memory, or the error of a callback. Returns ERR_CLOSED if the connection
- * ended, ERR_TIMEOUT if time ran out, or ERR_CORRUPT if the response is
- * malformed. In these last three cases the server may have executed the
+ * If a callback fails, its error is returned. The other errors are:
+ * - ERR_UNAVAILABLE: nothing was sent.
+ * - ERR_DENIED: a certificate is bad.
+ * - ERR_LIMIT: the response body is too large to collect in memory.
+ * - ERR_CLOSED: the connection ended.
+ * - ERR_TIMEOUT: a time limit was reached.
+ * - ERR_CORRUPT: the response is malformed.
+ *
+ * After any of the last three errors, the server may have executed the
  * request. */
 int http_client_request(struct http_client *c, const struct http_request *q,
                         struct http_response *response, struct err *err);

@@ -5,11 +5,11 @@
  * is checked against the stored checksum. Over plain HTTP, the signature covers
  * the SHA-256 of a small body. All other bodies are sent as UNSIGNED-PAYLOAD.
  *
- * The client retries a request if it never reached the server, if the answer
- * was 500, 502, 503 or 504, or if it is idempotent and got no answer. It makes
- * up to attempts_max attempts, and the pauses between them have jitter. A
- * conditional write is retried only if it certainly was not executed. An
- * interrupted read resumes with If-Match.
+ * The client retries a request in three cases: the request never reached the
+ * server; the answer was 500, 502, 503 or 504; or the request is idempotent and
+ * got no answer. The client makes up to attempts_max attempts, and the pauses
+ * between them have jitter. A conditional write is retried only if it certainly
+ * was not executed. An interrupted read resumes with If-Match.
  *
  * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
  * "NoSuchKey: The specified key does not exist."
@@ -153,9 +153,9 @@ int s3_client_list_versions(struct s3_client *c,
                             const struct s3_list_versions *l,
                             struct s3_versions *out, struct err *err);
 void s3_versions_free(struct s3_versions *v);
-/* Merges the delete markers of a page into its versions, in listing order. This
- * is needed because some stores list all versions first and the delete markers
- * afterwards. */
+/* Reorders one page of a version listing, so that its delete markers and
+ * versions are interleaved in listing order. This is needed because some stores
+ * list all versions first and the delete markers afterwards. */
 void s3_versions_interleave(struct s3_versions *v);
 
 /* ---- objects ---- */
@@ -169,7 +169,8 @@ struct s3_body {
     uint64_t offset;
     uint64_t size;
     /* Supplies up to @max bytes of the body, starting at offset @at. If the
-     * request is retried, it is called again with earlier offsets. */
+     * request is retried, this callback is called again with earlier
+     * offsets. */
     int (*read)(void *arg, uint64_t at, void *p, size_t max, size_t *len,
                 struct err *err);
     void *read_arg;
@@ -222,7 +223,7 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
 
 /* Sets *@size to the size of part @number of a multipart object. @parts is the
  * expected number of parts. Returns ERR_UNSUPPORTED if the store's response has
- * no part count, or a different one. */
+ * no part count, or if its count differs from @parts. */
 int s3_client_part_size(struct s3_client *c, const char *bucket,
                         const char *key, const char *version, unsigned number,
                         unsigned parts, uint64_t *size, struct err *err);
@@ -338,9 +339,9 @@ int s3_client_ask(struct s3_client *c, const char *method, const char *path,
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
 /* Sends a request without a body, using @method and the bucket, key and headers
- * of @p. If the key is NULL, the request addresses the bucket. @pairs holds
- * query parameters as for s3_client_ask, but a NULL value is sent as an empty
- * one. After a success the caller frees @out. */
+ * of @p. If @p->key is NULL, the request addresses the bucket. @pairs holds
+ * query parameters as for s3_client_ask, except that a parameter whose value is
+ * NULL is sent with an empty value. After a success the caller frees @out. */
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);

@@ -3,7 +3,7 @@
  *     SCHEME[+tls]://[USER@]HOST[:PORT][,HOST[:PORT]...][/PATH][?NAME=VALUE&...]
  *
  * The server uses this code to validate the URL when an event target is
- * defined. The sender program, which publishes the events, uses it too.
+ * defined. The sender program, which publishes the events, uses the same code.
  * docs/EVENTS.md lists the paths and options of each broker. A URL must not
  * contain a password, because URLs are displayed. Error messages never quote a
  * part of the URL that could be a password.
@@ -71,9 +71,9 @@ struct broker_url {
  * unless it begins with http:// or https://. */
 bool broker_url_is_broker(const char *url);
 
-/* Parses @text. Returns ERR_BAD_INPUT if it is invalid; the message names the
- * part that is wrong. The caller frees @out with broker_url_free, which also
- * accepts a zeroed one. */
+/* Parses the URL in @text. If the URL is invalid, the function returns
+ * ERR_BAD_INPUT with a message that says which part is invalid. The caller
+ * frees @out with broker_url_free, which also accepts a zeroed struct. */
 int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
 void broker_url_free(struct broker_url *u);
 

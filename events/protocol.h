@@ -2,8 +2,9 @@
  *
  * A sender, such as godwit-send-kafka, publishes events to one broker. It is a
  * separate process, so that a fault in a broker's library cannot crash the
- * server. The server starts it without arguments, with one end of a stream
- * socket pair as its standard input, and both directions use that socket.
+ * server. The server starts the sender without arguments, and gives it one end
+ * of a stream socket pair as its standard input. Frames travel over that socket
+ * in both directions.
  *
  * A frame is a u32 length and that many bytes, encoded as base/wire.h does:
  *
@@ -96,10 +97,11 @@ struct protocol_wait {
     void *arg;
 };
 
-/* These send or receive one frame. They return ERR_CLOSED if the other process
- * has closed the socket, and ERR_TIMEOUT if @wait has ended. protocol_read
- * replaces the contents of @frame, and returns ERR_CORRUPT if the incoming
- * frame is too long. */
+/* protocol_write sends one frame, and protocol_read receives one. Both return
+ * ERR_CLOSED if the other process has closed the socket, and ERR_TIMEOUT if the
+ * deadline or the callback in @wait ends the wait. protocol_read replaces the
+ * contents of @frame, and returns ERR_CORRUPT if the incoming frame is too
+ * long. */
 int protocol_write(int fd, const struct buf *frame,
                    const struct protocol_wait *wait, struct err *err);
 int protocol_read(int fd, struct buf *frame, const struct protocol_wait *wait,

@@ -9,7 +9,7 @@
  *          6     2  N, count of objects, 1 to BATCH_OBJECTS_MAX
  *          8     8  floor: the lowest sequence number that the device
  *                   may still send
- *         16     8  device time when it was sent, ms since 1970
+ *         16     8  device time when the batch was sent, ms since 1970
  *         24     4  CRC32C of bytes 0 to 23
  *
  *     S times  u16 length (1 to BATCH_SEGMENT_MAX), bytes, u32 CRC32C of both
@@ -21,7 +21,7 @@
  *              u32 length of the object's bytes
  *              u8 flags, u8 class
  *              u8 segment: which header, from 0 (only with BATCH_SEALED)
- *              u8 M, pairs of metadata, at most BATCH_META_MAX
+ *              u8 M, count of metadata pairs, at most BATCH_META_MAX
  *              text bucket (none: the one the device was enrolled for),
  *              text key, text content type or none, M times text name, text
  *              value
@@ -128,24 +128,24 @@ struct batch_reader {
 };
 
 /* Starts reading a complete body, which the caller continues to own. For a
- * malformed body, this and batch_next return ERR_BAD_INPUT with the reason and
- * the approximate offset. They return ERR_MISMATCH for a wrong checksum, and
- * ERR_VERSION for an unknown version. */
+ * malformed body, batch_open and batch_next return ERR_BAD_INPUT with the
+ * reason and the approximate offset. They return ERR_MISMATCH for a wrong
+ * checksum, and ERR_VERSION for an unknown version. */
 int batch_open(struct batch_reader *r, const void *p, size_t len,
                struct err *err);
-/* Reads the next object, whose fields point into the body. At the end of the
- * body it sets *@more to false instead. */
+/* Reads the next object into @out, whose pointers then point into the request
+ * body. At the end of the body, the function sets *@more to false instead. */
 int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
                struct err *err);
 /* Appends to @out the bytes that the cluster must store for @o. For a sealed
  * object these are the whole envelope, including its segment header. */
 void batch_content(const struct batch_object *o, struct buf *out);
 
-/* Returns a fingerprint of an object, from 1 to 2^63 - 1. It is the same
- * whether the object is delivered in a batch or in parts. A cloned device may
- * send a different object under a sequence number that was already used, and
- * the cluster uses the fingerprint to distinguish that from a retry. @size is
- * the number of bytes to store. */
+/* Returns a fingerprint of an object, from 1 to 2^63 - 1. The fingerprint is
+ * the same whether the object is delivered in a batch or in parts. If a
+ * sequence number arrives a second time, the cluster uses the fingerprint to
+ * tell whether the device is retrying, or whether a clone of the device has
+ * sent a different object. @size is the number of bytes to store. */
 uint64_t batch_mark(const char *key, uint64_t time_ms, uint64_t size);
 
 /* ---- the answer ---- */
@@ -168,8 +168,9 @@ struct batch_answer {
     size_t count;
     const uint8_t *p; /* the first row */
 };
-/* Opens an answer; @a then points into @p. Returns ERR_BAD_INPUT if the answer
- * is malformed, and ERR_MISMATCH for a wrong checksum. */
+/* Starts reading the response body at @p. @a then points into that body.
+ * Returns ERR_BAD_INPUT if the answer is malformed, and ERR_MISMATCH for a
+ * wrong checksum. */
 int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
                       struct err *err);
 /* Reads row @i, which must be less than a->count. */

@@ -12,9 +12,10 @@
  *                PKI_POLICY_DOMAIN (crypto/pki.h) and the document's bytes
  *
  * The document is valid only for the named device, and its version number is
- * higher than that of every earlier document. The optional "redact" holds the
- * redaction rules of the device's bucket, which name further fields that the
- * device must remove from objects.
+ * higher than that of every earlier document. The optional member "redact"
+ * holds the redaction rules of the device's bucket. These rules name fields
+ * that the device must remove from objects, in addition to the fields that the
+ * policy names.
  *
  * Threads: any; a policy belongs to its caller.
  */
@@ -81,9 +82,9 @@ struct edge_policy_class {
 /* A limit on the traffic of a device. */
 struct edge_data_budget {
     uint64_t day, month; /* bytes; 0: unlimited */
-    /* @reserved is a percentage of the daily and of the monthly budget. Once
-     * only that much is left, the device sends only objects whose priority is
-     * at least @priority. */
+    /* @reserved is the percentage of the daily and of the monthly budget that
+     * is kept for important objects. Once only this reserve is left, the device
+     * sends only objects whose priority is at least @priority. */
     uint8_t reserved;
     uint8_t priority;
 };
@@ -91,15 +92,15 @@ struct edge_data_budget {
 #define EDGE_GATHER_MAX 8 /* rules */
 #define EDGE_GATHER_PREFIX_MAX 128
 
-/* A rule that combines small objects and MQTT messages into one object. It
- * applies to keys that begin with the device's prefix followed by @prefix. The
- * combined object is complete as soon as it is @wait_ms old, holds @count items
- * or has @size bytes. */
+/* A rule that combines small objects and MQTT messages into one object. The
+ * rule applies to a key if the key begins with the device's own prefix followed
+ * by @prefix. The combined object is complete as soon as it is @wait_ms old,
+ * holds @count items or has @size bytes. */
 struct edge_gather {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t wait_ms, count, size;
-    /* How long the device may wait before it acknowledges an object or message,
-     * so that several of them can share one disk write. */
+    /* How long the device may delay acknowledging an object or message, so that
+     * it can store several objects or messages with one disk write. */
     uint64_t commit_delay_ms;
 };
 

@@ -5,8 +5,8 @@
  * limit suits both. The *habit* of a device is the longest gap between two of
  * its reports in the current and the previous week. The device is overdue when
  * it has been silent for twice that long, or for HABIT_LIMIT_MIN_MS if that is
- * longer. A new device, whose reports do not yet span a whole day, may be
- * silent for at least a day.
+ * longer. Until a new device's reports span a whole day, the device is allowed
+ * at least a day of silence.
  *
  * Pure functions. Threads: any.
  */
@@ -39,8 +39,8 @@ uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms);
  * member. The catalogue stores a device's report in this form. */
 void habit_put(const struct habit *h, const char *report, size_t len,
                struct buf *out);
-/* Reads into @out the struct habit that habit_put inserted into the report
- * @stored. If @stored is NULL or has no such member, @out is zeroed. */
+/* Extracts the habit from the report @stored, where habit_put inserted it as a
+ * JSON member. If @stored is NULL or has no such member, @out is zeroed. */
 void habit_read(const char *stored, struct habit *out);
 /* Appends a stored report to @out, without the member that habit_put added. */
 void habit_strip(const char *stored, struct buf *out);

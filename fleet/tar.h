@@ -1,8 +1,9 @@
 /* tar.h: reads and writes tar archives.
  *
  * The reader supports files and folders in the ustar, pax, GNU and pre-POSIX
- * formats, and reports every other member as TAR_OTHER. It does not read a
- * member's contents, but tells the caller their offset.
+ * formats, and reports every other member as TAR_OTHER. The reader does not
+ * read a member's contents, but tells the caller the offset at which they
+ * begin.
  *
  *     block    512 bytes: a header, or a member's bytes padded with zeros
  *     header   name 100, mode 8, uid 8, gid 8, size 12, mtime 12, checksum 8,
