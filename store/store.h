@@ -101,9 +101,10 @@ void store_free(struct store *store);
  * credentials. In a cluster, @store->objects is opened later, once the
  * catalogue is readable. After a failure, call store_end to clean up. */
 int store_open(struct store *store, struct err *err);
-/* Makes the store ready for requests. In a cluster this happens later, on a
- * thread that first waits for the catalogue, and the other servers are told
- * that this one serves S3 at @endpoint. */
+/* Makes the store ready for requests. In a cluster, the store becomes ready
+ * only later, because a separate thread must first wait for the catalogue. In a
+ * cluster, the function also announces to the other servers that this server
+ * serves S3 at @endpoint. */
 void store_begin(struct store *store, const char *endpoint);
 /* Prepares the store for shutdown. Call it after the last request has finished.
  * From then on, no operation waits for other servers. */

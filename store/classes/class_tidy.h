@@ -19,11 +19,14 @@ int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);
 
-/* Deletes what failed or interrupted uploads have left in remote storage
- * classes. It marks the data of such an upload for deletion if the upload began
- * more than --orphan-age ago. For each class that is being emptied, it also
- * checks whether any data is left, and records it if none is. Call it only
- * while this server is not uploading to a remote class. */
+/* Cleans up the storage classes in two ways:
+ *
+ * - If an upload to a remote class failed or was interrupted, and it began more
+ *   than --orphan-age ago, the function marks the upload's data for deletion.
+ * - If a class is being emptied, the function checks whether the class still
+ *   holds any data. If not, it records that the class is empty.
+ *
+ * Call it only while this server is not uploading to a remote class. */
 void class_tidy(struct store *store, struct job *job,
                 const struct classes *all);
 

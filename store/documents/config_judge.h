@@ -18,10 +18,10 @@ struct buf;
 struct err;
 
 /* Validates the configuration document of @len bytes at @p. If the document is
- * valid, the function returns S3_OK and writes it to @out as it will be stored,
- * without an XML declaration. If @out stays empty, the caller must remove the
- * setting from the bucket. If the document is invalid, the function returns the
- * S3 error and puts its message in @err. */
+ * valid, the function returns S3_OK and writes the document to @out in its
+ * stored form, without an XML declaration. If @out stays empty, the caller must
+ * remove the setting from the bucket. If the document is invalid, the function
+ * returns the S3 error and puts its message in @err. */
 typedef enum s3_error s3_config_judge(const void *p, size_t len,
                                       struct buf *out, struct err *err);
 
@@ -57,8 +57,8 @@ struct s3_logging {
     char target[META_BUCKET_MAX + 1];
     char prefix[S3_LOGGING_PREFIX_MAX + 1];
     /* True if the keys of log objects use S3's format PartitionedPrefix. The
-     * date in such a key is always when the log was delivered, never when the
-     * logged request was made. */
+     * date in such a key is always the date on which the log was delivered,
+     * never the date of the logged request. */
     bool partitioned;
 };
 /* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller

@@ -15,8 +15,9 @@
 #define MINIO_TIME "x-minio-source-mtime"
 #define MINIO_ETAG "x-minio-source-etag"
 #define MINIO_MARKER "x-minio-source-deletemarker"
-/* MinIO normally forwards a request for a version that it lacks to its own
- * replication targets. Setting this header to "false" prevents that. */
+/* When MinIO gets a request for a version that it does not have, it normally
+ * forwards the request to its own replication targets. Setting this header to
+ * "false" prevents the forwarding. */
 #define MINIO_PROXY "x-minio-source-proxy-request"
 /* These headers say when the tags and the legal hold were last set. */
 #define MINIO_TAGS_TIME "x-minio-source-replication-tagging-timestamp"

@@ -10,8 +10,9 @@
  *
  * A move is ready once a pass has finished without a failure. The operator may
  * then switch the clients to this store. Until that switch, passes also remove
- * the versions that were deleted in the old store. The state is stored as JSON
- * in the bucket's record META_RECORD_MOVE.
+ * the versions that were deleted in the old store, provided that the bucket was
+ * empty when the move started. The move's state is stored as JSON in the
+ * bucket's record META_RECORD_MOVE.
  *
  * If the old store is MinIO, the first pass creates versions from the bucket
  * listing alone, and counts them as MOVE_LISTED. The listing omits the Expires
@@ -95,9 +96,10 @@ enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
 struct move_state {
     char remote[META_REMOTE_NAME_MAX + 1];
     uint64_t started_ms, switched_ms;
-    /* If true, passes also remove the versions that were deleted in the old
-     * store. It is true only if the bucket was empty when the move started,
-     * because otherwise the bucket might hold objects from earlier moves. */
+    /* If true, each pass over the old store also removes from this store the
+     * versions that were deleted in the old store. The field is true only if
+     * the bucket was empty when the move started, because otherwise the bucket
+     * might hold objects from earlier moves. */
     bool mirrors;
     uint64_t first_erasure; /* store/moves/move_erased.h */
     /* How many bytes per second the jobs may read from the old store. 0 means
@@ -136,21 +138,23 @@ const char *move_state_name(const struct move_state *s);
 bool move_state_lacks_headers(const struct move_state *s);
 
 /* Restarts the scan @w from the first key. If a job is working on a page of the
- * listing, its results are discarded. */
+ * listing, the results for that page are discarded. */
 void move_walk_restart(struct move_walk *w);
 /* Returns true if the scan @w should run now: it was started, has not finished,
  * and is not pausing. */
 bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
-/* Records the operator's request @order and restarts the pass. The request
- * takes effect when that pass has finished. @away is the number of bytes that
- * are still only in the old store. Returns ERR_PRECONDITION, with the reason,
- * if the move is not ready for the request. */
+/* Records the operator's request @order and restarts the current pass over the
+ * old store. The request takes effect when the restarted pass has finished.
+ * @away is the number of bytes that are still only in the old store. Returns
+ * ERR_PRECONDITION, with the reason, if the move is not ready for the
+ * request. */
 int move_state_order(struct move_state *s, enum move_order order, bool force,
                      uint64_t away, struct err *err);
-/* Marks the running pass as finished, and schedules the next one. A pending
- * request to switch or end takes effect if the pass had no failure or the
- * request was forced. To end, the move also needs @away, the number of bytes
- * that are still only in the old store, to be 0. */
+/* Marks the running pass as finished, and schedules the next one. If the
+ * operator has asked to switch the clients or to end the move, that request
+ * takes effect now, provided that the pass had no failure or the request was
+ * forced. A request to end the move takes effect only if, in addition, no bytes
+ * are left to fetch from the old store. @away is the number of those bytes. */
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms);
 
 #endif

@@ -46,8 +46,8 @@ struct meta_bucket;
 
 /* Returns the site id, which identifies @bucket of this cluster in replication.
  * The id is at least 2. A bucket that is deleted and created again gets a new
- * id. Other sites therefore treat it as a new site, and replicate the deleted
- * bucket's versions back to it. */
+ * id. Other sites therefore treat the new bucket as a new site, and replicate
+ * the deleted bucket's versions to the new bucket. */
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket);
 
@@ -60,9 +60,9 @@ bool replica_name_parse(const char *text, struct command_replica *out);
  * so it must stay valid while @out is in use. Returns false if @id is not a
  * valid version id. */
 bool replica_keep_id(const char *id, struct command_replica *out);
-/* Fills @out to describe a version that does not come from a linked Godwit
- * bucket, but from another store such as MinIO. @here is the site id of the
- * receiving bucket. Returns false if @id or @modified_ms is invalid. */
+/* Fills @out to describe a version that comes from a store such as MinIO, and
+ * not from a linked Godwit bucket. @here is the site id of the receiving
+ * bucket. Returns false if @id or @modified_ms is invalid. */
 bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
                      struct command_replica *out);
 

@@ -1,9 +1,9 @@
 /* s3_attrs.h: an object's stored headers and metadata.
  *
- * The catalogue stores an object's headers (kept_headers.h) in its field
- * "attrs", which it does not interpret. That field is a list of *attributes*:
- * one byte for the format version (1), followed by the lower-case name and the
- * value of each header, both encoded by put_text (wire.h).
+ * The catalogue stores an object's headers (kept_headers.h) in the object's
+ * field "attrs", without interpreting them. That field is a list of
+ * *attributes*: one byte for the format version (1), followed by the lower-case
+ * name and the value of each header, both encoded by put_text (wire.h).
  *
  * The stored headers are content-type, cache-control, content-disposition,
  * content-encoding (without aws-chunked), content-language, expires,

@@ -61,9 +61,9 @@ struct s3_inventory {
     struct s3_encryption encryption; /* SSE_NONE: the bucket's default */
 };
 
-/* Parses an <InventoryConfiguration> into @out. If @stored is not NULL, it also
- * appends the document's stored form to @stored. Returns S3_OK, or an S3 error
- * with its message in @err. */
+/* Parses an <InventoryConfiguration> into @out. If @stored is not NULL, the
+ * function also appends the document's stored form to @stored. Returns S3_OK,
+ * or an S3 error with its message in @err. */
 enum s3_error s3_inventory_read(const void *p, size_t len,
                                 struct s3_inventory *out, struct buf *stored,
                                 struct err *err);

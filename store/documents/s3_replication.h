@@ -42,7 +42,7 @@ struct s3_replication_rule {
     uint64_t priority;
     char *prefix; /* "" for none */
     /* The KMS key with which the remote encrypts the replicas of encrypted
-     * objects. If it is NULL, the remote uses SSE-S3 (AES256). */
+     * objects. If the field is NULL, the remote uses SSE-S3 (AES256). */
     char *kms_key;
     struct s3_tags tags;
 };
@@ -57,14 +57,16 @@ struct s3_link_options {
      * replicates back to this bucket. */
     bool both;
     bool group; /* a site group manages this link (store/sites/site_state.h) */
-    /* The sites of a three-site group replicate to each other in a ring. For a
-     * link of such a group, this field names the remote that connects to the
-     * previous site in the ring, and the changes in the bucket's second
-     * replication queue are sent there. In all other cases the field is "". */
+    /* The sites of a three-site group replicate to each other in a ring. If the
+     * replication link belongs to such a group, this field names the remote
+     * that connects to the previous site in the ring. The changes in the
+     * bucket's second replication queue are sent to that remote. For any other
+     * link, the field is "". */
     char previous[META_REMOTE_NAME_MAX + 1];
     uint64_t rate; /* bytes a second; 0: no limit */
-    /* The link sends only from the start of @from_hour to the start of
-     * @to_hour, in UTC. If the two are equal, it sends at all times. */
+    /* The replication link sends changes only from the start of @from_hour to
+     * the start of @to_hour, in UTC. If the two hours are equal, the link sends
+     * at all times. */
     unsigned from_hour, to_hour;
 };
 
@@ -74,8 +76,8 @@ struct s3_replication {
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when replication was set up for the bucket */
     /* A scan of the bucket finds the objects that are older than the
-     * replication rules, so that they are replicated too. This is the id of
-     * that scan, or 0 if no scan is needed. */
+     * replication rules, so that they are replicated too. This field is the id
+     * of that scan, or 0 if no scan is needed. */
     uint64_t walk;
     bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
@@ -127,7 +129,7 @@ const struct s3_replication_rule *s3_replication_rule_of(
  * function checks only the rules' key prefixes and not their tag filters,
  * because the deleted version no longer has tags. Pass true for @erased if an
  * erasure request removed the version. In that case every rule with a matching
- * prefix counts, even a disabled one, because it may have replicated the
+ * prefix counts, even a disabled one, because that rule may have replicated the
  * version earlier. */
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased);

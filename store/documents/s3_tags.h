@@ -1,9 +1,9 @@
 /* s3_tags.h: tag sets, of buckets and of objects.
  *
- * An object has at most S3_TAGS_OBJECT_MAX tags, and a bucket
- * S3_TAGS_BUCKET_MAX. Keys are unique, have 1 to 128 characters, and do not
- * begin with "aws:". Values have 0 to 256. Both may contain letters of any
- * script, digits, spaces and + - = . _ : / @.
+ * An object has at most S3_TAGS_OBJECT_MAX tags, and a bucket has at most
+ * S3_TAGS_BUCKET_MAX tags. Keys are unique, have 1 to 128 characters, and do
+ * not begin with "aws:". Values have 0 to 256 characters. Keys and values may
+ * contain letters of any script, digits, spaces and + - = . _ : / @.
  *
  * Source: AWS "Categorizing your objects using tags"; "Using cost allocation S3
  * bucket tags"; PutObjectTagging, PutBucketTagging; CreateMultipartUpload,

@@ -2,9 +2,10 @@
  *
  * Parsing uses expat. It refuses external entities and DOCTYPEs, allows
  * S3_XML_DEPTH_MAX levels and S3_XML_TEXT_MAX bytes of text per element, and
- * ignores namespaces and unknown elements. The readers return ERR_BAD_INPUT,
- * with the line and the reason, for a bad document. They return
- * ERR_UNSUPPORTED, naming the element, if one asks for an unsupported feature.
+ * ignores namespaces and unknown elements. For a bad document, the functions
+ * that parse return ERR_BAD_INPUT, with the line and the reason. If an element
+ * asks for an unsupported feature, they return ERR_UNSUPPORTED, with the
+ * element's name.
  *
  * Threads: any.
  */

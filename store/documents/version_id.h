@@ -20,9 +20,9 @@ bool version_id_parse(const char *text, uint64_t *which, const char **why);
 bool version_id_valid(const char *text);
 /* Formats @version, the 64-bit number by which the catalogue identifies a
  * version, as an S3 version id. The bit META_VERSION_MARKER is ignored. A
- * version that came from another store may have kept its original id. For such
- * a version the function returns a different id, which also finds the
- * version. */
+ * version that came from another store may have kept its original id. The
+ * function does not return that original id, but an id computed from @version.
+ * Requests can name the version by either id. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
 /* Returns the version id that clients see. Pass as @id the field "id" of the
  * version's struct meta_object or struct meta_list_entry. */

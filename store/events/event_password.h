@@ -23,14 +23,14 @@ struct store;
 #define EVENT_PASSWORD_NONE "no password is set"
 
 /* Encrypts @password into *@secret, which the caller frees. An empty @password
- * means none. Returns ERR_BAD_INPUT if the password is too long, or an error of
- * master_keys_derive. */
+ * means that the broker has no password. Returns ERR_BAD_INPUT if the password
+ * is too long. Other errors are those of master_keys_derive. */
 int event_password_seal(struct store *store, const struct broker_url *url,
                         const char *password, char **secret, struct err *err);
 
-/* Decrypts @secret into @out, which is empty if there is no password. The
- * caller wipes it. Returns ERR_MISMATCH if @secret cannot be decrypted, or an
- * error of master_keys_derive. */
+/* Decrypts @secret into @out, which the caller must wipe. @out is empty if
+ * there is no password. Returns ERR_MISMATCH if @secret cannot be decrypted.
+ * Other errors are those of master_keys_derive. */
 int event_password_open(struct store *store, const struct broker_url *url,
                         const char *secret, char out[BROKER_PASSWORD_MAX + 1],
                         struct err *err);

@@ -3,17 +3,17 @@
  * An event is stored in the catalogue together with the change that caused it,
  * and stays there until the target answers with a 2xx status. A crash therefore
  * loses no event, but may deliver one twice. The leader sends each target one
- * message at a time, in order, with up to 100 events. It retries after a delay
- * of between 250 ms and a minute. A target that hangs does not delay the
- * others.
+ * message at a time, in order. A message holds up to 100 events. The leader
+ * retries a failed message after a delay of between 250 ms and a minute. A
+ * target that hangs does not delay the others.
  *
  * Each message is signed with the header x-godwit-signature: t=SECONDS,v1=HEX.
  * HEX is the HMAC-SHA256 of "SECONDS.BODY", keyed with the target's secret.
  *
  * A target may also be a message broker. Its events are passed to a sender
  * program (event_process.h), and stay in the catalogue until the broker has
- * confirmed them. A separate sender process runs for each combination of target
- * and catalogue partition that has events to send.
+ * confirmed them. A separate sender process runs for each pair of a target and
+ * a catalogue partition, if that partition has events for that target.
  *
  * Threads: the job's thread looks for queued events. Each target has its own
  * sending threads for as long as it has events to send.

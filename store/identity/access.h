@@ -146,16 +146,16 @@ bool access_is_root(const struct store *store, const char *text);
 void access_keep_root(const struct store *store);
 
 /* Looks up the user of an access key. Returns ERR_NOT_FOUND if the key is
- * unknown, disabled or expired, or if a policy is unreadable. Any other error
- * means that the lookup failed. */
+ * unknown, disabled or expired, or if a policy of the user or of the key is
+ * unreadable. Any other error means that the lookup failed. */
 int access_user(struct store *store, const char *access_key,
                 struct access_user **out, struct err *err);
 /* Looks up the role whose catalogue row is @row, or returns ERR_NOT_FOUND. */
 int access_role(struct store *store, const char *row, struct access_user **out,
                 struct err *err);
 /* Looks up device @number as the user "device/NAME". Returns ERR_NOT_FOUND if
- * it is not enrolled, is revoked, or has an unreadable policy. Any other error
- * means that the lookup failed. */
+ * the device is not enrolled, is revoked, or has an unreadable policy. Any
+ * other error means that the lookup failed. */
 int access_device(struct store *store, uint64_t number,
                   struct access_user **out, struct err *err);
 void access_user_free(struct access_user *u); /* accepts NULL */

@@ -2,12 +2,15 @@
  *
  * An account is either root or a user created by `godwit user add`. Each
  * account is a row of the catalogue's user table, and so is each entity created
- * through the IAM API. The row of a user is called ACCOUNT/NAME (/NAME in
- * root's account), that of a role ACCOUNT/role:NAME, that of a managed policy
- * ACCOUNT/policy:NAME, and that of an identity provider /provider:HASH
- * (web_token.h). An IAM group is stored as an ordinary group called
- * ACCOUNT/NAME. The policy column of an IAM entity holds a JSON record with
- * these members:
+ * through the IAM API. The rows have these names:
+ *
+ *     ACCOUNT/NAME         a user (/NAME in root's account)
+ *     ACCOUNT/role:NAME    a role
+ *     ACCOUNT/policy:NAME  a managed policy
+ *     /provider:HASH       an identity provider (web_token.h)
+ *
+ * An IAM group is stored as an ordinary group called ACCOUNT/NAME. The policy
+ * column of an IAM entity holds a JSON record with these members:
  *
  *     path, id     the entity's IAM path and unique id
  *     policies     its inline policies by name, exactly as they were sent; for
@@ -25,7 +28,7 @@
  *     disabled            present while a user's keys or a group's policies
  *                         are disabled
  *
- * For a managed policy it also has:
+ * For a managed policy, the list also has these entries:
  *
  *     default             the name of the version in effect
  *     newest              the number of the last version created

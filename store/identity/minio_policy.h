@@ -10,8 +10,8 @@
  *     left out, except as minio_policy_rewrite says.
  *   - The condition keys aws:groups and aws:userid have different values.
  *
- * A policy that uses those two keys or NotAction is refused, because it might
- * allow more in Godwit than in MinIO.
+ * A policy that uses aws:groups, aws:userid or NotAction is refused, because it
+ * might allow more in Godwit than in MinIO.
  *
  * Pure functions. Threads: any.
  */
@@ -25,11 +25,11 @@ struct err;
 struct json_node;
 
 /* Rewrites the policies named in the comma-separated list @names, merges them
- * into one document, and appends it to @out. @policies maps names to policies.
- * An empty list gives a document that allows nothing. Lists within a policy are
- * sorted, so their original order does not affect the result. Sets *@dropped if
- * an allowed action was left out. Returns ERR_BAD_INPUT, with the policy's name
- * and the reason, if a policy cannot be rewritten. */
+ * into one document, and appends that document to @out. @policies maps names to
+ * policies. An empty list gives a document that allows nothing. Lists within a
+ * policy are sorted, so their original order does not affect the result. Sets
+ * *@dropped if an allowed action was left out. Returns ERR_BAD_INPUT, with the
+ * policy's name and the reason, if a policy cannot be rewritten. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
 /* Rewrites one MinIO @policy and appends it to @out. It fails like

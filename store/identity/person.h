@@ -38,22 +38,23 @@ struct store;
 #define PERSON_DN "dn"               /* in canonical form */
 /* The login name that the person typed at the last sign-in. */
 #define PERSON_LOGIN "login"
-/* This entry lists the ids of the provider's rules that give the person's
- * sessions their policies. It has the format of a grant (provider.h). The entry
- * is removed when the sessions are ended. */
+/* A person's sessions get their policies from rules of the provider. This entry
+ * lists the ids of those rules. It has the format of a grant (provider.h). The
+ * entry is removed when the sessions are ended. */
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
 /* All of the person's sessions expire by this time. */
 #define PERSON_UNTIL "until_ms"
 
-/* Returns true if @u is a person, whether the request was signed with a session
- * or with an access key. */
+/* Returns true if @u represents a person who has signed in. It does not matter
+ * whether the request was signed with the person's session or with one of the
+ * person's access keys. */
 bool person_is(const struct access_user *u);
 
-/* Sets *@out to the document of the policy @name; the caller frees it. It looks
- * among the managed policies of root's account, then those of AWS, then the
- * built-in policies (ready_policies.h). Returns ERR_NOT_FOUND if there is no
- * such policy. */
+/* Sets *@out to the document of the policy @name. The caller frees the
+ * document. The function searches first the managed policies of root's account,
+ * then the AWS managed policies, and then the built-in policies
+ * (ready_policies.h). Returns ERR_NOT_FOUND if there is no such policy. */
 int person_policy(const struct store *store, const char *name, char **out,
                   struct err *err);
 
@@ -69,7 +70,7 @@ int person_claims(const struct record_row *p, const char *subject,
 /* Builds the user that represents the person with the session @c; release it
  * with access_user_free. The user gets its policies from the current rules of
  * the provider @p. Returns ERR_NOT_FOUND if those rules give the session no
- * policy, or if they name a policy that no longer exists. */
+ * policy, or if the rules name a policy that no longer exists. */
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
@@ -88,10 +89,11 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* Ends all sessions of a person if any of them got its policies from a rule
- * that no longer matches the person. @grant lists the rules of the provider @p
- * that match now. Returns true if the sessions were ended. This changes the
- * person's row @person only in memory, so the caller must then store it. */
+/* Ends all sessions of a person if any of those sessions got its policies from
+ * a rule that no longer matches the person. @grant lists the rules of the
+ * provider @p that match now. Returns true if the sessions were ended. The
+ * function changes the person's row @person only in memory, so the caller must
+ * then store the row. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

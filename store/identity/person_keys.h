@@ -48,13 +48,13 @@ void person_keys_row_of(const struct access_user *u,
                         char out[META_USER_MAX + 1]);
 
 /* Checks that the person with the session @c may have access keys. Returns
- * ERR_DENIED if the person's provider does not allow them. It reads the local
- * copy of the catalogue. */
+ * ERR_DENIED if the person's provider does not allow access keys. The function
+ * reads the local copy of the catalogue. */
 int person_keys_check(const struct store *store, const struct session_claims *c,
                       struct err *err);
 /* Creates the row that owns the access keys of the person with the session @c.
  * An existing row is left unchanged, because it may hold newer rights than the
- * session. It waits for the catalogue. */
+ * session. The call waits for the catalogue. */
 int person_keys_begin(struct store *store, const struct session_claims *c,
                       struct err *err);
 
@@ -64,11 +64,13 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
  * row changed, in which case the caller must store it. */
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
-/* Updates the rights of the access keys of the person @subject at the provider
- * @p. It changes the row that owns the keys as person_keys_revise does, and
- * stores it. @issued_ms is when the provider issued the token that the rights
- * in @c come from, or 0. Nothing changes if the person has no such row, or if a
- * newer token has already updated it. It waits for the catalogue. */
+/* Updates the access keys of a person to have the rights in @c. @subject
+ * identifies the person at the provider @p. The function changes the row that
+ * owns the keys, as person_keys_revise does, and stores the row. The rights in
+ * @c may come from a token of the provider; @issued_ms is the time when that
+ * token was issued, or 0. Nothing changes if the person has no such row, or if
+ * a newer token has already updated the row. The call waits for the
+ * catalogue. */
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
                         uint64_t issued_ms, uint64_t now_ms, struct err *err);
@@ -78,11 +80,12 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms);
 
 /* Builds the user that represents a person who signs requests with an access
- * key; release it with access_user_free. @row_name names the row that owns the
- * person's keys. The row is read from the local copy of the catalogue. The keys
- * work only for a limited time after the identity provider last confirmed the
- * person's rights, and the user's key_expires_ms is set to the end of that
- * time. Returns ERR_NOT_FOUND if the keys have no rights. */
+ * key; release it with access_user_free. @row_name is the name of the catalogue
+ * row that owns the person's keys; that row is read from the local copy of the
+ * catalogue. The keys work only for a limited time after the identity provider
+ * last confirmed the person's rights. The user's field key_expires_ms is set to
+ * the end of that time. Returns ERR_NOT_FOUND if the person's keys currently
+ * grant no rights. */
 int person_keys_user(const struct store *store, const char *row_name,
                      struct access_user **out, struct err *err);
 

@@ -2,14 +2,15 @@
  * policies to the people who sign in through it.
  *
  * An OpenID Connect provider is stored in the row /provider:HASH (web_token.h),
- * and an LDAP directory in /provider:directory:NAME. The record's id is random,
- * so old sessions stay invalid if a provider is removed and added again.
+ * and an LDAP directory in /provider:directory:NAME. The row holds a record
+ * (iam_record.h). The record's id is random, so old sessions stay invalid if a
+ * provider is removed and added again.
  *
- * A rule is an entry of the record with the name "rule:CLAIM=VALUE", spelled as
- * the operator typed it. The entry's value lists the rule's id and the names of
- * its policies. This id is random too, so old sessions do not benefit from a
- * rule that is removed and added again. For a directory, CLAIM is "group" or
- * "user", and VALUE is a DN.
+ * Each rule is stored as an entry of that record. The entry's name is
+ * "rule:CLAIM=VALUE", spelled as the operator typed it. The entry's value lists
+ * the rule's id and the names of its policies. The rule's id is random too, so
+ * old sessions do not benefit from a rule that is removed and added again. For
+ * a directory, CLAIM is "group" or "user", and VALUE is a DN.
  *
  * The provider's secret is stored as the base64 of three fields: the u32
  * version of the master key "s3", a 12-byte nonce, and the secret encrypted
@@ -44,8 +45,8 @@ struct web_token;
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
 #define PROVIDER_SECRET_MAX 1024 /* bytes of a client secret or password */
-/* The maximum number of rules of a provider. Its record has room for 100
- * entries, and the provider's settings need some of them. */
+/* The maximum number of rules of a provider. A provider's record has room for
+ * 100 entries, and the provider's settings need some of those entries. */
 #define PROVIDER_RULES_MAX 80
 /* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
 #define PROVIDER_RULE_MAX 1024
@@ -102,9 +103,9 @@ bool provider_is_public(const struct record_row *p);
 int provider_find(const struct store *store, const char *which,
                   struct record_row *out, struct err *err);
 
-/* Encrypts @secret under the master key "s3" and sets it in @p. The ciphertext
- * is bound to the provider's URL, so nobody can have the secret sent to another
- * host by changing the URL. */
+/* Encrypts @secret under the master key "s3" and stores the ciphertext in @p.
+ * The ciphertext is bound to the provider's URL, so nobody can have the secret
+ * sent to another host by changing the URL. */
 int provider_seal_secret(struct store *store, struct record_row *p,
                          const char *secret, struct err *err);
 /* Decrypts the secret, which is "" if there is none. The caller wipes it. */
@@ -160,10 +161,11 @@ int provider_check_claim(const struct record_row *p, const char *match,
 
 /* Matches the verified token @t against the rules of the provider @p, and
  * appends the ids of the matching rules to @grant. If a rule's VALUE ends in
- * '*', it matches by prefix. The provider's setting "policy_claim" may name a
- * claim that lists policies; the names in that claim are appended to @named. A
- * provider may omit a claim that is too long, and say so in the token. Returns
- * ERR_DENIED if that happened to a claim that is needed here. */
+ * '*', the rule matches by prefix. The provider's setting "policy_claim" may
+ * name a claim that lists policies; the names in that claim are appended to
+ * @named. A provider may omit a claim that is too long, and say so in the
+ * token. Returns ERR_DENIED if the provider omitted a claim that a rule or the
+ * setting "policy_claim" needs. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err);
 /* Appends to the list @out the names of the policies that a person with @grant

@@ -1,6 +1,6 @@
 /* ready_policies.h: the built-in policies, which are used by name.
  *
- * They have the same names as in MinIO. Unlike there, "readonly" also allows
+ * They have the same names as in MinIO. Unlike in MinIO, "readonly" also allows
  * listing.
  *
  * Pure functions. Threads: any.

@@ -59,9 +59,10 @@ bool record_row_set_u64(struct record_row *row, const char *key, uint64_t v);
  * Returns ERR_BAD_INPUT if the row is too large. */
 int record_row_command(const struct record_row *row, uint64_t time_ms,
                        struct buf *out, struct err *err);
-/* Appends the command that removes @row and its access keys. Like the command
- * of record_row_command, it fails if the row has changed since it was read. It
- * fails with ERR_UNSUPPORTED if the cluster's format version is below 8. */
+/* Appends the command that removes @row and its access keys. As with
+ * record_row_command, the command fails if the row has changed since it was
+ * read. The command fails with ERR_UNSUPPORTED if the cluster's format version
+ * is below 8. */
 void record_row_removal(const struct record_row *row, struct buf *out);
 /* Returns true if @rc means that the row changed since it was read. The caller
  * should then read it again and retry. */

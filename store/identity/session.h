@@ -39,8 +39,9 @@ struct session {
     uint8_t id[SESSION_ID];
     /* The two fields below cache the result of the last check that the session
      * is still valid. The mutex of the session cache guards them. */
-    /* The value of meta_access_revision, plus 1, when the session was last
-     * found valid. The check is repeated when that revision changes. */
+    /* This field holds the value that meta_access_revision had, plus 1, when
+     * the session was last found valid. The session is checked again when that
+     * revision changes. */
     uint64_t valid_at;
     /* If the session belongs to a person (person.h), this is the user that was
      * built for that person at the session's last successful check. Otherwise
@@ -71,9 +72,9 @@ void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);
 
 /* Sets *@out to the user or person who requested the session. For a session
- * from a web identity token, it sets *@out to the assumed role. Returns
- * ERR_NOT_FOUND if that user, person or role no longer exists, or if the
- * session was ended. */
+ * from a web identity token, the function sets *@out to the assumed role.
+ * Returns ERR_NOT_FOUND if that user, person or role no longer exists, or if
+ * the session was ended. */
 int session_asker(struct store *store, struct session *s,
                   struct access_user **out, struct err *err);
 

@@ -111,8 +111,8 @@ void session_keys(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
 void session_mark(const uint8_t root[ROOT_KEY], const uint8_t id[SESSION_ID],
                   const char *secret_key, uint8_t out[SESSION_MARK]);
 
-/* Encrypts @claims into a session token and appends it to @out, followed by a
- * NUL that is not counted in the length. */
+/* Encrypts @claims into a session token and appends the token to @out, followed
+ * by a NUL that is not counted in the length. */
 void session_token_seal(const uint8_t root[ROOT_KEY],
                         const uint8_t id[SESSION_ID],
                         const struct session_claims *claims, struct buf *out);

@@ -1,9 +1,10 @@
 /* sign_out.h: the sessions that were ended before they expired.
  *
- * The row /provider:ended:HOUR:HASH lists one user's ended sessions that would
- * have expired during HOUR. HOUR is the number of hours since 1970. Grouping by
- * hour limits the number of rows that one user can fill, and ensures that
- * nothing is added to a row once its hour has passed.
+ * The row /provider:ended:HOUR:HASH belongs to one user. It lists those of the
+ * user's sessions that were ended early and would otherwise have expired during
+ * one particular hour. HOUR identifies that hour, as the number of hours since
+ * 1970. Grouping by hour limits the number of rows that one user can fill, and
+ * ensures that nothing is added to a row once its hour has passed.
  *
  * Threads: any.
  */
@@ -22,10 +23,11 @@ struct store;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
 
-/* Appends to @out the catalogue command that ends the session @s, by adding it
- * to a row that lists ended sessions. The function waits for the catalogue to
- * read that row, and returns ERR_BUSY if the row is full. The command fails if
- * the row changes before the command is applied (record_row_command). */
+/* Appends to @out the catalogue command that ends the session @s, by adding the
+ * session to a row that lists ended sessions. The function first reads that
+ * row, which means waiting for the catalogue, and returns ERR_BUSY if the row
+ * is full. The command fails if the row changes before the command is applied
+ * (record_row_command). */
 int sign_out_command(const struct store *store, const struct session *s,
                      uint64_t now_ms, struct buf *out, struct err *err);
 /* Returns ERR_NOT_FOUND if the local copy of the catalogue says that @s was

@@ -79,8 +79,8 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
 const char *web_scalar(const struct json_node *n);
 /* Returns the value of @claim, or "" if it is missing or is not a string. */
 const char *web_token_text(const struct web_token *t, const char *claim);
-/* Returns true if the claim called @claim can be trusted. Every claim can,
- * except an "email" that the token marks as unverified. */
+/* Returns true if the claim called @claim can be trusted. All claims are
+ * trusted, except for an "email" claim that the token marks as unverified. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
 /* Appends to @out the condition keys that a role's session keeps from the token

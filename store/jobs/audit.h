@@ -1,10 +1,10 @@
 /* audit.h: writes this server's access decisions to the audit log.
  *
  * Entries are buffered. One thread proposes them to the catalogue as a batch
- * (AUDIT_APPEND) every 200 ms, or as soon as there are 64 KiB. Responses do not
- * wait for that, so a crash loses the last 200 ms of entries and the batch that
- * was being proposed. If the buffer is full, new entries are dropped, and their
- * number is logged.
+ * (AUDIT_APPEND) every 200 ms, or as soon as 64 KiB are buffered. Responses do
+ * not wait until their entries are stored, so a crash loses the last 200 ms of
+ * entries and the batch that was being proposed. If the buffer is full, new
+ * entries are dropped, and the audit log records how many were dropped.
  *
  * Of the denied requests that had no valid key, at most 10 per second are
  * logged, and the rest are only counted. This keeps strangers from filling the
@@ -14,7 +14,7 @@
  * The leader signs a checkpoint of the log every minute, or after a thousand
  * entries. Signing is done here because the code that applies commands has no
  * access to secrets. The signing key is derived from the root key
- * (crypto/root_key.h), so all servers have it:
+ * (crypto/root_key.h), so all servers have the same signing key:
  *
  *     HKDF-SHA256(root key, "godwit audit key 1"), an Ed25519 private key
  *

@@ -1,7 +1,9 @@
-/* cleanness.h: reports which servers are "clean", that is, have wiped all
- * traces of destroyed encryption keys from their copy of the catalogue
- * (meta/meta_wipe.c). These traces are the keys of erased objects, and the
- * copies of keys that were wrapped by an older root key.
+/* cleanness.h: reports which servers are "clean".
+ *
+ * A server is clean if it has wiped all traces of destroyed encryption keys
+ * from its copy of the catalogue (meta/meta_wipe.c). There are two kinds of
+ * trace: the encryption keys of erased objects, and the copies of master keys
+ * that were wrapped by an older root key.
  *
  * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
@@ -37,16 +39,19 @@ int cleanness_read(struct store *store, struct cleanness *c, struct err *err);
 void cleanness_free(struct cleanness *c);
 
 /* Returns true if all servers have wiped from their files every encryption key
- * that was destroyed up to a given point in the catalogue's Raft logs. @entry
- * is that point as a log index of the first partition. @shares has the log
- * index for each further partition, or is NULL to check only the first. */
+ * that was destroyed up to a given point in the catalogue's Raft logs. Each
+ * catalogue partition has its own log. @entry is the index of that point in the
+ * first partition's log, and @shares holds the index for each further
+ * partition. If @shares is NULL, only the first partition is checked. */
 bool cleanness_all(const struct cleanness *c, uint64_t entry,
                    const uint64_t *shares);
 /* Appends three JSON members that say whether the servers have wiped the
- * destroyed encryption keys. No comma follows the last member. "clean" is true
- * if @done is set and cleanness_all returns true. "unclean" lists the servers
- * that still have traces of the keys. "aside" is the path of an old catalogue
- * folder that must be removed before this server counts as clean, or "". */
+ * destroyed encryption keys. No comma follows the last member.
+ *
+ * - "clean" is true if @done is set and cleanness_all returns true.
+ * - "unclean" lists the servers that still have traces of the keys.
+ * - "aside" is the path of an old catalogue folder that must be removed before
+ *   this server counts as clean. It is "" if there is no such folder. */
 void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
                     const uint64_t *shares, bool done);
 

@@ -1,10 +1,11 @@
 /* erase_walk.h: finds the object versions that an erasure request covers.
  *
  * A request selects versions by key, by prefix, by a metadata field, or by the
- * device that delivered them. It covers only the versions that existed when it
- * was made. A version counts as existing if it precedes the request in its
- * catalogue partition's log. Timestamps are not compared, because that would
- * miss an object whose timestamp came from a clock that was ahead.
+ * device that delivered them. It covers only the versions that existed when the
+ * request was made. A version counts as existing if it precedes the request in
+ * the Raft log of the version's catalogue partition. Timestamps are not
+ * compared, because that would miss an object whose timestamp came from a clock
+ * that was ahead.
  *
  * There are two exceptions. Requests made by older releases have no log
  * position, so they use timestamps. A version that was migrated from another
@@ -32,10 +33,9 @@ struct erase_walk {
     struct store *store;
     const struct meta_erase *erase;
     bool (*stopping)(void *arg);
-    /* Called for each version that the erasure request covers. @how is the
-     * method by which erasing the version would make its bytes unreadable. A
-     * non-zero result ends the walk. This callback and @upload may each be
-     * NULL. */
+    /* Called for each version that the erasure request covers. @how says how an
+     * erasure would make the version's bytes unreadable. A non-zero result ends
+     * the walk. This callback and @upload may each be NULL. */
     int (*version)(void *arg, const struct meta_list_entry *e,
                    enum meta_erased_how how, struct err *err);
     /* Called for each unfinished upload. */

@@ -23,11 +23,17 @@ struct store;
 char *inventory_key(const char *bucket, const struct s3_inventory *c,
                     const char *name);
 
-/* Checks that the owner of @bucket may write @key to the destination bucket of
- * @c. That is allowed if both buckets have the same owner, if the owner of
- * @bucket is root, or if the destination's policy allows that owner's account.
- * A Deny in that policy always applies. Returns ERR_DENIED if the write is not
- * allowed, and ERR_NO_BUCKET if a bucket is missing. */
+/* Checks that the owner of @bucket may write the object @key to the destination
+ * bucket of @c. The write is allowed in three cases:
+ *
+ * - Both buckets have the same owner.
+ * - The owner of @bucket is root.
+ * - The destination bucket's policy allows the account that owns @bucket.
+ *
+ * A Deny in the destination bucket's policy overrides all three. If @c names an
+ * account, that account must also own the destination bucket. Returns
+ * ERR_DENIED if the write is not allowed, and ERR_NO_BUCKET if a bucket is
+ * missing. */
 int inventory_may_write(struct store *store, const char *bucket,
                         const struct s3_inventory *c, const char *key,
                         struct err *err);

@@ -2,9 +2,9 @@
  *
  * Each job is defined by a struct job_kind in its own file, and is listed in
  * jobs.h. The job's thread calls the function @round, sleeps for the time that
- * it returns, and repeats. So that the job can be stopped quickly, a round must
- * call job_goes_on at least once a second, and must wait only with job_rest. A
- * job has these states:
+ * @round returns, and repeats. So that the job can be stopped quickly, a round
+ * must call job_goes_on at least once a second, and must wait only with
+ * job_rest. A job has these states:
  *
  *     stopped <- idle <-> running
  *                 |-> paused, by an operator

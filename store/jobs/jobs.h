@@ -1,9 +1,10 @@
 /* jobs.h: all background jobs of a server.
  *
  * To add a job, define its struct job_kind (job.h) as NAME_job in a file of its
- * own, and add a line here.
+ * own, and add a line to JOBS below.
  *
- * Threads: one thread starts and stops the jobs; any may call the rest.
+ * Threads: one thread starts and stops the jobs; any thread may call the other
+ * functions.
  */
 #ifndef GODWIT_STORE_JOBS_H
 #define GODWIT_STORE_JOBS_H

@@ -5,7 +5,7 @@
  * batches, that remove whatever has expired. meta/apply/apply_expire.c checks
  * each command again, against the cluster's time and the current state.
  *
- * Threads: any; it has its own lock.
+ * Threads: any; struct lifecycle has its own lock.
  */
 #ifndef GODWIT_STORE_LIFECYCLE_H
 #define GODWIT_STORE_LIFECYCLE_H

@@ -25,9 +25,9 @@ struct policy_seen {
     /* True for a delete marker whose key has no older version. */
     bool alone;
     struct store_verdict verdict;
-    /* The policy rule that requires encryption ("sealing") of the version's
-     * data or of its name, if the version violates that rule. Otherwise
-     * NULL. */
+    /* If the version violates a policy rule that requires encryption
+     * ("sealing") of its data or its name, this field points to that rule.
+     * Otherwise the field is NULL. */
     const struct store_rule *unsealed_by;
     /* True if some of the version's data is stored outside the zones that the
      * policy allows. */
@@ -49,17 +49,20 @@ struct policy_walk {
     const char *bucket, *prefix;
     const struct store_policy *policy; /* NULL: none */
     uint64_t now_ms;                   /* the cluster's time */
-    /* If this is set, the walk covers only this catalogue partition. For speed
-     * it then reads only listings, so it does not check encryption, zones, or a
-     * version's own legal hold and retention (policy_see_lock). */
+    /* If this field is set, the walk covers only the catalogue partition that
+     * the field points to. For speed, the walk then reads only listings, so it
+     * does not check encryption, zones, or a version's own legal hold and
+     * retention (policy_see_lock). */
     struct meta *part;
     /* If true, the walk visits only the keys that the lifecycle job has to
-     * check. It selects them by passing @by and @until to meta_due_list. */
+     * check. The walk selects those keys by passing @by and @until to
+     * meta_due_list. */
     bool due;
     enum meta_due_by by;
     uint64_t until;
-    /* The position to resume from, which the walk updates when it returns. If
-     * it is NULL, the walk starts at the first key. */
+    /* The position from which the walk resumes. The walk updates this position
+     * when it returns. If the field is NULL, the walk starts at the first
+     * key. */
     struct policy_place *place;
     /* Called before each page of the listing; true ends the walk. May be
      * NULL. */
@@ -69,16 +72,16 @@ struct policy_walk {
     void *arg;
 };
 
-/* Calls @w->see for each version, in key order, and for each key from the
- * newest version to the oldest. Returns ERR_BUSY if @w->stopping ended the walk
- * early. */
+/* Calls @w->see for each version. The keys are visited in order, and the
+ * versions of each key from the newest to the oldest. Returns ERR_BUSY if
+ * @w->stopping ended the walk early. */
 int policy_walk(const struct policy_walk *w, struct err *err);
 
 /* Returns true if the version should be deleted now, because it has expired
  * under a policy rule and no hold or retention protects it. A delete marker
- * that is the current version is a special case. If an expiry rule covers it,
- * it should be deleted as soon as its key has no other version, whatever its
- * age. */
+ * that is the current version is a special case. If an expiry rule covers such
+ * a marker, the marker should be deleted, whatever its age, as soon as its key
+ * has no other version. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
 /* Reads a version's own hold and retention, which listings do not include. */
@@ -92,12 +95,13 @@ int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
 
 /* Returns true if the bucket's policy restricts its data to certain zones. An
  * object that is copied to or from such a bucket must then get its own copy of
- * the bytes, instead of sharing them with the source in another bucket. */
+ * the bytes, and must not share the bytes of a source object in another
+ * bucket. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
-/* Returns a sentence for an error message, which says how the bucket's policy
- * requires the object @key to be encrypted ("sealed"). The caller frees it.
- * Pass NULL if the object's key is unknown. */
+/* Returns the text of an error message. The text says how the bucket's policy
+ * requires the object @key to be encrypted ("sealed"). The caller frees the
+ * text. Pass NULL for @key if the object's key is unknown. */
 char *policy_wants_sealing(struct store *store, const char *bucket,
                            const char *key);
 

@@ -9,9 +9,10 @@
  * the object has not changed meanwhile. Whichever run is left unused is
  * garbage-collected.
  *
- * When the walk is complete, the job records that in the bucket's configuration
- * (RECODED). Until then, a restart or a change of leader makes the walk start
- * over, but it quickly skips the runs that are already recoded.
+ * When the walk is complete, the job records the completion in the bucket's
+ * configuration (RECODED). Until then, a restart or a change of leader makes
+ * the walk start over, but the new walk quickly skips the runs that are already
+ * recoded.
  *
  * A bucket's policy can also ask for objects to be recoded at a certain age,
  * and every walk applies those rules too. At most once a day, an extra walk
@@ -19,10 +20,10 @@
  * A new leader checks all objects.
  *
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
- * object, whose shards were all verified before it was committed.
+ * object. All shards of that run were verified before the run was committed.
  *
- * The walk misses the parts of unfinished uploads, and uploads that began
- * before the change but finished after the walk.
+ * The walk does not recode the parts of unfinished uploads. It also misses an
+ * upload that began before the settings changed but finished after the walk.
  *
  * Threads: any.
  */

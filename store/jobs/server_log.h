@@ -2,15 +2,16 @@
  *
  * Each request to a bucket with logging enabled produces a line in AWS's format
  * (gateway/s3/access_line.h). Lines are collected for each bucket, and written
- * to its target bucket every --log-interval or at SERVER_LOG_BYTES, under these
- * keys:
+ * to its target bucket every --log-interval or as soon as they reach
+ * SERVER_LOG_BYTES. The log objects have these keys:
  *
  *     PREFIX YYYY-mm-DD-HH-MM-SS-<16 hex digits>
  *     PREFIX owner/region/bucket/YYYY/MM/DD/ ...  (PartitionedPrefix)
  *
  * As on AWS, delivery is best effort: a crash loses undelivered lines, and
  * lines are dropped and counted when the buffer is full. Use the audit log
- * (audit.h) for what must not be lost. Both buckets must have the same owner.
+ * (audit.h) for what must not be lost. A logged bucket and its target bucket
+ * must have the same owner.
  *
  * Source: AWS S3 User Guide, "Logging requests with server access logging".
  * Threads: any; the job's own thread delivers the logs.

@@ -58,8 +58,8 @@ uint64_t timekeeper_now_ms(struct store *store);
 
 /* On a single server, reports the current time to the catalogue without
  * waiting, so that the catalogue's time is at most a second old when the next
- * command is applied. In a cluster it does nothing, so a retention period may
- * end a few seconds late there. */
+ * command is applied. In a cluster the function does nothing, so a retention
+ * period may end a few seconds late there. */
 void timekeeper_tell_soon(struct store *store);
 
 #endif

@@ -31,17 +31,18 @@ struct version_end {
     const struct s3_lifecycle_rule *rule; /* NULL if no rule expires it */
 };
 
-/* Computes when the version @seen, which policy_walk found in @bucket, expires.
- * Pass true for @keeps if the bucket is versioned. Fails if a rule needs the
- * version's tags and they cannot be read. */
+/* Computes when a version expires. @seen is the version, as policy_walk found
+ * it in @bucket. Pass true for @keeps if the bucket is versioned. Fails if a
+ * rule needs the version's tags and they cannot be read. */
 int version_end(struct store *store, const char *bucket,
                 const struct s3_lifecycle *rules, bool keeps,
                 const struct policy_seen *seen, struct version_end *out,
                 struct err *err);
 
-/* Decides the storage class of a version that @walk found in @bucket
- * (store/objects/class_plan.h). @classes may be NULL. It reads the version's
- * tags and its lock only if they matter. */
+/* Decides which storage class a version belongs in
+ * (store/objects/class_plan.h). @seen is the version, as @walk found it in
+ * @bucket. @classes may be NULL. The function reads the version's tags and its
+ * Object Lock settings only if they can affect the decision. */
 int version_plan(const struct policy_walk *walk,
                  const struct meta_bucket *bucket,
                  const struct s3_lifecycle *rules,

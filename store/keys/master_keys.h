@@ -51,13 +51,13 @@ void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 
 /* Loads the root keys. If their source is the default file DATA/master.key and
  * that file is missing, @make decides what happens. If @make is true, the file
- * is created with a new key. If it is false, the call succeeds, but nothing can
- * be encrypted or decrypted. */
+ * is created with a new key. If @make is false, the call succeeds, but nothing
+ * can be encrypted or decrypted. */
 int master_keys_load(struct store *store, bool make, struct err *err);
 /* Creates the master key "s3" if needed, and checks that the root keys can
  * decrypt the stored master keys. Call it once the catalogue is readable. It
  * blocks. Returns ERR_NOT_FOUND if root keys are needed but missing, and
- * ERR_MISMATCH if they are wrong. */
+ * ERR_MISMATCH if the root keys are wrong. */
 int master_keys_begin(struct store *store, struct err *err);
 
 /* Copies the current root key to @out, which the caller must wipe. Returns
@@ -73,7 +73,7 @@ void master_keys_roots(const struct store *store, struct root_keys *out,
 void master_keys_use(struct store *store, const struct root_keys *roots);
 /* Builds the catalogue command that wraps all master keys again, with the new
  * root key @root. Returns ERR_UNAVAILABLE if the master keys cannot be
- * decrypted. It blocks. */
+ * decrypted. The call blocks. */
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err);
 

@@ -27,7 +27,8 @@ struct store;
 int remote_seal(struct store *store, const char *name, const char *secret,
                 struct buf *out, struct err *err);
 /* Decrypts the secret of @r into @out, which the caller wipes. Returns
- * ERR_MISMATCH if it is damaged, or an error of master_keys_derive. */
+ * ERR_MISMATCH if the stored secret is damaged. Other errors are those of
+ * master_keys_derive. */
 int remote_secret(struct store *store, const struct meta_remote *r,
                   char out[META_SECRET_KEY_MAX + 1], struct err *err);
 /* Creates an S3 client for the remote @r. The client does not retry, and gives

@@ -19,10 +19,11 @@
  * if the source is not DATA/master.key, the operator must add the new key and
  * remove the old one by hand.
  *
- * It would not be enough to encrypt DATA/master.key with a further key and
- * rotate only that key, because the root key itself would stay the same. A
- * rotation also changes the keys for sessions, receipts and the audit log, so
- * that anyone who had the old root key can no longer sign.
+ * The root key itself is replaced. It would not be enough to encrypt
+ * DATA/master.key with an outer key and rotate only the outer key, because the
+ * root key would then stay the same. A rotation also changes the keys for
+ * sessions, receipts and the audit log, so that anyone who had the old root key
+ * can no longer sign.
  *
  * Threads: any; functions that block say so.
  */
@@ -37,8 +38,8 @@ struct store;
 
 /* Rotates the root key: sends the new key to all servers, and wraps the master
  * keys with it (steps 1 and 2 above). It blocks. Returns ERR_PRECONDITION if
- * any server's key source has no new key, and ERR_UNAVAILABLE if a server does
- * not answer. */
+ * the new key is missing from the key source of some server, and
+ * ERR_UNAVAILABLE if a server does not answer. */
 int root_change(struct store *store, struct err *err);
 /* Accepts a new root key on this server (step 1 above). @keys holds the new
  * key, followed by the current one. @arg is the struct store. */

@@ -20,9 +20,10 @@ enum remote_kind { REMOTE_PLAIN, REMOTE_GODWIT, REMOTE_MINIO };
 /* Returns "S3", "Godwit" or "MinIO". */
 const char *remote_kind_name(enum remote_kind kind);
 
-/* Checks that the remote store answers and accepts the key, and finds out what
- * kind of store it is. If the key may not list buckets, the kind cannot be
- * determined, and *@kind is REMOTE_PLAIN. Blocks for a few seconds at most. */
+/* Checks that the remote store answers and accepts the access key in @r, and
+ * finds out what kind of store the remote is. If the access key is not allowed
+ * to list buckets, the kind cannot be determined, and *@kind is set to
+ * REMOTE_PLAIN. Blocks for a few seconds at most. */
 int remote_try(struct store *store, const struct meta_remote *r,
                enum remote_kind *kind, struct err *err);
 

@@ -80,14 +80,16 @@ struct link_transfer {
     /* True if an earlier attempt may already have sent this change. */
     bool tried;
 
-    /* The versions that this server is sending right now. It is NULL unless the
-     * bucket is replicated in a group of three sites (link_ring.h). */
+    /* The versions that this server is sending right now. The field is NULL
+     * unless the bucket is replicated in a group of three sites
+     * (link_ring.h). */
     struct link_claims *claims;
-    /* Three sites that replicate to each other form a ring (link_ring.h).
-     * Before a site sends a version to the previous site, it uses this client
-     * to ask the next site whether that site has the version and so will
-     * forward it. The field is NULL if @client does not connect to the previous
-     * site, or if the change has already waited too long to be forwarded. */
+    /* A client for the next site in the ring that three replicating sites form
+     * (link_ring.h). Before this site sends a version to the previous site, it
+     * asks the next site whether the version has arrived there. If so, the next
+     * site will forward the version. The field is NULL if @client does not
+     * connect to the previous site, or if the change has already waited too
+     * long to be forwarded. */
     struct s3_client *next_site;
 };
 

@@ -35,11 +35,13 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 int move_away(struct store *store, const char *bucket,
               struct meta_away_count *out, struct err *err);
 
-/* The receipt of the erasure request @e says whether copies of the erased
- * objects may remain in a store that the bucket was migrated from. This
- * function sets *@out to that text: "not erased" if the bucket was ever
- * migrated, "none" if it was not, and "unknown" if the bucket has been
- * deleted. */
+/* Gets a text for the receipt of the erasure request @e. The text says whether
+ * copies of the erased objects may remain in a store that the bucket was
+ * migrated from. *@out is set to one of these:
+ *
+ *     "not erased"  the bucket was migrated from another store at some time
+ *     "none"        the bucket was never migrated
+ *     "unknown"     the bucket has been deleted */
 int move_old_copies(struct store *store, const struct meta_erase *e,
                     const char **out, struct err *err);
 

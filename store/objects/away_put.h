@@ -24,28 +24,28 @@ struct s3_client;
 struct storage_class;
 struct store;
 
-/* Returns the prefix of the keys that the storage class @c uses in its remote
- * bucket for the objects of the catalogue partition @partition. The caller
- * frees it. */
+/* Returns a key prefix in the remote bucket of the storage class @c. The class
+ * stores the objects of the catalogue partition @partition under that prefix.
+ * The caller frees the result. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
-/* Uploads the stored bytes of @run to the remote of the class @c. @partition is
- * the catalogue partition of the object that they belong to. The function reads
- * the whole upload back, and appends a manifest for it to @manifest only if the
- * bytes match. The caller then commits that manifest to the catalogue. If it
- * never does, the upload is deleted from the remote later, even after a crash.
- *
- * Returns ERR_PRECONDITION if the class no longer accepts objects, or an error
- * of store_get_take or of the S3 client. */
+/* Uploads the stored bytes of @run to the remote store of the storage class @c.
+ * @partition is the catalogue partition of the object that @run belongs to. The
+ * function reads the whole upload back, and appends the upload's manifest to
+ * @manifest only if the bytes match. The caller then commits that manifest to
+ * the catalogue. If the manifest is never committed, the upload is deleted from
+ * the remote later, even after a crash. Returns ERR_PRECONDITION if the class
+ * no longer accepts objects. Other errors are those of store_get_take and of
+ * the S3 client. */
 int away_put(struct store *store, const struct storage_class *c,
              unsigned partition, const struct meta_part *run,
              const struct away_pace *pace, struct buf *manifest,
              struct err *err);
 
 /* Changes the recorded state of uploads to a remote store, as @change says.
- * @ids holds the ids of @count uploads, which the catalogue partition @one
- * tracks. The function proposes the command AWAY_CHANGE and waits for the
- * result. */
+ * @ids holds the ids of @count uploads, and @one is the catalogue partition
+ * that tracks these uploads. The function proposes the command AWAY_CHANGE and
+ * waits for the result. */
 int away_change(struct meta *one, const char *place,
                 enum meta_away_change change, const uint8_t *ids, size_t count,
                 struct err *err);

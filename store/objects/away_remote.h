@@ -1,9 +1,9 @@
 /* away_remote.h: a server's clients, threads and buffers for the remote stores
  * that hold object data.
  *
- * Each remote has a client, whose connections are reused, and threads of its
- * own for reads, so that a slow remote delays only the reads that need it. The
- * client and the threads are created on first use.
+ * Each remote has one client, whose connections are reused. Each remote also
+ * has its own threads for reads, so that a slow remote delays only the reads
+ * from that remote. The client and the threads are created on first use.
  *
  * Threads: any. Only away_client_get blocks.
  */
@@ -23,8 +23,9 @@ struct store;
 struct workers;
 
 struct away *away_new(void);
-/* Aborts all requests to remotes, and stops their threads. Call it after the
- * last request from a client, and before the jobs are stopped. */
+/* Aborts all requests to remotes, and stops the threads that read from remotes.
+ * Call it after this server has finished its last S3 request, and before the
+ * jobs are stopped. */
 void away_leave(struct away *away);
 void away_free(struct away *away);
 
@@ -55,8 +56,9 @@ void away_buffer_free(struct store *store, struct object_bytes *b);
  * and returns the new total. @place is usually the name of a remote storage
  * class. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
-/* Reports that the remote data @a was read, by calling the callback that was
- * registered with away_on_read (away.h), if there is one. */
+/* Reports that the data @a was read from its remote store. To do so, it calls
+ * the callback that was registered with away_on_read (away.h), if there is such
+ * a callback. */
 void away_note_read(struct store *store, const struct meta_away *a);
 
 #endif

@@ -34,12 +34,12 @@ struct bucket_rule {
      * allows all zones. */
     uint32_t realm;
     /* The bucket's policy may have rules that give versions another erasure
-     * code when they reach a certain age. This is a hash of those rules, or 0
-     * if there are none. */
+     * code when they reach a certain age. This field is a hash of those rules,
+     * or 0 if there are none. */
     uint32_t recodes;
-    /* Each of these is true if the bucket's configuration sets the
-     * corresponding field (@compress or @policy), and false if that field has
-     * its default value. */
+    /* @compress_set is true if the bucket's configuration sets @compress, and
+     * @policy_set is true if it sets @policy. A field that the configuration
+     * does not set has its default value. */
     bool compress_set, policy_set;
 };
 
@@ -63,9 +63,10 @@ bool bucket_rules_known(struct store *store, const char *bucket,
  * bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
 
-/* Returns true if the parts of the bucket's configuration that @kinds lists are
- * unchanged since @bucket was loaded. Long jobs call it before each step, so
- * that they stop when the rule that they are applying is removed. */
+/* Returns true if certain parts of the bucket's configuration have not changed
+ * since @bucket was loaded. @kinds lists those parts. Long jobs call this
+ * function before each step, so that they stop when the rule that they are
+ * applying is removed. */
 bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
                       const enum meta_config_kind *kinds, size_t count);
 

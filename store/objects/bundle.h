@@ -7,12 +7,13 @@
  * fill a chunk, and chunks get fuller as the load grows. No thread blocks on
  * the queue.
  *
- * A body's manifest names an ordinary run, and adds the body's byte range in
- * the chunk and a checksum. So the code that reads, repairs or moves runs needs
- * no special case. A body that is to be encrypted is encrypted with its own key
- * before it is packed. store/jobs/bundles.c compacts chunks in which many
- * bodies were deleted. To erase one body from the drives, the others must be
- * rewritten, which is why a chunk is limited to 1 MiB and 1,000 bodies.
+ * A body's manifest describes the shared chunk as an ordinary run. In addition,
+ * the manifest holds a checksum and the body's byte range within the chunk. So
+ * the code that reads, repairs or moves runs needs no special case. A body that
+ * is to be encrypted is encrypted with its own key before it is packed.
+ * store/jobs/bundles.c compacts chunks in which many bodies were deleted. To
+ * erase one body from the drives, the other bodies in its chunk must be
+ * rewritten, which is why a shared chunk is limited to 1 MiB and 1,000 bodies.
  *
  * The chunk counts as a write in progress (object_put.h) until the catalogue
  * has accepted or refused each of its bodies. Before one body is committed, all
@@ -81,9 +82,9 @@ bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 /* Appends the manifest of @body, which says where in the shared chunk it is. */
 void bundle_manifest(const struct bundle_body *body, struct buf *out);
 
-/* Releases the shared chunk @b on behalf of one body of @len bytes. @stored
- * says whether the catalogue may refer to that body, as in store_put_close.
- * Only a worker thread may pass false. */
+/* Releases the shared chunk @b on behalf of one body of @len bytes. Pass true
+ * for @stored if a catalogue command that refers to that body was applied, or
+ * may have been. Only a worker thread may pass false. */
 void bundle_close(struct bundle *b, uint32_t len, bool stored);
 
 #endif

@@ -10,8 +10,8 @@ struct s3_replication;
 struct store;
 
 /* Returns the S3 replication status of the version @o: "REPLICA", "PENDING",
- * "COMPLETED" or "FAILED". Returns "" if no replication rule covers it. @rules
- * may be NULL. */
+ * "COMPLETED" or "FAILED". Returns "" if no replication rule covers the
+ * version. @rules may be NULL. */
 const char *link_status(struct store *store, const struct s3_replication *rules,
                         const char *bucket, const char *key,
                         const struct meta_object *o);

@@ -18,7 +18,7 @@
  * "godwit-salt:<32 hex digits>;x-amz-checksum-...".
  *
  * The object's attributes (s3_attrs.h) record the encryption. Clients never see
- * those that begin with "godwit-". For SSE-S3 and SSE-KMS they are:
+ * those that begin with "godwit-". For SSE-S3 and SSE-KMS the attributes are:
  *
  *     x-amz-server-side-encryption                      AES256, aws:kms
  *     x-amz-server-side-encryption-aws-kms-key-id       aws:kms: the key's name
@@ -26,7 +26,7 @@
  *     godwit-sse-key      the master key's name and version, and the wrapped
  *                         data key in base64, separated by spaces
  *
- * For SSE-C they are:
+ * For SSE-C the attributes are:
  *
  *     x-amz-server-side-encryption-customer-algorithm   AES256
  *     x-amz-server-side-encryption-customer-key-MD5     base64
@@ -76,9 +76,10 @@ struct sse_how {
 /* Reads the encryption settings from the attributes of an object or upload. The
  * client's SSE-C key is not stored, so the result does not include it. */
 void sse_how_of(const void *attrs, size_t len, struct sse_how *how);
-/* Gets the encryption for an upload that requests none. That is the bucket's
- * default encryption, unless the bucket's storage policy requires another for
- * the object @key. Returns false if this server does not know the bucket. */
+/* Gets the encryption settings for an upload that does not ask for encryption.
+ * The result is the bucket's default encryption, unless the bucket's storage
+ * policy requires a different encryption for the object @key. Returns false if
+ * this server does not know the bucket. */
 bool sse_default(struct store *store, const char *bucket, const char *key,
                  bool wait, struct sse_how *how);
 
@@ -118,10 +119,10 @@ uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len);
 /* Computes the ETag of an encrypted object from the MD5 of its plaintext. */
 void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33]);
 void sse_attrs(const struct sse *s, struct buf *attrs);
-/* Returns the checksum @check of a multipart upload's part in its stored form,
- * which begins with the salt from which the part's encryption key was derived.
- * If @s is NULL, the result is a plain copy of @check. The caller frees the
- * result. */
+/* Returns the stored form of @check, the checksum of one part of a multipart
+ * upload. The stored form begins with the salt from which the part's encryption
+ * key was derived. If @s is NULL, the result is a plain copy of @check. The
+ * caller frees the result. */
 char *sse_salted(const struct sse *s, const char *check);
 
 /* ---- bytes that another store has encrypted with SSE-C ---- */
@@ -135,11 +136,11 @@ bool sse_is_sealed_size(uint64_t sealed);
  * its stored checksum @check. The caller frees the results. */
 char *sse_envelope_text(const void *attrs, size_t len);
 char *sse_salt_text(const char *check);
-/* Prepares to store bytes that another store has already encrypted. Given the
- * returned struct, sse_seal leaves the bytes unchanged, and sse_key returns no
- * usable key. @text is the result of sse_salt_text if @is_part is true, and
- * otherwise the result of sse_envelope_text. Returns NULL if @text is
- * invalid. */
+/* Prepares to store bytes that another store has already encrypted. If the
+ * returned struct is passed to sse_seal, the bytes stay unchanged. If the
+ * struct is passed to sse_key, the result is not a usable key. @text is the
+ * result of sse_salt_text if @is_part is true, and otherwise the result of
+ * sse_envelope_text. Returns NULL if @text is invalid. */
 struct sse *sse_make_sealed(const char *text, bool is_part);
 /* These two functions compute the sizes of an object from @given, the number of
  * bytes that are passed to sse_seal. sse_stored_size returns how many bytes are

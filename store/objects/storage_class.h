@@ -109,7 +109,8 @@ void class_put_members(const struct storage_class *c, struct buf *out);
 void class_command(const struct storage_class *c, bool remove, struct buf *out);
 /* Reads the class @name, lets the callback @change modify it, and stores the
  * result if @change returns true. Returns ERR_NOT_FOUND if there is no such
- * class, and ERR_PRECONDITION if another writer changed it in between. */
+ * class, and ERR_PRECONDITION if another writer changed the class after it was
+ * read. */
 int class_update(struct store *store, const char *name,
                  bool (*change)(struct storage_class *c, const void *arg),
                  const void *arg, struct err *err);

@@ -40,8 +40,8 @@ struct store_get {
     bool begun;             /* some bytes were returned */
     struct meta_part part;  /* the current part */
     struct object_get *get; /* reads the current run */
-    /* Reads the current run of chunks if that run is stored in a remote S3
-     * store. @get is not used then. */
+    /* The reader for the current run of chunks, if that run is stored in a
+     * remote S3 store. In that case the field @get is not used. */
     struct away_get *away;
     /* The object's bytes, if they are stored in the catalogue. */
     const uint8_t *bytes;

@@ -8,11 +8,11 @@
  * small unencrypted object is stored in its catalogue row instead. After
  * store_put_commit the bytes are durable, and the caller puts the returned
  * struct meta_content into a catalogue command. The caller then tells
- * store_put_close whether the catalogue may refer to the bytes. If the
- * catalogue cannot refer to them, they are deleted.
+ * store_put_close whether that command was applied, or may have been. If it
+ * certainly was not applied, the bytes are deleted.
  *
  * Threads: one at a time. Every call except close may block until a deadline,
- * so use them on workers and in jobs.
+ * so make these calls only on worker threads and in jobs.
  */
 #ifndef GODWIT_STORE_STORE_PUT_H
 #define GODWIT_STORE_STORE_PUT_H
@@ -38,15 +38,15 @@ struct store_put_how {
      * encryption. */
     struct sse *sse;
     uint64_t size_bytes; /* the exact size, or STORE_PUT_UNKNOWN */
-    /* The object's key, or NULL. If it is set, store_put_commit_then may store
-     * the bytes in a chunk shared with other objects. Set it only for a whole
-     * object (the command OBJECT_PUT). That object must also arrive in a single
-     * call of store_put_chunk, or be small enough to be stored in its catalogue
-     * row. The string must stay valid until the put is closed. */
+    /* The object's key, or NULL. If the key is set, store_put_commit_then may
+     * store the bytes in a chunk shared with other objects. Set the key only
+     * for a whole object (the command OBJECT_PUT). That object must also arrive
+     * in a single call of store_put_chunk, or be small enough to be stored in
+     * its catalogue row. The string must stay valid until the put is closed. */
     const char *key;
-    /* If this is not NULL, these options replace the bucket's settings, and the
-     * bytes are written to drives even if they would fit in the catalogue
-     * row. */
+    /* If this field is not NULL, the options that it points to replace the
+     * bucket's settings, and the bytes are written to drives even if they would
+     * fit in the catalogue row. */
     const struct object_put_how *as;
 };
 
@@ -78,7 +78,7 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
 
 /* Makes all bytes durable, and describes them in @content. @content points into
  * the put and is valid until the put is closed. As a safety check, @bytes is
- * the caller's own count of the bytes that it received. If that differs from
+ * the caller's own count of the bytes that it received. If @bytes differs from
  * the number of bytes added, the process aborts before anything is
  * acknowledged. */
 int store_put_commit(struct store_put *p, uint64_t bytes,
@@ -86,9 +86,10 @@ int store_put_commit(struct store_put *p, uint64_t bytes,
 
 /* store_put_commit_then is the asynchronous form of store_put_commit, and this
  * struct holds its callback. A worker thread calls @done once with the status,
- * possibly before store_put_commit_then returns. Pass true for @works if the
- * caller is itself a worker thread. If the commit must run on a worker and the
- * caller is not one, the function returns false and @done is not called. */
+ * possibly before store_put_commit_then returns. Set the function's argument
+ * @works to true if the caller is itself a worker thread. If the commit must
+ * run on a worker thread and the caller is not a worker, the function returns
+ * false and @done is not called. */
 struct store_put_then {
     void (*done)(struct store_put_then *t, int status);
 };
@@ -98,10 +99,10 @@ bool store_put_commit_then(struct store_put *p, uint64_t bytes,
 /* Returns true if the put's bytes share a chunk with other objects. Returns
  * false if @p is NULL.
  *
- * A shared chunk is deleted when all the other objects in it are deleted, and
- * that can happen before this object is in the catalogue. The catalogue then
- * refuses the object with ERR_BUSY. In that case, call store_put_again to store
- * the bytes separately, and propose the command again with the new @content. */
+ * All the other objects in a shared chunk may be deleted before this object is
+ * in the catalogue. The chunk is then deleted too, and the catalogue refuses
+ * this object with ERR_BUSY. In that case, call store_put_again to store the
+ * bytes separately, and propose the command again with the new @content. */
 bool store_put_is_shared(const struct store_put *p);
 int store_put_again(struct store_put *p, struct meta_content *content,
                     struct err *err);

@@ -21,11 +21,12 @@ struct store;
 #define LABELS_FORMAT 8
 #define LABELS_WARNING_MAX 256
 
-/* Atomically sets the label of the @count drives @ids to @label. An empty
- * @label removes their label. If the change reduces the number of failures that
- * the data can survive, @warning receives a message that says so; otherwise it
- * is empty. Returns the errors of map_label_set, and ERR_PRECONDITION while
- * some servers run a release that does not support labels. */
+/* Atomically sets the label of each of the @count drives in @ids to @label. An
+ * empty @label removes their label. If the change reduces the number of
+ * failures that the data can survive, @warning receives a message that says so;
+ * otherwise @warning is empty. Returns the errors of map_label_set, and
+ * ERR_PRECONDITION while some servers run a release that does not support
+ * labels. */
 int labels_set(struct store *store, const uint16_t *ids, size_t count,
                const char *label, char warning[LABELS_WARNING_MAX],
                struct err *err);

@@ -18,9 +18,9 @@ struct store_policy;
 #define LAYOUT_GROUPS 64
 #define LAYOUT_POLICY "4+2" /* the default of --ec */
 
-/* Reads the layout from the catalogue into @out. If the store is new, it
- * creates a layout for this server's drives and commits it. Free @out with
- * map_list_free. */
+/* Reads the layout from the catalogue into @out. If the store is new, the
+ * function creates a layout for this server's drives and commits that layout.
+ * Free @out with map_list_free. */
 int layout_load(struct store *store, struct map_list *out, struct err *err);
 /* Returns ERR_BAD_INPUT if the store already exists and its number of drives is
  * not @drives. Call it before opening the drives, because opening initialises
@@ -45,15 +45,14 @@ size_t layout_own_drives(const struct store *store, const struct map_list *maps,
  * catalogue. */
 int layout_edit(struct store *store, map_list_edit *edit, void *arg,
                 bool look_only, struct err *err);
-/* Adds placement groups for the erasure code @policy to the layout, unless it
- * already has them. If @demands is not NULL, the groups use only the zones that
- * it allows. This server can use the code when the call returns, and other
- * servers once they have applied the change. If @look_only is true, the
- * function only checks that the change is possible.
- *
- * Returns ERR_NOT_FOUND for an unknown zone. Returns ERR_PRECONDITION if the
- * drives are not sufficient for the code; the message then says which failures
- * the code would survive. */
+/* Adds placement groups for the erasure code @policy to the layout, unless the
+ * layout already has such groups. If @demands is not NULL, the groups use only
+ * the zones that @demands allows. This server can use the erasure code as soon
+ * as the call returns. Other servers can use it once they have applied the
+ * change. If @look_only is true, the function only checks that the change is
+ * possible. Returns ERR_NOT_FOUND for an unknown zone. Returns ERR_PRECONDITION
+ * if the drives are not sufficient for the erasure code; the message then says
+ * which failures the data would survive. */
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err);

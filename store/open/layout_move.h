@@ -1,6 +1,6 @@
 /* layout_move.h: moves slots between the drives of a single server. A *slot* is
- * one of the k+m positions of a placement group, and its shards are on one
- * drive.
+ * one of the k+m positions of a placement group, and all shards of a slot are
+ * on one drive.
  *
  * A single server has a fixed set of drives, so slots move only when a storage
  * class reserves drives or releases them (erasure/map_label.h).
@@ -32,9 +32,9 @@ size_t layout_moves_left(const struct store *store,
  * and call this function again.
  *
  * The function calls @go_on with @arg and the number of bytes copied, and stops
- * early if that returns false. When it can move nothing more, it sets
- * *@done_epoch to the layout's epoch, so that later calls do nothing until the
- * layout changes. Set *@done_epoch to 0 to retry failed moves. */
+ * early if @go_on returns false. When no more slots can be moved, the function
+ * sets *@done_epoch to the layout's epoch, so that later calls do nothing until
+ * the layout changes. Set *@done_epoch to 0 to retry failed moves. */
 bool layout_move(struct store *store, uint32_t *done_epoch,
                  bool (*go_on)(void *arg, uint64_t bytes), void *arg);
 

@@ -1,9 +1,9 @@
 /* open.h: opens and closes a store's folder, drives, catalogue and object
  * layer.
  *
- * A server of a cluster starts in the order below. Each step depends on the
- * earlier ones. Only the last step needs other servers, except at a first start
- * that joins a cluster.
+ * A server in a cluster starts in the order below. Each step depends on the
+ * earlier ones. Only the last step needs other servers, unless the server is
+ * starting for the first time and joins a cluster.
  *
  *   1. Lock the data folder.
  *   2. Load the server's identity, and listen on the cluster port.
@@ -15,7 +15,7 @@
  *   7. Once the catalogue answers and has a layout, open the object layer
  *      (object/). The server is then ready.
  *
- * Threads: only the one that starts and stops the server.
+ * Threads: only the thread that starts and stops the server.
  */
 #ifndef GODWIT_STORE_OPEN_H
 #define GODWIT_STORE_OPEN_H

@@ -28,13 +28,14 @@ int store_verify(const struct server_options *options, bool repair,
 
 /* Writes a backup of the catalogue to the file @output. The backup is encrypted
  * with the root key, unless the option --master-key is "none". Returns
- * ERR_PRECONDITION if there is no root key to encrypt it with, or more than
- * one. */
+ * ERR_PRECONDITION if the backup is to be encrypted but there is not exactly
+ * one root key. */
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
-/* Rebuilds the catalogue from the backup @r->from. If no backup is given, it
- * uses this server's copy of the catalogue. The caller sets @r->from and
- * @r->replace, and this function fills in the output fields of @r. */
+/* Rebuilds the catalogue from the backup @r->from. If no backup is given, the
+ * function rebuilds from this server's copy of the catalogue instead. The
+ * caller sets @r->from and @r->replace, and this function fills in the output
+ * fields of @r. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
 /* Renames the catalogue's folder, so that the server fetches a new copy from

@@ -44,9 +44,9 @@ struct site_join {
  * cluster. */
 int site_join(struct store *store, const struct site_join *j, struct err *err);
 /* Appends this cluster's users, buckets and other shared items (site_state.h)
- * in encoded form. A cluster that wants to join checks them for conflicts with
- * its own. Fails if this cluster cannot accept another site, for example
- * because the group is full. */
+ * in encoded form. A cluster that wants to join checks these items for
+ * conflicts with its own items. Fails if this cluster cannot accept another
+ * site, for example because the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
 /* Handles step 2 of another cluster's join: checks that the joining cluster is
  * reachable, and creates its access key here. @p is the encoded item that
@@ -56,8 +56,9 @@ int site_invite(struct store *store, const void *p, size_t len,
 /* Stores the encoded items that another site has sent. */
 int site_take(struct store *store, const void *p, size_t len, struct err *err);
 
-/* Removes the site @id from the group, or this cluster if @id is NULL. Unless
- * @force is set, it refuses while any site is behind or cannot be reached. */
+/* Removes the site @id from the group. If @id is NULL, this cluster itself
+ * leaves the group. Unless @force is set, the call fails while any site is not
+ * yet in sync or cannot be reached. */
 int site_leave(struct store *store, const char *id, bool force,
                struct err *err);
 

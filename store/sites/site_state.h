@@ -69,8 +69,8 @@ enum site_kind site_kind_of(const char *name);
 
 /* An item's name or value, split into fields. A name begins with the item's
  * kind, and a value begins with '+'; neither is included in the fields. Missing
- * fields are "". If a value has more than @count fields, the last field holds
- * the whole remainder. */
+ * fields are "". site_split_value makes at most @count fields, and puts the
+ * whole remainder of the value into the last field. */
 struct site_fields {
     char *copy;
     size_t len;
@@ -111,9 +111,9 @@ struct site_state {
      * sites. */
     const struct site *previous;
 };
-/* Reads the state into the zeroed @out, which must be freed even after a
- * failure. If this cluster is in no group, @out->present is filled only if
- * @always is set. */
+/* Reads this cluster's state in its site group into @out. Zero @out before the
+ * call, and free it afterwards, even after a failure. If this cluster is in no
+ * group, @out->present is filled only if @always is set. */
 int site_state_read(struct store *store, bool always, struct site_state *out,
                     struct err *err);
 void site_state_free(struct site_state *s);
@@ -125,32 +125,35 @@ struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
 /* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes the value for an item's field @seen, which the job "sites" later
- * uses to detect whether the item was changed in this cluster. The result
+/* Computes the value for an item's field @seen. The job "sites" later uses that
+ * field to detect whether the item was changed in this cluster. The result
  * combines 32 bits from each of two digests. @present is the digest of the
  * item's current value, and @applying is the digest of the value that the job
  * is about to apply. Both are needed because after a crash the cluster may have
  * either value, and neither must be mistaken for a local change. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a new item to @out, with a copy of the name, timestamp and value of
- * @item, and returns it. */
+ * @item, and returns the new item. */
 struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out);
 
 /* Compares the stored items, which describe the desired state, with this
  * cluster's actual state. Items that must be applied to this cluster are
  * appended to @wanted. Items that must be written to the catalogue are appended
- * to @record. These are the changes that were made in this cluster, which get a
- * timestamp of @now_ms or later, and the items whose field @seen has
- * changed. */
+ * to @record. They are of two kinds:
+ *
+ * - items that were changed in this cluster; they get a timestamp of @now_ms
+ *   or later
+ * - items whose field @seen has changed */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
 /* ---- site_root.c ---- */
 
-/* Converts @present, the items that meta_site_present has read from the
- * catalogue, in place to the form that the sites exchange. It drops the items
- * that are not shared with other sites. */
+/* Converts the items in @present, in place, to the form in which the sites
+ * exchange items. Items that are not shared with other sites are dropped.
+ * @present holds the items that meta_site_present has read from the
+ * catalogue. */
 void site_export(const struct store *store, struct site_items *present);
 /* Appends the value of @item, with the placeholders for root replaced by this
  * cluster's root account. */
@@ -171,8 +174,9 @@ int site_apply(struct store *store, const struct site_state *s,
  * is false. */
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
-/* Creates the remote through which this cluster, @own, connects to @site. If
- * @own is NULL, it removes that remote instead. */
+/* Creates the remote through which this cluster connects to @site. @own
+ * describes this cluster. If @own is NULL, the function removes that remote
+ * instead. */
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);
 
@@ -182,7 +186,8 @@ int site_set_remote(struct store *store, const struct site *own,
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);
 /* Sets up the replication of @bucket to the other sites of @group. If @group is
- * NULL, it removes the replication that was set up for the site group. */
+ * NULL, the function instead removes the bucket's replication configuration,
+ * provided that the configuration was created for a site group. */
 int site_link(struct store *store, const char *bucket,
               const struct site_state *group, struct err *err);
 /* Returns ERR_PRECONDITION, with the reason, if @bucket cannot be replicated in
