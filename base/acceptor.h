@@ -2,10 +2,10 @@
  *
  * Without a free descriptor, accept fails while the socket stays ready, so an
  * event loop either spins or stops listening for ever. The acceptor therefore
- * keeps one descriptor in reserve. When all others are in use, it closes the
- * reserve, accepts a connection in its place and closes that connection, so
- * that the client is refused at once instead of waiting. If even that fails,
- * the acceptor pauses and tries again.
+ * keeps one descriptor in reserve. When all others are in use, the acceptor
+ * closes the reserved descriptor, which lets it accept one connection. It then
+ * closes that connection, so that the client is refused at once instead of
+ * waiting. If even that fails, the acceptor pauses and tries again.
  *
  * Threads: the loop's thread only.
  */

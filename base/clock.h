@@ -45,11 +45,11 @@ uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
 /* clock_vouch_ms returns the wall-clock time, but does not follow sudden
- * forward jumps, because a clock that jumps may be wrong. The limit on its
- * result is the wall-clock time at the first call, plus the time elapsed since
- * then, plus CLOCK_VOUCH_SLACK_MS. Only one larger jump is accepted: the first
- * correction by a time server. That is needed because a machine without a
- * battery-backed clock boots with a time in the past. */
+ * forward jumps, because a clock that jumps may be wrong. The result never
+ * exceeds the sum of the wall-clock time at the first call, the time elapsed
+ * since then, and CLOCK_VOUCH_SLACK_MS. Only one larger jump is accepted: the
+ * first correction by a time server. This exception is needed because a machine
+ * without a battery-backed clock boots with a time in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 

@@ -71,8 +71,8 @@ int config_args(const struct config_row *table, void *config, int argc,
 int config_file(const struct config_row *table, void *config, const char *path,
                 struct err *err);
 
-/* These append a description of the settings to @out: config_help as text for
- * --help, and config_man as roff for a man page. */
+/* These functions append a description of the settings to @out: config_help as
+ * text for --help, and config_man as roff for a man page. */
 void config_help(const struct config_row *table, struct buf *out);
 void config_man(const struct config_row *table, struct buf *out);
 

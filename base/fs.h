@@ -40,7 +40,8 @@ int fs_rewrite(const char *path, struct err *err);
 int fs_wipe(const char *path, struct err *err);
 
 /* Atomically swaps two paths on one file system. Returns 0, or -1 with errno
- * set; EINVAL or ENOSYS means that the system cannot do it. */
+ * set; EINVAL or ENOSYS means that the kernel or the file system does not
+ * support such a swap. */
 int fs_exchange(const char *a, const char *b);
 
 /* Syncs the folder @path, so that its directory entries are durable. */
@@ -51,8 +52,9 @@ int fs_sync_dir(const char *path, struct err *err);
  * An existing file can be locked even on a read-only file system. */
 int fs_lock(const char *path, int *fd, struct err *err);
 
-/* Returns the size of the file system that holds @path, and the bytes available
- * to an unprivileged user. Returns ERR_READ_ONLY if it is mounted read-only. */
+/* Sets *@size_bytes to the size of the file system that holds @path, and
+ * *@free_bytes to the space available to an unprivileged user. Returns
+ * ERR_READ_ONLY if the file system is mounted read-only. */
 int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
              struct err *err);
 

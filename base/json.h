@@ -19,7 +19,8 @@ struct buf;
 #define JSON_DEPTH_MAX 32
 
 /* Returns a pointer to a value's raw text inside @json, including any quotes.
- * Returns NULL if the value is missing or the text before it is malformed. */
+ * Returns NULL if the value is missing or if the JSON before the value is
+ * malformed. */
 const char *json_find(const char *json, const char *path, size_t *len);
 
 /* Returns the unsigned integer at @path, or 0 if there is none. */
@@ -47,8 +48,8 @@ const char *json_next(const char *item);
 
 /* Appends @s as a quoted and escaped JSON string. */
 void put_json_text(struct buf *out, const char *s);
-/* Each of these appends one member of a JSON object, such as "name":"text". A
- * comma follows the member unless @last is true. */
+/* Each of these functions appends one member of a JSON object, such as
+ * "name":"text". A comma follows the member unless @last is true. */
 void put_json_member(struct buf *b, const char *name, const char *text,
                      bool last);
 void put_json_u64(struct buf *b, const char *name, uint64_t v, bool last);

@@ -30,8 +30,8 @@ struct lingers {
     struct list_node all; /* oldest first */
     unsigned count;
     /* The maximum number of lingering connections; the oldest is closed to make
-     * room for a new one. It is LINGER_MAX by default, and the caller may lower
-     * it if descriptors are scarce. */
+     * room for a new one. The limit is LINGER_MAX by default, and the caller
+     * may lower it if descriptors are scarce. */
     unsigned max;
     struct loop_timer tick;
 };

@@ -1,9 +1,10 @@
 /* loop.h: an epoll loop that one thread owns.
  *
- * The loop runs handlers of file descriptors, calls posted by other threads,
- * and timers. It blocks only in epoll_wait. The loop's owner is the thread that
- * is running loop_run. Before the loop starts, any thread counts as the owner.
- * CHECK_ON_LOOP asserts that the calling thread is the owner.
+ * The loop runs three kinds of callback: handlers of file descriptors, timers,
+ * and functions that other threads have posted. It blocks only in epoll_wait.
+ * The loop's owner is the thread that is running loop_run. Before the loop
+ * starts, any thread counts as the owner. CHECK_ON_LOOP asserts that the
+ * calling thread is the owner.
  *
  * Threads: any thread may call loop_post, loop_post_once and loop_stop; only
  * the owner may call the rest.
@@ -20,8 +21,8 @@
 
 struct loop;
 
-/* A call to run on the loop's thread. The caller owns the struct, which must
- * stay valid until @fn runs; it is usually embedded in a larger one. */
+/* A call to run on the loop's thread. The caller owns this struct, and must
+ * keep it valid until @fn runs. It is usually embedded in a larger struct. */
 struct loop_call {
     void (*fn)(struct loop_call *call);
     struct loop_call *next;
@@ -61,8 +62,9 @@ void loop_post_once(struct loop *l, struct loop_call *call);
 
 /* These two functions save wake-ups when a thread posts many calls in a row.
  * After loop_cork, calls that this thread posts are queued without waking their
- * loops. loop_uncork then wakes each affected loop once. They cannot be nested.
- * Any thread may call them. */
+ * loops. loop_uncork then wakes each affected loop once. A thread must call
+ * loop_uncork before it calls loop_cork again. Any thread may use these
+ * functions. */
 void loop_cork(void);
 void loop_uncork(void);
 

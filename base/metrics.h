@@ -1,7 +1,8 @@
 /* metrics.h: counters, gauges and histograms in Prometheus text format.
  *
- * Metrics are registered at start and live for ever. Updates are relaxed
- * atomics. Source: Prometheus "Exposition formats", text format 0.0.4.
+ * Metrics are registered at start and are never freed. They are updated with
+ * atomic operations that use relaxed memory ordering. Source: Prometheus
+ * "Exposition formats", text format 0.0.4.
  *
  * Threads: any.
  */

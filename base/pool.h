@@ -1,12 +1,12 @@
 /* pool.h: page-aligned buffers for object data, within a memory budget.
  *
  * All object data that a server receives or sends is held in buffers from one
- * pool, so its budget bounds the server's memory for any number of clients.
- * When the budget is used up, pool_get_wait queues a callback; waiters are
- * served in FIFO order. Free buffers are cached by size class within the
- * budget, so that the data path does not page-fault. pool_trim releases the
- * memory of an idle pool. When many uploads run at once, the gateway asks for
- * smaller buffers, so that every upload makes progress.
+ * pool, so the pool's budget limits the server's memory use, however many
+ * clients there are. When the budget is used up, pool_get_wait queues a
+ * callback; waiters are served in FIFO order. Free buffers are cached by size
+ * class within the budget, so that the data path does not page-fault. pool_trim
+ * releases the memory of an idle pool. When many uploads run at once, the
+ * gateway asks for smaller buffers, so that every upload makes progress.
  *
  * Threads: any.
  */

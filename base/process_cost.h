@@ -12,8 +12,9 @@ struct process_cost {
     double cpu_s;       /* CPU time of all threads, even exited ones */
     uint64_t rss_bytes; /* current resident memory */
     /* True if @written_bytes is valid. That field counts the bytes that the
-     * process wrote to disks, and Linux shows this count only to the process
-     * itself, its user and root. Writes to tmpfs do not count. */
+     * process wrote to disks, but Linux shows this count only to the process
+     * itself, to the user who owns the process, and to root. Writes to tmpfs do
+     * not count. */
     bool written_known;
     uint64_t written_bytes;
 };

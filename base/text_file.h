@@ -35,13 +35,15 @@ int text_file_decode(struct buf *text, const char *comments, struct err *err);
 /* Removes a UTF-8 byte-order mark, if there is one. */
 void text_file_unmark(struct buf *text);
 
-/* Reads and converts a file into the empty buffer @out. Returns the errors of
- * fs_read and text_file_decode, or ERR_LIMIT if the UTF-8 exceeds @size_max. */
+/* Reads a file into the empty buffer @out, and converts the text to UTF-8.
+ * Returns an error of fs_read or text_file_decode, or ERR_LIMIT if the
+ * converted text is longer than @size_max bytes. */
 int text_file_read(const char *path, size_t size_max, const char *comments,
                    struct buf *out, struct err *err);
 
 /* Reads a file that holds one value, such as a token, and trims the whitespace
- * around it. Returns ERR_BAD_INPUT if it is empty. The caller wipes @out. */
+ * around the value. Returns ERR_BAD_INPUT if the value is empty. The caller
+ * wipes @out. */
 int text_file_value(const char *path, size_t size_max, struct buf *out,
                     struct err *err);
 

@@ -45,8 +45,8 @@ const uint8_t *get_bytes(struct wire_reader *r, size_t len);
 const uint8_t *get_blob(struct wire_reader *r, size_t max, size_t *len);
 /* Reads a string that put_text wrote, and returns a copy that the caller frees.
  * Fails if the string is longer than @max bytes or contains a NUL. The result
- * is NULL both on failure and if NULL was stored; use wire_ok to tell these
- * apart. */
+ * is NULL on failure, but also if put_text was given a NULL string. Use wire_ok
+ * to tell the two cases apart. */
 char *get_text(struct wire_reader *r, size_t max);
 void wire_fail(struct wire_reader *r);
 bool wire_ok(const struct wire_reader *r);

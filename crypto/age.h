@@ -60,11 +60,11 @@ struct age_reader;
 struct age_reader *age_reader_new(const struct seal_identity *identities,
                                   size_t count); /* copies the identities */
 void age_reader_free(struct age_reader *r);      /* wipes; accepts NULL */
-/* These decrypt the next bytes and finish the file, like chunk_reader_update
- * and chunk_reader_final (crypto/chunks.h). While reading the file's header,
- * they can also return ERR_CORRUPT (malformed or too long), ERR_VERSION
- * (unknown version), ERR_DENIED (no identity matches) or ERR_MISMATCH (wrong
- * HMAC). */
+/* age_reader_update decrypts the next bytes, and age_reader_final finishes the
+ * file. They work like chunk_reader_update and chunk_reader_final
+ * (crypto/chunks.h). While reading the file's header, they can also return
+ * ERR_CORRUPT (malformed or too long), ERR_VERSION (unknown version),
+ * ERR_DENIED (no identity matches) or ERR_MISMATCH (wrong HMAC). */
 int age_reader_update(struct age_reader *r, const void *in, size_t len,
                       uint8_t *out, size_t *out_len, struct err *err);
 int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,

@@ -17,9 +17,9 @@
  *     name:value\n ... \r\n x-amz-trailer-signature:64 hex\r\n \r\n
  *     name:value\n ... \r\n \r\n                                  (unsigned)
  *
- * In this form, an extra CRLF must follow the last line that ends in a bare LF.
- * In both forms, the body must end with an empty line; awscli, boto3, the SDKs,
- * rclone and mc all send it.
+ * If bare LFs are used, an extra CRLF must follow the last line that ends in a
+ * bare LF. With either line ending, the body must end with an empty line.
+ * awscli, boto3, the SDKs, rclone and mc all send that line.
  *
  * Source: as crypto/sigv4.h; AWS "Signature calculations for trailing headers".
  * Threads: only one thread at a time may use a given decoder.
@@ -40,8 +40,8 @@ struct err;
 #define AWS_CHUNKED_TRAILERS_MAX 8
 #define AWS_CHUNKED_CHUNK_MAX ((uint64_t)5 << 30)
 
-/* Creates a decoder for a request whose body is aws-chunked, that is,
- * sigv4_is_streaming(@auth) must be true. @auth and @signing_key are copied.
+/* Creates a decoder for a request's aws-chunked body. Call it only if
+ * sigv4_is_streaming(@auth) is true. @auth and @signing_key are copied.
  * @signing_key is NULL for an unsigned body. @trailers is the value of the
  * x-amz-trailer header, or NULL. */
 struct aws_chunked *aws_chunked_new(const struct sigv4_auth *auth,
@@ -60,8 +60,8 @@ int aws_chunked_decode(struct aws_chunked *c, const void *in, size_t *len,
                        struct err *err);
 /* Returns true if the complete body has been decoded. */
 bool aws_chunked_done(const struct aws_chunked *c);
-/* Returns the value of a trailing header, or NULL. @name may have any case.
- * Call it after the body is complete. */
+/* Returns the value of a trailing header, or NULL. @name is not case-sensitive.
+ * Call this function only after the body is complete. */
 const char *aws_chunked_trailer(const struct aws_chunked *c, const char *name);
 
 #endif

@@ -2,8 +2,8 @@
  *
  *     METHOD \n path \n sorted query \n name:value \n ... \n names \n payload
  *
- * Nothing is allocated for a usual request: the text goes through a small
- * buffer into SHA-256 and is never held whole.
+ * A typical request needs no memory allocation, because the canonical text is
+ * hashed piece by piece through a small buffer.
  *
  * The rules for S3 are these. The path is decoded once and encoded once; text
  * that contains an invalid percent escape is left unchanged. A '+' means a

@@ -73,9 +73,9 @@ int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
                        uint64_t offset, uint64_t len, uint64_t *from,
                        uint64_t *to, struct err *err);
 #define CHUNK_OPEN_UPDATE_MAX(len) (((len) / CHUNK_SEALED + 1) * CHUNK)
-/* Decrypts more bytes. Returns ERR_MISMATCH if they were changed, reordered or
- * extended; all later calls then fail too. A truncated stream is not detected
- * until chunk_reader_final. */
+/* Decrypts the next bytes of the stream. Returns ERR_MISMATCH if the stream was
+ * changed or extended, or if its chunks were reordered. All later calls then
+ * fail too. A truncated stream is not detected until chunk_reader_final. */
 int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
                         uint8_t *out, size_t *out_len, struct err *err);
 /* Decrypts the last chunk into @out, up to CHUNK bytes, and wipes the key. */

@@ -75,15 +75,17 @@ size_t digest_of(enum digest_kind kind, const void *p, size_t len,
 size_t digest_md5_gap(const struct digest *d);
 uint32_t *digest_md5_skip(struct digest *d, size_t len);
 
-/* These update the running CRC @crc with @len more bytes and return the new
- * value. Pass 0 to start a new CRC. Godwit's own formats use them. */
+/* These functions update the running CRC @crc with @len more bytes, and return
+ * the new value. Pass 0 as @crc to start a new CRC. Godwit's own data formats
+ * use these CRCs. */
 uint32_t crc32c(uint32_t crc, const void *p, size_t len);
 uint64_t crc64nvme(uint64_t crc, const void *p, size_t len);
 
-/* Computes the CRC of two concatenated byte strings from the CRC @a of the
- * first and the CRC @b of the second, which is @b_len bytes long. All three
- * CRCs have the byte order that digest_final writes. Full-object checksums of
- * multipart uploads need this. @kind must be a CRC. */
+/* Computes the CRC of the concatenation of two byte strings. @a is the CRC of
+ * the first string, @b is the CRC of the second string, and @b_len is the
+ * length of the second string. All three CRCs have the byte order that
+ * digest_final writes. Full-object checksums of multipart uploads need this
+ * function. @kind must be a CRC. */
 void digest_crc_combine(enum digest_kind kind, const uint8_t *a,
                         const uint8_t *b, uint64_t b_len, uint8_t *out);
 

@@ -1,8 +1,8 @@
 /* hmac_key.h: HMAC-SHA256 with a key that signs many short messages.
  *
- * HMAC hashes two blocks that depend only on the key. A struct hmac_key stores
- * the hash state after each of these blocks, so signing a request hashes four
- * blocks instead of six. Keep the struct as secret as the key itself.
+ * Two of the blocks that HMAC hashes depend only on the key. A struct hmac_key
+ * stores the hash state after each of these blocks, so signing a request hashes
+ * four blocks instead of six. Keep the struct as secret as the key itself.
  *
  * Source: RFC 2104, section 4.
  * Threads: any; signing does not change the key.

@@ -1,7 +1,7 @@
 /* jws.h: signs and verifies documents that anybody can check offline.
  *
  * A signed document is a token in the compact form of JSON Web Signature,
- * signed with Ed25519. Its header contains the public key:
+ * signed with Ed25519. The token's header contains the public key:
  *
  *     base64url({"alg":"EdDSA","jwk":{"kty":"OKP","crv":"Ed25519","x":KEY}})
  *     . base64url(payload) . base64url(signature of header and payload)

@@ -31,8 +31,8 @@ struct jwt {
 int jwt_read(const char *token, struct jwt *out, struct err *err);
 void jwt_free(struct jwt *t);
 
-/* These create a public key from the base64url fields of a JSON Web Key. They
- * return ERR_BAD_INPUT if the fields are invalid. */
+/* These functions create a public key from the base64url fields of a JSON Web
+ * Key. They return ERR_BAD_INPUT if the fields are invalid. */
 int jwt_key_rsa(const char *n, const char *e, struct jwt_key **out,
                 struct err *err);
 int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,

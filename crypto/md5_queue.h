@@ -8,18 +8,19 @@
  * There is no dedicated hashing thread. Instead, a thread that calls md5_end
  * hashes its own buffer together with other queued buffers, including those
  * that arrive meanwhile. It returns as soon as its own buffer is done, and the
- * thread that queued the next buffer continues the work. Hashing never waits
+ * owner of the next queued buffer takes over the hashing. Hashing never waits
  * for all lanes to fill, so a single stream is as fast as it would be without
  * the queue.
  *
- * A thread in md5_end sleeps instead of hashing in two cases: another thread is
- * already hashing its buffer, or the maximum number of threads (half the number
- * of processors) are hashing.
+ * A thread in md5_end sleeps instead of hashing in two cases:
+ * - another thread is already hashing the caller's buffer;
+ * - the maximum number of threads (half the number of processors) are already
+ *   hashing.
  *
  * INVARIANT: the queue never stalls. If buffers are waiting and fewer than the
  * maximum number of threads are hashing, then the owner of some waiting buffer
- * will start to hash: it is either about to call md5_end, or has been woken
- * inside md5_end.
+ * will start to hash. That thread is either about to call md5_end, or has been
+ * woken inside md5_end.
  *
  * Threads: any; only md5_end and md5_cancel block.
  */
@@ -41,8 +42,8 @@ struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    /* Only the thread that called md5_begin uses @queued and the fields above
-     * it. The fields below are guarded by the queue's lock. */
+    /* @queued and the fields above it belong to the thread that called
+     * md5_begin. The fields below are guarded by the queue's lock. */
     bool queued;
     bool done, unwanted, asleep;
     struct list_node node;

@@ -2,10 +2,10 @@
  *
  * A cluster has one CA (ECDSA P-256, valid for 20 years), which is created at
  * the cluster's first start. Each server has a private key that never leaves
- * it, and a certificate that names the cluster and the server. That certificate
- * is valid for 90 days, and cluster/renew.c renews it. Before the CA's
- * certificate expires, it is replaced by a new one for the same key
- * (cluster/ca.c).
+ * the server, and a certificate that names the cluster and the server. That
+ * certificate is valid for 90 days, and cluster/renew.c renews it. The CA's
+ * certificate is replaced before it expires, by a new certificate for the same
+ * key (cluster/ca.c).
  *
  * Clocks may be wrong when a certificate is issued or checked. So the CA's
  * certificate is backdated to the year 2000, and other certificates are
@@ -25,7 +25,7 @@
  *
  * One kind of certificate cannot be used as another, because both the name and
  * the key usage are checked. A device is identified by its number and key; the
- * catalogue says whether it has been revoked.
+ * catalogue says whether the device has been revoked.
  *
  * A new server joins the cluster with a join token. The token contains the CA's
  * fingerprint, so the server can authenticate the cluster over an untrusted
@@ -83,8 +83,9 @@ int pki_request_new(struct buf *key, struct buf *request, struct err *err);
  * unless it is a P-256 key. */
 int pki_request_again(const struct buf *key, struct buf *request,
                       struct err *err);
-/* Issues a server's certificate. Returns ERR_BAD_INPUT if the request is
- * malformed, exceeds PKI_PEM_MAX, has no P-256 key, or is not signed by that
+/* Issues a server's certificate from a certificate signing request. Returns
+ * ERR_BAD_INPUT if the request is malformed, is longer than PKI_PEM_MAX,
+ * contains no P-256 public key, or is not signed with the matching private
  * key. */
 int pki_issue(const struct buf *ca_key, const struct buf *ca_cert,
               const void *request, size_t request_len, uint32_t server,
@@ -146,14 +147,14 @@ bool pki_is_good(uint64_t not_before_s, uint64_t not_after_s, uint64_t now_s);
  * valid at @now_s or has less than a third of its 90 days left. */
 bool pki_renewal_due(uint64_t not_before_s, uint64_t not_after_s,
                      uint64_t now_s);
-/* Checks that a DER certificate was issued by this CA to a device of its
- * cluster, and is valid at @now_s. If not, returns ERR_DENIED with the reason
- * in @err. */
+/* Checks that the certificate @der is valid at @now_s, and that the CA @ca_cert
+ * issued it to a device of the CA's cluster. If either check fails, returns
+ * ERR_DENIED with the reason in @err. */
 int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
                       uint64_t now_s, struct pki_cert *out, struct err *err);
-/* Computes the SHA-256 of the public key (SubjectPublicKeyInfo in DER) of a
- * certificate or a correctly signed request. Returns ERR_BAD_INPUT if @pem is
- * neither. */
+/* Computes the SHA-256 of the public key in @pem (its SubjectPublicKeyInfo, in
+ * DER). @pem must be a certificate, or a certificate signing request with a
+ * valid signature. Returns ERR_BAD_INPUT for any other input. */
 int pki_key_fingerprint(const void *pem, size_t len,
                         uint8_t out[PKI_FINGERPRINT], struct err *err);
 
@@ -171,14 +172,14 @@ int pki_token_parse(const char *text, struct pki_token *out, struct err *err);
  * but has a different prefix. */
 void pki_code_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT]);
 int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
-/* These format and parse only the secret part of an enrolment code, which is
- * the part that a device sends to the server. */
+/* These functions format and parse only the secret part of an enrolment code. A
+ * device sends that part to the server. */
 void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
                        char out[PKI_SECRET_TEXT]);
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
-/* pki_names_format writes out, as text, the key that a device uses to encrypt
- * object names (crypto/seal_name.h). The text is appended to the device's
- * enrolment code after a '.', and is never sent to a server. */
+/* A device has a key with which it encrypts object names (crypto/seal_name.h).
+ * pki_names_format converts that key to text. The text is appended to the
+ * device's enrolment code after a '.', and is never sent to a server. */
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);
 

@@ -43,9 +43,10 @@ struct root_keys {
 int root_keys_parse(const char *from, const void *text, size_t len,
                     const uint8_t *salt, struct root_keys *out,
                     struct err *err);
-/* root_keys_load reads keys from a file, and returns ERR_NOT_FOUND if it is
- * missing. root_keys_ask runs a shell command, waits for it, and reads keys
- * from its output; it returns ERR_IO if the command fails. */
+/* root_keys_load reads keys from a file, and returns ERR_NOT_FOUND if the file
+ * is missing. root_keys_ask runs a shell command, waits for the command to
+ * exit, and reads keys from the command's output. It returns ERR_IO if the
+ * command fails. */
 int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
                    struct err *err);
 int root_keys_ask(const char *command, struct root_keys *out, struct err *err);

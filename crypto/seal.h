@@ -28,9 +28,9 @@
  * the whole plaintext is empty. So an envelope for one recipient is 124 bytes
  * longer than its plaintext, plus 16 bytes per chunk.
  *
- * All objects of a segment have the same segment header, so it can be stored
- * once for all of them. Concatenating the head, the segment header and the body
- * restores the original envelope.
+ * All objects of a segment have the same segment header, so that header can be
+ * stored once for the whole segment. Concatenating the head, the segment header
+ * and the body restores the original envelope.
  *
  * An envelope does not hide the plaintext's length (unless it is compressed),
  * the recipients' ids, or the object's name.
@@ -92,7 +92,8 @@ void seal_writer_init(struct seal_writer *w, struct seal_key *key,
 #define SEAL_UPDATE_MAX(len) (SEAL_SALT + CHUNK_UPDATE_MAX(len))
 #define SEAL_FINAL_MAX (SEAL_SALT + SEAL_CHUNK_SEALED)
 /* Encrypts more bytes into @out, which must not overlap @in, and sets
- * *@out_len. Returns ERR_LIMIT beyond SEAL_CHUNKS_MAX chunks (256 TiB). */
+ * *@out_len. Returns ERR_LIMIT if the body would exceed SEAL_CHUNKS_MAX chunks
+ * (256 TiB). */
 int seal_writer_update(struct seal_writer *w, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
 /* Encrypts the last chunk into @out, and wipes the key. */
@@ -133,11 +134,11 @@ int seal_reader_range(struct seal_reader *r, uint64_t body_size,
                       uint64_t offset, uint64_t len, uint64_t *from,
                       uint64_t *to, struct err *err);
 #define SEAL_OPEN_UPDATE_MAX(len) CHUNK_OPEN_UPDATE_MAX(len)
-/* Decrypts the next bytes of the body, not including the salt, into @out, which
- * must not overlap @in. All output has been authenticated, but truncation is
- * not detected until seal_reader_final. Returns ERR_MISMATCH if the body was
- * changed, reordered, extended or mixed with another body; all later calls then
- * fail too. */
+/* Decrypts the next bytes of the body from @in into @out; the two must not
+ * overlap. The input starts after the body's salt. All output has been
+ * authenticated, but truncation is not detected until seal_reader_final.
+ * Returns ERR_MISMATCH if the body was changed, reordered, extended or mixed
+ * with another body; all later calls then fail too. */
 int seal_reader_update(struct seal_reader *r, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
 /* Writes the remaining plaintext, at most SEAL_CHUNK bytes. Returns
@@ -146,8 +147,8 @@ int seal_reader_final(struct seal_reader *r, uint8_t *out, size_t *out_len,
                       struct err *err);
 
 /* An opener decrypts a whole envelope as a stream. seal_opener_new takes a list
- * of identities (private keys), and the opener uses the first one that matches
- * a recipient of the envelope. */
+ * of identities (private keys), and the opener uses the first identity that
+ * matches a recipient of the envelope. */
 struct seal_opener;
 struct seal_opener *seal_opener_new(const struct seal_identity *identities,
                                     size_t count); /* copies the identities */

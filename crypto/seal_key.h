@@ -2,13 +2,13 @@
  *
  * A device can encrypt ("seal") objects, but only their recipients can decrypt
  * them. The device queues objects on disk in a spool, which is divided into
- * segments. For each segment, it creates a random secret, the "root", and
- * encrypts that for each recipient with HPKE (RFC 9180). The root starts a hash
- * chain, the "ratchet", of which the device keeps only the current link. To
- * seal an object, the device derives a key from the current link, computes the
- * next link, and wipes the old one. So sealing an object needs no public-key
- * operation, and a stolen device cannot decrypt anything that it sealed
- * earlier.
+ * segments. For each segment, the device creates a random secret, the "root",
+ * and encrypts the root for each recipient with HPKE (RFC 9180). The root
+ * starts a hash chain, the "ratchet", of which the device keeps only the
+ * current link. To seal an object, the device derives a key from the current
+ * link, computes the next link, and wipes the old one. So sealing an object
+ * needs no public-key operation, and a stolen device cannot decrypt anything
+ * that it sealed earlier.
  *
  *     root    = 32 random bytes, stored encrypted in the segment header
  *     link 0  = HKDF-Extract(salt = SHA-256(segment header), root)
@@ -74,9 +74,9 @@ void seal_identity_recipient(const struct seal_identity *identity,
                              struct seal_recipient *out);
 void seal_recipient_id(const struct seal_recipient *r,
                        uint8_t out[SEAL_RECIPIENT_ID]);
-/* These parse a key in the text form that the age tool uses. The whole string
- * must be the key, in either all upper case or all lower case. If it is
- * invalid, they return ERR_BAD_INPUT with the reason in @err. */
+/* These functions parse a key in the text form that the age tool uses. The
+ * whole string must be the key, in either all upper case or all lower case. If
+ * it is invalid, they return ERR_BAD_INPUT with the reason in @err. */
 int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err);
 int seal_identity_parse(const char *text, struct seal_identity *out,
@@ -95,8 +95,8 @@ struct seal_key {
 
 /* ---- sealing ---- */
 
-/* Starts a segment: generates its random root secret, and encrypts that for
- * each of the @count recipients. Returns ERR_BAD_INPUT if there are no
+/* Starts a segment: generates its random root secret, and encrypts the secret
+ * for each of the @count recipients. Returns ERR_BAD_INPUT if there are no
  * recipients or too many, or if a public key is a low-order point, which is
  * unsafe. */
 int seal_segment_new(const struct seal_recipient *recipients, size_t count,
@@ -128,8 +128,9 @@ struct seal_header {
 int seal_header_parse(const void *header, size_t len, struct seal_header *out,
                       struct err *err);
 /* Returns true if the header lists @r as a recipient. This function does not
- * authenticate the header, so the entry could be forged. Only decrypting it
- * with the recipient's private key proves that it is genuine. */
+ * authenticate the header, so the entry for @r could be forged. The only proof
+ * that the entry is genuine is to decrypt it with the recipient's private
+ * key. */
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 
@@ -138,8 +139,8 @@ bool seal_header_names(const struct seal_header *h,
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    /* The link of the hash chain that was used last. It is cached so that
-     * deriving the next object's key takes only one step. */
+    /* The hash chain's most recently used link. It is cached so that deriving
+     * the next object's key takes only one step. */
     uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };

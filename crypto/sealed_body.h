@@ -17,7 +17,7 @@
  *
  * Source: RFC 9106; bodies recorded from mc and the Python package minio.
  * Threads: any thread except an I/O loop. Only one key is derived at a time,
- * because that takes 64 MiB; other callers wait.
+ * because each derivation needs 64 MiB of memory; other callers wait.
  */
 #ifndef GODWIT_CRYPTO_SEALED_BODY_H
 #define GODWIT_CRYPTO_SEALED_BODY_H
@@ -36,8 +36,8 @@ struct err;
 
 /* Appends the plaintext of a body to @out. Returns ERR_BAD_INPUT if the body is
  * malformed, was changed, or was encrypted with another secret. Returns
- * ERR_BUSY if too many callers are waiting for a key, and ERR_NOMEM if there is
- * no memory to derive the key. */
+ * ERR_BUSY if too many callers are waiting to derive a key, and ERR_NOMEM if
+ * there is no memory to derive the key. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
 /* Prepares to encrypt a new body. It writes the body's first bytes, which
@@ -47,9 +47,9 @@ int sealed_body_open(const char *secret, const void *p, size_t len,
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 
-/* These decrypt and encrypt a body with a key that has already been derived
- * from the secret. sealed_body_open_by decrypts, and sealed_body_seal_by
- * encrypts. Both append their result to @out. */
+/* sealed_body_open_by decrypts a body, and sealed_body_seal_by encrypts a body.
+ * Both take a key that has already been derived from the secret, and append
+ * their result to @out. */
 int sealed_body_open_by(const uint8_t key[PRIM_KEY], const void *p, size_t len,
                         struct buf *out, struct err *err);
 void sealed_body_seal_by(const uint8_t key[PRIM_KEY],

@@ -1,9 +1,10 @@
 /* sigv2.h: AWS Signature Version 2, for older clients.
  *
- * boto3 presigns with it by default, and older tools and forms use it too. The
- * header form is "AWS KEY:SIGNATURE"; the query form has AWSAccessKeyId,
- * Expires and Signature. The signature protects the body only through the
- * Content-MD5 header. HMAC-SHA1 is computed over:
+ * boto3 uses version 2 for presigned URLs by default, and older tools and POST
+ * upload forms use it too. In the Authorization header, the signature is
+ * written "AWS KEY:SIGNATURE". A presigned URL has the query parameters
+ * AWSAccessKeyId, Expires and Signature instead. The signature protects the
+ * body only through the Content-MD5 header. HMAC-SHA1 is computed over:
  *
  *     METHOD \n Content-MD5 \n Content-Type \n Date or Expires \n
  *     each x-amz-* header, "name:values\n" \n resource
@@ -38,8 +39,8 @@ bool sigv2_is(const struct sigv4_request *r);
 enum sigv4_status sigv2_parse(const struct sigv4_request *r,
                               struct sigv2_auth *out, struct err *err);
 
-/* Returns true if the query parameter @param is part of the string that version
- * 2 signs. Most parameters are not. */
+/* Returns true if the query parameter @param is covered by a version 2
+ * signature. Most parameters are not covered. */
 bool sigv2_signs(const char *param);
 
 /* Checks the time and the signature. @bucket is the bucket named in the Host
@@ -49,8 +50,9 @@ enum sigv4_status sigv2_verify(const struct sigv4_request *r,
                                const char *bucket, const char *secret,
                                uint64_t now_ms, struct err *err);
 
-/* sigv2_sign signs a request whose Date or Expires is @date. sigv2_sign_text
- * signs any text, such as the policy of a form. */
+/* sigv2_sign signs a request. @date is the value of the request's Date header
+ * or Expires parameter. sigv2_sign_text signs any text, such as the policy of a
+ * POST upload form. */
 void sigv2_sign(const struct sigv4_request *r, const char *bucket,
                 const char *date, const char *secret,
                 char out[SIGV2_SIGNATURE + 1]);

@@ -26,8 +26,8 @@ struct err;
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
 /* The maximum length of the SignedHeaders list, in bytes. This is enough
- * because a request has at most 8 KiB of headers, and each signed name appears
- * there twice: in the list, and in its own header. */
+ * because a request has at most 8 KiB of headers, and the name of each signed
+ * header appears twice in those 8 KiB: in the list, and in its own header. */
 #define SIGV4_SIGNED_HEADERS_MAX 4096
 
 struct sigv4_header {
@@ -43,8 +43,8 @@ struct sigv4_request {
     size_t header_count;
     /* The service that the credential scope must name; NULL means "s3". */
     const char *service;
-    /* The body's SHA-256 in hex, for services without the header
-     * x-amz-content-sha256. If it is NULL, the request must have that
+    /* The body's SHA-256 in hex. Set it for services that do not use the header
+     * x-amz-content-sha256. If this field is NULL, the request must have that
      * header. */
     const char *body_sha256;
     /* If true, the credential scope may have an empty region, which is what
@@ -114,9 +114,10 @@ static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
  *
  * The signature of a presigned URL normally covers the text "UNSIGNED-PAYLOAD"
  * instead of the body's hash. However, if X-Amz-Content-Sha256 is a query
- * parameter or a signed header, the signature covers its value. That header may
- * also be sent unsigned. In that case the body must still match the hash in the
- * header, and the values STREAMING-* are refused. */
+ * parameter or a signed header, the signature covers the value of that
+ * parameter or header. The header may also be sent unsigned. In that case the
+ * body must still match the hash in the header, and header values that start
+ * with "STREAMING-" are refused. */
 enum sigv4_status sigv4_parse(const struct sigv4_request *r,
                               struct sigv4_auth *out, struct err *err);
 

@@ -47,12 +47,13 @@ int tls_context_new(const struct buf *ca, const struct buf *cert,
 int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
                          struct tls_context **out, struct err *err);
 /* Creates a client context that trusts the CA @ca but presents no certificate.
- * A member of the cluster uses it to ask for a new certificate when its own is
- * no longer valid. */
+ * A server whose certificate is no longer valid uses such a context to ask the
+ * cluster for a new certificate. */
 int tls_context_guest(const struct buf *ca, struct tls_context **out,
                       struct err *err);
-/* Releases a context. This is allowed while its streams are still in use, for
- * example when a context with a renewed certificate replaces it. */
+/* Releases a context. The call is allowed even while streams still use the
+ * context. That happens, for example, when a renewed certificate is loaded into
+ * a new context. */
 void tls_context_free(struct tls_context *c);
 
 struct tls_stream *tls_stream_new(struct tls_context *c, bool server);
@@ -62,15 +63,15 @@ void tls_stream_free(struct tls_stream *s);
 
 /* Passes received bytes to the stream, which always accepts all of them. */
 void tls_feed(struct tls_stream *s, const void *p, size_t len);
-/* These are an alternative to tls_feed that avoids a copy. tls_room returns a
- * buffer for @len bytes. The caller receives data into it, then calls
- * tls_received with the number of bytes that it stored. */
+/* Use tls_room and tls_received instead of tls_feed to avoid a copy. tls_room
+ * returns a buffer for @len bytes. The caller receives data into that buffer,
+ * then calls tls_received with the number of bytes that it stored. */
 void *tls_room(struct tls_stream *s, size_t len);
 void tls_received(struct tls_stream *s, size_t len);
 /* Reads up to @max bytes of plaintext and sets *@got to their number, which is
- * 0 if more input is needed. It also drives the handshake, so call it after
- * every tls_feed; a client must also call it once at the start. After each
- * call, send the bytes that tls_pending returns.
+ * 0 if more input is needed. This function also drives the handshake, so call
+ * it after every tls_feed. A client must also call it once before it has
+ * received anything. After each call, send the bytes that tls_pending returns.
  *
  * Returns ERR_CLOSED if the peer closed the TLS session; ERR_DENIED, with the
  * reason, if the peer's certificate is invalid or the peer refused ours;

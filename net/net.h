@@ -40,8 +40,8 @@
 struct net;
 struct tls_context;
 
-/* The maximum number of bulk threads, which send and receive shards. Each needs
- * its own connection to every other server. */
+/* The maximum number of bulk threads, which send and receive shards. Each bulk
+ * thread needs its own connection to every other server. */
 #define NET_BULK_THREADS_MAX 8
 #define NET_STRANGERS_MAX 256
 #define NET_STRANGER_MS 10000
@@ -76,10 +76,10 @@ struct net_options {
     /* The number of threads that send and receive shards, at most
      * NET_BULK_THREADS_MAX. 0 means one thread for every two cores. */
     unsigned bulk_threads;
-    /* Resolves a host name to a numeric address, which the caller frees. The
-     * function may block, because it runs either on a separate thread or on the
-     * thread that called net_call_address. If it is NULL, the system's resolver
-     * is used. */
+    /* A callback that resolves a host name to a numeric address, which the
+     * caller frees. The callback may block, because it runs either on a
+     * separate thread or on the thread that called net_call_address. If this
+     * field is NULL, the system's resolver is used. */
     int (*resolve)(const char *address, char **numeric, struct err *err);
 };
 
@@ -109,8 +109,9 @@ void net_renew(struct net *n, struct tls_context *tls);
 /* Sets the address of @server. If the address has changed, the existing
  * connections to that server are closed. */
 void net_peer(struct net *n, uint32_t server, const char *address);
-/* Disconnects a server that was removed from the cluster. From now on its
- * requests fail with ERR_DENIED, which is how it learns of its removal. */
+/* Disconnects a server that was removed from the cluster. From now on, requests
+ * from that server fail with ERR_DENIED. This error tells the server that it
+ * has been removed. */
 void net_forbid(struct net *n, uint32_t server);
 
 /* ---- calls ---- */
@@ -165,8 +166,8 @@ int net_call_wait(struct net *n, uint32_t server, struct net_call *c);
  * server at @address is not in the expected cluster. */
 int net_call_address(struct net *n, const char *address, struct net_call *c);
 
-/* Sends a message that gets no reply. @head and @body, which may be NULL, are
- * copied. The message is lost if the server is unreachable. */
+/* Sends a message that gets no reply. @head and @body are copied, and either
+ * may be NULL. The message is lost if the server is unreachable. */
 void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
               const void *head, size_t head_len, const void *body,
               size_t body_len);
@@ -190,8 +191,8 @@ struct net_request {
 };
 
 /* Registers @fn as the handler for incoming calls and messages of @service. @fn
- * must call net_reply exactly once for each request. It may modify @r->head and
- * @r->head_len as it parses the head. */
+ * must call net_reply exactly once for each request. @fn may modify @r->head
+ * and @r->head_len as it parses the head. */
 void net_serve(struct net *n, enum net_service service,
                void (*fn)(void *arg, struct net_request *r), void *arg);
 /* Sends the reply and frees @r. @status is 0 or an ERR_* code, and @text an
@@ -203,8 +204,8 @@ void net_reply(struct net *n, struct net_request *r, int status,
                const void *body, size_t body_len, void (*release)(void *arg),
                void *arg);
 
-/* Supplies the CRC32C of the reply's body, so that it is not computed again.
- * This is optional, and must come before net_reply. */
+/* Supplies the CRC32C of the reply's body, so that net_reply need not compute
+ * the CRC again. This call is optional, and must come before net_reply. */
 void net_reply_body_crc(struct net_request *r, uint32_t crc);
 
 struct net_stats {
