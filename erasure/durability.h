@@ -58,17 +58,18 @@ struct durability {
     /* The expected number of data losses per placement group per year. It is 0
      * if there were too few failures to estimate it. */
     double loss_rate;
-    /* The number of failures by which @loss_rate was extrapolated. It is 0 if
-     * some group got within one failure of losing data during the simulation.
-     * Otherwise it is the number of further failures that the worst-hit group
-     * would have needed to get that close. */
+    /* Says how far @loss_rate had to be extrapolated, as a number of failures.
+     * It is 0 if some group got within one failure of losing data during the
+     * simulation. Otherwise it is the number of further failures that the
+     * worst-hit group would have needed to get that close. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* The mean and the longest time until a lost slot was rebuilt. */
     double missing_mean_s, missing_max_s;
-    /* The cost of adding one node to the cluster. @growth is the fraction of
-     * all slots that move to another drive. @growth_excess is the number of
-     * these moves divided by the fewest moves that would be needed. */
+    /* These two fields measure the cost of adding one node to the cluster.
+     * @growth is the fraction of all slots that move to another drive.
+     * @growth_excess is the number of these moves divided by the fewest moves
+     * that would be needed. */
     double growth, growth_excess;
 };
 

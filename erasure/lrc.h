@@ -62,8 +62,8 @@ struct lrc_plan {
  * form a valid code (geometry.h). */
 void lrc_matrix(unsigned k, unsigned l, unsigned g, uint8_t *out);
 
-/* Returns the mask of all shards in the local group of @shard, including its
- * parity, or 0 for a global parity shard. */
+/* Returns a bit mask of all shards in the local group of @shard, including the
+ * group's parity shard. Returns 0 if @shard is a global parity shard. */
 uint32_t lrc_group(unsigned k, unsigned l, unsigned shard);
 
 /* Returns true if all shards can be computed from the shards in the bit mask

@@ -87,9 +87,9 @@ struct map_drive {
 /* The set of drives that a placement map may use: either the drives in certain
  * zones, or the drives with a certain label. The field @realm is a hash that
  * identifies the set. For zones it is computed from the zone names, and for a
- * label from the label and the erasure code. So a caller can compute it without
- * having the map. A map without a label never uses drives that a storage class
- * has reserved. */
+ * label from the label and the erasure code. So a caller can compute the realm
+ * without having the map. A map without a label never uses drives that a
+ * storage class has reserved. */
 struct map_zones {
     uint32_t realm; /* 0: any zone */
     unsigned count;
@@ -97,8 +97,9 @@ struct map_zones {
     /* The label that the drives must have, or "" if they are selected by
      * zone. */
     char label[MAP_LABEL_MAX + 1];
-    /* True if the map reserves the drives with @label and uses only those. If
-     * false, @label is ignored and does not restrict the map. */
+    /* True if the map reserves the drives that are labelled @label, and uses
+     * only those drives. If this field is false, @label is ignored and does not
+     * restrict the map. */
     bool reserves;
 };
 
@@ -154,9 +155,10 @@ bool map_label_get(struct wire_reader *r, char out[MAP_LABEL_MAX + 1]);
  * @zones. */
 size_t map_usable_drives(const struct map_zones *zones,
                          const struct map_drive *drives, size_t count);
-/* Returns a copy of @drives in which each working drive that @zones does not
- * allow is marked MAP_DRIVE_DRAINING, so that the planner moves the map's slots
- * off it. The caller frees the copy. */
+/* Returns a copy of @drives for planning a map that is restricted to @zones. In
+ * the copy, a working drive is marked MAP_DRIVE_DRAINING if @zones does not
+ * allow it. The planner then moves the map's slots off that drive. The caller
+ * frees the copy. */
 struct map_drive *map_drives(const struct map_zones *zones,
                              const struct map_drive *drives, size_t count);
 

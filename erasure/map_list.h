@@ -111,9 +111,9 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
  * only a few drives take part in a rebuild. */
 uint32_t map_groups_wanted(uint32_t have, unsigned slots, size_t drives);
 
-/* Adds a placement map for an erasure code that has too few placement groups
- * for the current number of drives. Returns false if every code has enough
- * groups, or if the list is full. */
+/* If an erasure code has too few placement groups for the current number of
+ * drives, this function adds a placement map for that code. Returns false if
+ * every code has enough groups, or if the list is full. */
 bool map_list_grow(struct map_list *l, const struct map_drive *drives,
                    size_t count);
 

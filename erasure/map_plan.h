@@ -1,7 +1,7 @@
 /* map_plan.h: creates placement maps, and plans the moves that rebalance them.
  *
  * A plan is a list of moves, each of which takes one slot of a placement group
- * to another drive. It leads to a map that meets three goals:
+ * to another drive. Applying the moves gives a map that meets three goals:
  * 1. No slot is on a drive that is draining, gone or unknown.
  * 2. Each placement group spans as many failure domains as possible. To ensure
  *    this, there is a cap on how many of a group's slots one zone, node or
@@ -50,16 +50,17 @@ struct map_plan {
     /* The number of moves that take a slot off a draining, lost or unknown
      * drive. */
     size_t evacuated;
-    /* What the plan could not fix. @homeless is the number of slots that must
-     * move but cannot, because all other drives are full. @uneven is the total
-     * number of slots by which drives still exceed or fall short of their fair
-     * share. It counts only drives that are off by more than MAP_SLACK_PERCENT
-     * allows. */
+    /* These two fields count the problems that the plan could not fix.
+     * @homeless is the number of slots that must move but cannot, because all
+     * other drives are full. @uneven adds up the differences between each
+     * drive's number of slots and that drive's fair share. The sum leaves out
+     * drives whose difference is within the tolerance (MAP_SLACK_PERCENT). */
     size_t homeless, uneven;
 };
 
-/* Creates a map of @groups groups (1..PLACEMENT_GROUPS_MAX), at epoch 1, on the
- * drives that are up. Returns ERR_UNAVAILABLE if no drive is up, or an error of
+/* Creates a placement map that uses the drives that are up. @groups is its
+ * number of placement groups (1..PLACEMENT_GROUPS_MAX), and its epoch is 1.
+ * Returns ERR_UNAVAILABLE if no drive is up. Any other error comes from
  * map_shares_new. */
 int map_make(struct ec_policy policy, uint32_t groups,
              const struct map_drive *drives, size_t count,

@@ -1,7 +1,8 @@
 /* gateway.h: starts and stops a complete server, which consists of a store
  * (store/store.h) and its HTTP interface.
  *
- * Threads: one thread starts and stops it; any may call the rest.
+ * Threads: one thread starts and stops the server; any thread may call the
+ * rest.
  */
 #ifndef GODWIT_GATEWAY_GATEWAY_H
 #define GODWIT_GATEWAY_GATEWAY_H

@@ -80,9 +80,10 @@ struct peer_info {
  * to @out, and returns their total number, which may exceed @max. */
 size_t peers_all(struct peers *p, struct peer_info *out, size_t max);
 
-/* Marks @server as reachable, because a request has just arrived from it. Its
- * drives are used again at once, without waiting for the next periodic status
- * poll (STATS). Any thread may call it; it does not block. */
+/* Call this when a request has arrived from @server, to mark that server as
+ * reachable. The server's drives are then used again at once, without waiting
+ * for the next periodic status poll (STATS). Any thread may call this function,
+ * which does not block. */
 void peers_heard(struct peers *p, uint32_t server);
 
 /* ---- how a drive is ---- */
@@ -119,19 +120,20 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
 
-/* Looks up a shard on @drive. If the drive is remote, this function and the
- * following ones block until its server answers. They return ERR_NOT_FOUND for
- * a missing shard, and ERR_IO for an unknown or failed drive. */
+/* Looks up a shard on @drive. This function, peers_verify and peers_list block
+ * on a remote drive until the drive's server answers. These functions return
+ * ERR_NOT_FOUND for a missing shard, and ERR_IO for an unknown or failed
+ * drive. */
 int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
 /* Reads a whole shard, checks every block, and describes the shard in *@out.
- * Even if the result is ERR_CORRUPT, *@out is filled where possible; if that is
- * not possible, @out->length is 0. */
+ * Even if the result is ERR_CORRUPT, the function tries to fill *@out. If it
+ * cannot, it sets @out->length to 0. */
 int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
                  struct shard_info *out, struct err *err);
 /* Lists up to @max (1..SHARD_LIST_MAX) shards of @drive in key order. The list
- * starts after the key @after, or at the first key if @after is NULL. It has
- * only the shards of placement group @group, or all shards if @group is
+ * starts after the key @after, or at the first key if @after is NULL. Only
+ * shards of placement group @group are listed, unless @group is
  * SHARD_ANY_GROUP. shard_wire.h explains how to get the next page. */
 int peers_list(struct peers *p, uint16_t drive, uint32_t group,
                const struct shard_key *after, struct shard_info *shards,

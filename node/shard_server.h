@@ -15,7 +15,7 @@
  *
  * To shut down, call shard_server_stop, net_close, shard_server_free.
  *
- * Threads: call new, stop and free from one thread.
+ * Threads: create, stop and free the server on one thread.
  */
 #ifndef GODWIT_NODE_SHARD_SERVER_H
 #define GODWIT_NODE_SHARD_SERVER_H
@@ -29,8 +29,8 @@ struct shard_server;
 
 /* The most bytes of puts that may be queued for all drives together. */
 #define SHARD_SERVER_PUTS_MAX ((size_t)256 << 20)
-/* The most bytes of puts that may be queued for one drive. This limit keeps one
- * hung drive from blocking the others. */
+/* The maximum total size, in bytes, of the puts that are queued for one drive.
+ * This limit keeps one hung drive from blocking the others. */
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
 /* The most bytes of buffers that gets may use at one time. */
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)

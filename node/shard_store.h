@@ -73,19 +73,19 @@ struct shard_store_options {
     uint64_t scrub_interval_ms;
     /* The rate limit of compaction. 0 means 64 MiB/s. */
     uint64_t compact_bytes_per_s;
-    /* The size from which a batch of writes counts as large; 0 means 32 KiB.
-     * While batches are large, new segment files are not pre-filled with
-     * zeros. */
+    /* Batches of writes count as large while the moving average of their sizes
+     * is at least this many bytes; 0 means 32 KiB. While batches are large, new
+     * segment files are not pre-filled with zeros. */
     uint64_t bulk_bytes;
     /* The file operations to use, which must stay valid. NULL means the
      * system's own. */
     const struct drive_ops *ops;
     /* An optional callback that decides whether an empty folder may be
      * initialized as this drive. It may run on any of the drive's threads. As
-     * long as it returns an error, the folder stays empty and the drive is
-     * FAILED with that error as the reason. The callback may give the drive
-     * another id by changing *@drive. If it is NULL, an empty folder is always
-     * initialized. */
+     * long as the callback returns an error, the folder stays empty and the
+     * drive is FAILED with that error as the reason. The callback may give the
+     * drive another id by changing *@drive. If the callback is NULL, an empty
+     * folder is always initialized. */
     int (*may_make)(void *arg, const char *path, uint16_t *drive,
                     struct err *err);
     void *arg;
@@ -137,8 +137,9 @@ struct shard_delete {
 
 /* Queues a put, which replaces any shard with the same key. done() can get
  * ERR_FULL (no space), ERR_IO (the drive failed), ERR_NOMEM (no memory), or
- * ERR_LIMIT (the shard is larger than SHARD_BYTES_MAX or a segment). If the
- * queue is full, done(ERR_BUSY) is called at once on the caller's thread. */
+ * ERR_LIMIT (the shard exceeds SHARD_BYTES_MAX, or does not fit in one segment
+ * file). If the queue is full, done(ERR_BUSY) is called at once on the caller's
+ * thread. */
 void shard_store_put(struct shard_store *s, struct shard_put *p);
 /* Queues a read. done() can get ERR_NOT_FOUND (no such shard), ERR_CORRUPT (the
  * shard is damaged), ERR_RANGE (the range is outside the shard), ERR_IO (the
@@ -199,9 +200,10 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
 enum drive_state shard_store_state(struct shard_store *s);
 const char *shard_store_path(const struct shard_store *s);
 
-/* Registers @fn to be called, on the drive's thread, for each shard that scrub
- * or compaction finds damaged. @fn must not call the store. After this returns,
- * the previous function is no longer called. */
+/* Registers the callback @fn, which is called on the drive's thread whenever a
+ * scrub or a compaction finds a damaged shard. @fn must not call any function
+ * of the shard store. Once shard_store_on_bad has returned, the previously
+ * registered callback is no longer called. */
 void shard_store_on_bad(struct shard_store *s,
                         void (*fn)(void *arg, const struct shard_info *bad),
                         void *arg);

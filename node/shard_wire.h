@@ -75,8 +75,9 @@ size_t shard_ask_encode(const struct shard_ask *a,
 /* Decodes a request. @type is the type of its frame. */
 int shard_ask_decode(uint8_t type, const void *p, size_t len,
                      struct shard_ask *out, struct err *err);
-/* Checks a body's length and CRC32C against its request. Returns ERR_BAD_INPUT
- * for a wrong length, and ERR_MISMATCH for a wrong checksum. */
+/* Checks that a request's body has the length and the CRC32C that the request
+ * @a declares. Returns ERR_BAD_INPUT for a wrong length, and ERR_MISMATCH for a
+ * wrong checksum. */
 int shard_ask_check_body(const struct shard_ask *a, size_t len, uint32_t crc,
                          struct err *err);
 /* Returns a verb's name, such as "put", or "?" for an unknown verb. */
@@ -109,7 +110,7 @@ int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
 struct shard_page {
     bool end;
     /* The last key that the server examined for this page. The next page starts
-     * after it. It is undefined on the final page. */
+     * after this key. The field is undefined on the final page. */
     struct shard_key last;
     uint16_t count;
     struct shard_info *shards; /* @count elements */

@@ -1,6 +1,6 @@
 /* drives.h: opens and closes all of this server's drives as one set.
  *
- * Threads: open and close from one thread; any may call the rest.
+ * Threads: open and close from one thread; any thread may call the rest.
  */
 #ifndef GODWIT_OBJECT_DRIVES_H
 #define GODWIT_OBJECT_DRIVES_H
@@ -21,7 +21,8 @@ struct peers;
 /* Opens @count drives; @count may be 0. The drive in the folder @paths[i] gets
  * the id @ids[i], or the id i if @ids is NULL. A drive whose id is
  * PLACEMENT_NO_DRIVE is skipped, and can be opened later with drives_add. All
- * drives use the options in @shared, except for its fields path and drive.
+ * drives use the options in @shared, except for @shared->path and
+ * @shared->drive.
  *
  * In a cluster, if a drive's folder becomes empty while the server runs (as
  * when its disk is replaced), the folder is not used until drives_permit is
@@ -38,12 +39,12 @@ int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
 int drives_add(struct drives *d, const char *path, uint16_t id,
                const struct shard_store_options *shared, struct err *err);
 
-/* Serves the drives to other servers through @n, which must stay valid and must
- * not be started yet. Call it once. */
+/* Serves this server's drives to other servers over the network @n, which must
+ * stay valid. Call this function once, before @n is started. */
 void drives_serve(struct drives *d, struct net *n);
-/* Stops serving the drives to other servers, and stops sending requests to
- * their drives. Call it after closing the object store and before net_close. @d
- * may be NULL. */
+/* Stops serving this server's drives to other servers, and stops sending
+ * requests to remote drives. Call it after closing the object store and before
+ * net_close. @d may be NULL. */
 void drives_stop(struct drives *d);
 /* Closes the drives. Call it after closing the object store and the net. @d may
  * be NULL. */
@@ -62,17 +63,17 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 /* Returns true if the folder of drive @id was found empty, as after its disk
  * was replaced, and cannot be used until drives_permit is called. */
 bool drives_asks(struct drives *d, uint16_t id);
-/* Allows the empty folder that was found in place of drive @id to be
- * initialized as a drive with the id @as. @as may equal @id. */
+/* Call this when the folder of drive @id was found empty. It allows that folder
+ * to be initialized as a drive with the id @as. @as may equal @id. */
 void drives_permit(struct drives *d, uint16_t id, uint16_t as);
 /* Records whether drive @id has been removed from the cluster. */
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);
 /* Returns true if the @i-th drive has been removed from the cluster. */
 bool drives_removed(const struct drives *d, size_t i);
 
-/* Returns the weight of the drive in the folder @paths[i], which determines its
- * share of the data. The weight is the size of its disk in MiB, divided by the
- * number of @paths that are on that disk. */
+/* Returns the weight of the drive in the folder @paths[i]. The weight
+ * determines the drive's share of the data. It is the size, in MiB, of the disk
+ * that holds the folder, divided by the number of @paths on that disk. */
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i);
 /* Returns the current weight of drive @id. */
 uint32_t drives_weight(struct drives *d, uint16_t id);

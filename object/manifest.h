@@ -38,8 +38,8 @@
  * Version 4 is for an object whose bytes are kept in a remote store
  * (meta/command/command_away.h). If a restored copy of the object is on the
  * drives, the manifest of that copy is embedded at offset 32, and
- * manifest_decode returns the embedded manifest. Otherwise it returns a
- * manifest without chunks.
+ * manifest_decode returns the embedded manifest. Otherwise manifest_decode
+ * returns a manifest without chunks.
  *
  * A chunk's length and checksum describe the stored bytes, so the code that
  * moves and rebuilds shards need not know about compression.
@@ -57,7 +57,8 @@
  *
  * The manifest need not list shards, because k, m, l and a chunk's length
  * determine how the chunk is split and coded (geometry.h). The catalogue stores
- * a manifest as opaque bytes, protected by its own checksums.
+ * a manifest as opaque bytes, and protects them with the catalogue's own
+ * checksums.
  *
  * Threads: any.
  */
@@ -86,9 +87,9 @@ struct manifest_chunk {
 };
 
 struct manifest_slice {
-    /* The offset and length of an object's bytes in a chunk that it shares with
-     * other objects, measured before compression. @bytes is 0 if the object
-     * does not share a chunk. */
+    /* If the object shares a chunk with other objects, these are the offset and
+     * length of the object's bytes in the uncompressed chunk. @bytes is 0 if
+     * the object does not share a chunk. */
     uint32_t at, bytes;
     uint64_t crc64;
 };
@@ -100,8 +101,8 @@ struct manifest {
     uint64_t id_lo;
     uint32_t count;
     struct manifest_chunk *chunks; /* @count elements */
-    /* The log2 of the size of the blocks in which chunks are compressed, or 0
-     * if no chunk is compressed. */
+    /* Chunks are compressed in blocks of 1 << @shift bytes each. @shift is 0 if
+     * no chunk is compressed. */
     uint8_t shift;
     uint32_t block_count;
     uint32_t *blocks; /* block sizes of all compressed chunks, in order */

@@ -1,4 +1,4 @@
-/* object_bytes.h: a buffer of bytes that were read.
+/* object_bytes.h: a buffer for object data that was read from the drives.
  *
  * The memory comes from the store's pool, or from the system if the pool is
  * empty. The holder releases it with object_bytes_free.
@@ -21,10 +21,10 @@ struct object_bytes {
     bool pooled;
 };
 
-/* Allocates a buffer of at least @need bytes, which is not zeroed, and sets its
- * len to 0. Returns false if there is no memory. If @only_pool is true, the
- * buffer must come from the store's pool, and the call returns false if the
- * pool has none to spare. */
+/* Allocates a buffer of at least @need bytes, which is not zeroed, and sets the
+ * buffer's field @len to 0. Returns false if there is no memory. If @only_pool
+ * is true, the buffer must come from the store's pool, and the call returns
+ * false if the pool has none to spare. */
 bool object_bytes_new(struct object_store *s, size_t need, bool only_pool,
                       struct object_bytes *out);
 /* Releases the buffer, if there is one, and zeroes @b. */

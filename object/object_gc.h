@@ -26,8 +26,9 @@
  *
  * There is one exception. If a server dies just after it has sent a manifest to
  * the Raft leader, the put is no longer in flight, but the manifest may still
- * be committed. Only orphan-age protects its shards then. So orphan-age must be
- * longer than a Raft proposal can take, which is a few seconds.
+ * be committed. Only the setting orphan-age protects the put's shards then. So
+ * orphan-age must be longer than a Raft proposal can take, which is a few
+ * seconds.
  *
  * Threads: any; calls block, with deadlines.
  */
@@ -61,9 +62,9 @@ bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
  * and returns how many it deleted. It skips shards that are younger than
  * orphan_age_ms or whose put is still open. For each remaining shard, it calls
  * @known to ask whether the catalogue refers to the shard's run (the chunks of
- * one upload), and deletes the shard if not. @known receives the run's id,
- * which is the shard's chunk id with the low 24 bits of lo cleared
- * (manifest.h). */
+ * one upload). If @known returns false, the shard is deleted. @known receives
+ * the run's id, which is the shard's chunk id with the low 24 bits of the field
+ * "lo" cleared (manifest.h). */
 uint64_t object_collect_orphans(struct object_store *s,
                                 bool (*known)(void *arg, uint64_t hi,
                                               uint64_t lo),

@@ -31,10 +31,10 @@ int object_get_open(struct object_store *s, const void *manifest,
 
 /* Reads the next bytes of the range, and returns them in the buffer @out. It
  * returns at most @max bytes, all from one chunk. An empty result means the end
- * of the range. It also reads ahead by up to 8 MiB, as long as the caller keeps
- * passing the same @max and the buffer pool has room. Returns ERR_UNAVAILABLE
- * if too few shards are readable, and ERR_TIMEOUT if the read takes too
- * long. */
+ * of the range. The function also reads ahead by up to 8 MiB, as long as the
+ * caller keeps passing the same @max and the buffer pool has room. Returns
+ * ERR_UNAVAILABLE if too few shards are readable, and ERR_TIMEOUT if the read
+ * takes too long. */
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
                     struct err *err);
 

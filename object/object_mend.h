@@ -6,9 +6,9 @@
  * it was down, or if a scrub finds damage. Only the manifests say which shards
  * should exist, so finding the missing shards takes a pass over all manifests,
  * called a walk. The background job "mender" polls object_mend_wanted. When
- * that returns true, the job passes every manifest to object_mend_urgent and,
- * if that skipped any chunks, to object_mend. Finally it calls
- * object_mend_ended.
+ * that returns true, the job passes every manifest to object_mend_urgent. If
+ * object_mend_urgent skipped any chunks, the job then passes every manifest to
+ * object_mend. Finally the job calls object_mend_ended.
  *
  * Threads: any, but one at a time. A new walk may be started from inside the
  * go_on callback of object_mend.
@@ -31,18 +31,19 @@ struct object_store;
 bool object_mend_wanted(struct object_store *s);
 
 /* Call this at the end of a pass over the manifests. @whole says whether the
- * pass covered every manifest. If it did not, object_mend_wanted asks for
- * another pass after a pause, to look for the same shards. */
+ * pass covered every manifest. If the pass was incomplete, object_mend_wanted
+ * returns true again after a pause, so that the next pass looks for the same
+ * missing shards. */
 void object_mend_ended(struct object_store *s, bool whole);
 
-/* Queues repairs for the shards in @manifest that are missing from a working
- * local drive, or that a scrub found damaged. A damaged manifest is skipped,
- * because object_verify reports it.
+/* Checks the shards in @manifest, and queues a repair for each shard that is
+ * missing from a working local drive or was found damaged by a scrub. A damaged
+ * manifest is skipped, because object_verify reports it.
  *
  * If the repair queue is long, the call waits for it to shrink. (Repairs that
- * are waiting for an unavailable drive are not counted.) During the wait it
- * repeatedly calls @go_on(arg), and skips the rest of the manifest if that
- * returns false. @go_on may be NULL. */
+ * are waiting for an unavailable drive are not counted.) While waiting, the
+ * function repeatedly calls @go_on(arg), and skips the rest of the manifest if
+ * @go_on returns false. @go_on may be NULL. */
 void object_mend(struct object_store *s, const void *manifest, size_t len,
                  bool (*go_on)(void *arg), void *arg);
 
@@ -53,8 +54,9 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* Describes where shards may still have to be rebuilt. It lists the slots of
- * placement groups that may lack shards even though their drives are up. */
+/* Describes where shards may still have to be rebuilt. For each placement
+ * group, it lists the slots that may lack shards even though the slot's drive
+ * is up. */
 struct object_owed {
     uint32_t count; /* number of placement groups */
     /* For each placement group, a bit mask of the slots that may lack shards.
@@ -67,10 +69,10 @@ struct object_owed {
 };
 
 /* Reports which slots on this server's drives may still lack shards. These
- * include slots that were taken over from a lost drive, and slots on a drive
- * that has just come up. A slot is reported until all manifests have been
- * checked for its missing shards, and the resulting repairs have finished. Any
- * thread may call it. */
+ * slots include those taken over from a lost drive, and those on a drive that
+ * has just come up. A slot is reported until all manifests have been checked
+ * for its missing shards, and the resulting repairs have finished. Any thread
+ * may call this function. */
 void object_owed_look(struct object_store *s, struct object_owed *out);
 
 #endif

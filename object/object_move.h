@@ -67,11 +67,11 @@ struct object_arrival {
 
 /* Moves each stray on the local drives to its proper drive, and returns how
  * many strays it found. A stray is a shard that the layout assigns to another
- * drive. Call this only when the local layout is at least as new as that of the
- * other servers.
+ * drive. Call this function only when this server's copy of the layout is at
+ * least as new as the other servers' copies.
  *
- * A shard that is being copied to a local drive looks like a stray, so the
- * function calls @ask before it deletes anything. The callback must store the
+ * A shard that is being copied to a local drive looks like a stray. So before
+ * the function deletes anything, it calls @ask. The callback must store the
  * moves in progress in @out (at most OBJECT_ARRIVALS_MAX). It must also update
  * the local layout to include all completed moves. If @ask returns false, the
  * strays are kept. @ask may be NULL if slots never move between drives. */

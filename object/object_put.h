@@ -52,8 +52,8 @@ struct object_put *object_put_open_as(struct object_store *s,
 
 /* Erasure-codes one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX), and sends
  * its shards to the drives. The call returns once the chunk is queued, so if
- * the drives fail to store it, a later call reports that. At most two chunks
- * are in flight at a time.
+ * the drives fail to store the chunk, a later call returns the error. At most
+ * two chunks are in flight at a time.
  *
  * @buffer holds the chunk. It must come from the store's pool. @buffer_for is
  * the chunk size for which it was allocated, and is at least @bytes; the
@@ -80,7 +80,7 @@ int object_put_write_summed(struct object_put *p, void *buffer,
 /* Waits until every chunk has its write quorum on stable media, then appends
  * the encoded manifest to @manifest. At least one chunk must have been written.
  * As a safety check, @bytes must be the caller's own count of the bytes
- * that it received. If that differs from the number of bytes written, the
+ * that it received. If @bytes differs from the number of bytes written, the
  * process aborts, so that wrong data is never acknowledged. */
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);

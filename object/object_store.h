@@ -1,10 +1,10 @@
 /* object_store.h: stores erasure-coded chunks across many drives.
  *
- * This holds the state that object_put, object_get and object_gc share: the
- * drives (peers), the placement map, the buffer pool, and the puts in flight.
- * It knows nothing of HTTP or SQL.
+ * A struct object_store holds the state shared by object_put, object_get and
+ * object_gc: the drives (peers), the placement map, the buffer pool, and the
+ * puts in flight. It knows nothing of HTTP or SQL.
  *
- * Threads: open and close from one thread; any may call the rest.
+ * Threads: open and close from one thread; any thread may call the rest.
  */
 #ifndef GODWIT_OBJECT_OBJECT_STORE_H
 #define GODWIT_OBJECT_OBJECT_STORE_H
@@ -24,9 +24,9 @@ struct object_store_options {
     struct peers *peers;     /* must stay valid */
     struct pool *pool;       /* source of chunk buffers; must stay valid */
     struct ec_policy policy; /* the default erasure code */
-    /* The placement groups. The array is copied. Their ids are
-     * 0..group_count-1. Groups with the same code must be adjacent, and those
-     * of @policy come first. */
+    /* The placement groups, with the ids 0..group_count-1. The store copies
+     * this array. Groups with the same erasure code must be adjacent, and the
+     * groups with the default code (@policy) must come first. */
     const struct placement_group *groups;
     uint32_t group_count;
     /* How long a drive may take to make a shard durable. */
@@ -49,11 +49,11 @@ struct object_store_options {
      * time, up to a minute. */
     uint64_t retry_ms;
     /* A callback that returns true if the run (the chunks of one upload) with
-     * the id @hi, @lo is still needed. The store calls it when it cannot read a
-     * chunk, because the object may simply have been deleted. Chunks that are
-     * no longer needed are neither rebuilt nor reported as lost. If the
-     * callback is NULL, chunks are rebuilt where possible and never reported as
-     * lost. */
+     * the id @hi, @lo is still needed. When the store cannot read a chunk, it
+     * uses this callback to find out whether the object has simply been
+     * deleted. Chunks that are no longer needed are neither rebuilt nor
+     * reported as lost. If the callback is NULL, chunks are rebuilt where
+     * possible and never reported as lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
     /* If true, object_verify skips shards on drives that this store does not
@@ -73,17 +73,19 @@ void object_store_close(struct object_store *s);
  * with the existing groups, with the same ids and erasure codes, though their
  * drives may differ. New groups may follow them. Any other change gives
  * ERR_BAD_INPUT. Puts and reads that are already running may still use the old
- * groups. Any thread may call it, but only one at a time. */
+ * groups. Any thread may call this function, but only one at a time. */
 int object_store_set_groups(struct object_store *s,
                             const struct placement_group *groups,
                             uint32_t count, struct err *err);
 
 /* Returns true if the store has placement groups with the erasure code @policy
- * and the realm @realm, which identifies the allowed drives (erasure/map.h). */
+ * and the realm @realm. A realm is a hash that identifies the drives that a
+ * group may use (erasure/map.h). */
 bool object_store_knows(struct object_store *s, struct ec_policy policy,
                         uint32_t realm);
-/* Returns the realm of placement group @group, which identifies the drives that
- * it may use (erasure/map.h). Returns 0 if the group is unknown. */
+/* Returns the realm of placement group @group. The realm is a hash that
+ * identifies the drives that the group may use (erasure/map.h). Returns 0 if
+ * the group is unknown. */
 uint32_t object_store_realm(const struct object_store *s, uint32_t group);
 
 /* Returns how large a pool buffer must be for a chunk of @chunk_bytes bytes.
@@ -99,8 +101,9 @@ void object_store_leave(struct object_store *s);
 
 struct object_store_stats {
     uint64_t chunks_written;
-    /* The number of shards that a successful write did not store on their
-     * assigned drives, and that were therefore queued for repair. */
+    /* The number of shards that did not reach their assigned drives, although
+     * the write of their chunk succeeded. Each such shard was queued for
+     * repair. */
     uint64_t shards_missed;
     /* Chunk reads that had to reconstruct data from parity. */
     uint64_t reads_degraded;

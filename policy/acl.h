@@ -1,8 +1,8 @@
 /* acl.h: access control lists of buckets and objects.
  *
  * A list has an owner and up to ACL_GRANTS_MAX grants, each of one permission
- * to one grantee. Users are identified by name; the gateway converts canonical
- * ids. The owner always has all permissions.
+ * to one grantee. Users are identified by name; the gateway converts between
+ * names and S3's canonical user ids. The owner always has all permissions.
  *
  * A list is encoded as lines of text: the version "1", the owner, and one line
  * for each grant. A grant's line has a letter for the permission (r READ, w
@@ -63,19 +63,21 @@ void acl_free(struct acl *a); /* leaves it empty */
  * is truncated. */
 void acl_begin(struct acl *a, const char *owner);
 /* Adds a grant, unless the list already has it. @name is used only for
- * ACL_USER. Returns ERR_LIMIT beyond ACL_GRANTS_MAX, and ERR_BAD_INPUT for an
- * invalid name. */
+ * ACL_USER. Returns ERR_LIMIT if the list already has ACL_GRANTS_MAX grants,
+ * and ERR_BAD_INPUT for an invalid name. */
 int acl_add(struct acl *a, unsigned permission, enum acl_grantee grantee,
             const char *name, struct err *err);
 
-/* Expands a canned ACL into the empty list @out. @bucket_owner is NULL for a
- * bucket's list. Returns ERR_BAD_INPUT for an unknown name. aws-exec-read
- * equals private, because there is no EC2. */
+/* Expands the canned ACL with the name @canned into the empty list @out. Pass
+ * @bucket_owner for the ACL of an object, and NULL for the ACL of a bucket.
+ * Returns ERR_BAD_INPUT for an unknown name. The canned ACL "aws-exec-read" is
+ * treated as "private", because its extra grant is for Amazon EC2. */
 int acl_canned(const char *canned, const char *owner, const char *bucket_owner,
                struct acl *out, struct err *err);
 
-/* Returns the acl_permission bits granted to @user; NULL means anonymous. With
- * @ignore_public, grants to AllUsers and AuthenticatedUsers do not count. */
+/* Returns the acl_permission bits granted to @user. @user is NULL for an
+ * anonymous request. If @ignore_public is true, grants to AllUsers and
+ * AuthenticatedUsers do not count. */
 unsigned acl_permissions(const struct acl *a, const char *user,
                          bool ignore_public);
 /* Returns true if anything is granted to AllUsers or AuthenticatedUsers. */
@@ -89,8 +91,9 @@ bool acl_grants_others(const struct acl *a, const char *user);
  * unknown name gives 0. */
 const char *acl_permission_name(unsigned permission);
 unsigned acl_permission_of(const char *name);
-/* These convert a group to its URI and back. ACL_USER is not a group, so its
- * URI is NULL, and an unknown URI gives ACL_USER. */
+/* These functions convert a group of grantees, such as AllUsers, to its URI and
+ * back. ACL_USER is not a group, so its URI is NULL. An unknown URI is
+ * converted to ACL_USER. */
 const char *acl_group_uri(enum acl_grantee group);
 enum acl_grantee acl_group_of(const char *uri);
 

@@ -1,7 +1,7 @@
 /* condition.h: one test in a policy's Condition: an operator and a key.
  *
  * Source: AWS IAM User Guide, "IAM JSON policy elements: Condition operators".
- * Threads: any may evaluate a condition, which is immutable.
+ * Threads: any thread may evaluate a condition, which is immutable.
  */
 #ifndef GODWIT_POLICY_CONDITION_H
 #define GODWIT_POLICY_CONDITION_H
@@ -31,9 +31,9 @@ bool condition_ip_parse(const char *s, struct condition_ip *out);
 bool condition_ip_within(const struct condition_ip *net,
                          const struct condition_ip *a);
 
-/* Caches the last key lookup and the last parsed IP address while the
- * conditions of a policy are evaluated for one request. It must start
- * zeroed. */
+/* A cache that is used while a policy's conditions are evaluated for one
+ * request. It holds the result of the last key lookup, and the last IP address
+ * that was parsed. The caller must zero it before the first use. */
 struct condition_cache {
     const char *ip_text; /* the last address parsed, or NULL */
     bool ip_good;
@@ -47,10 +47,10 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Lets conditions match the root user under either of its two ARNs. If @value,
- * a value from the request's context, is the principal's ARN, this returns
- * @q->root_as_user, which the condition must also try. Otherwise it returns
- * NULL. */
+/* Lets conditions match the root user under either of its two ARNs. @value is a
+ * value from the request's context. If it is the principal's ARN, the function
+ * returns @q->root_as_user, and the caller must test the condition against that
+ * ARN too. Otherwise the function returns NULL. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as
@@ -68,14 +68,15 @@ bool condition_holds(const struct condition *c, const struct iam_request *q,
                      struct condition_cache *cache, pattern_value_fn *value,
                      void *arg, bool *unknown);
 
-/* Returns true if the condition can be met only by one exact value of its key.
- * In that case it sets *@key to the key in lower case, and *@hash to the hash
- * of that value (see pattern_hash_step). */
+/* Returns true if the condition requires its key to have one exact value. In
+ * that case the function sets *@key to the key in lower case, and *@hash to the
+ * hash of that value (see pattern_hash_step). */
 bool condition_is_exact(const struct condition *c, const char **key,
                         uint32_t *hash);
 
-/* Returns true if the condition limits callers to fixed networks, accounts,
- * VPCs or ARNs, so that S3 does not count the statement as public. */
+/* Returns true if the condition admits only requests from fixed networks,
+ * accounts, VPCs or ARNs. S3 does not count a statement with such a condition
+ * as public. */
 bool condition_confines(const struct condition *c);
 
 #endif

@@ -22,7 +22,7 @@
  *
  * Source: AWS IAM User Guide, "IAM JSON policy elements reference" and "Policy
  * evaluation logic"; S3 User Guide, "The meaning of public".
- * Threads: any may evaluate a policy, which is immutable.
+ * Threads: any thread may evaluate a policy, which is immutable.
  */
 #ifndef GODWIT_POLICY_IAM_H
 #define GODWIT_POLICY_IAM_H
@@ -65,18 +65,19 @@ struct iam_request {
     const char *resource; /* arn:aws:s3:::bucket/key */
     const struct iam_key *keys;
     size_t key_count;
-    /* Another ARN that also matches the principal, or NULL. It is either the
-     * form without an account (arn:aws:iam:::user/<name>), or the ARN of the
-     * principal's session. */
+    /* A second ARN by which a policy may name the requester, or NULL. For an
+     * assumed role, it is the ARN of the role's session. For a user, it is the
+     * user's ARN without the account (arn:aws:iam:::user/<name>). */
     const char *other_principal;
-    /* If the request comes from the root user, this is root's ARN in the form
-     * of an ordinary user's: arn:aws:iam::<account>:user/<name>. A policy can
-     * then also name root by this ARN, in Principal and in aws:PrincipalArn. It
-     * is NULL for all other users. */
+    /* If the request comes from the root user, this field holds a second ARN
+     * for root, in the form that ordinary users have:
+     * arn:aws:iam::<account>:user/<name>. A policy can then also name root by
+     * this ARN, in Principal and in aws:PrincipalArn. The field is NULL for all
+     * other users. */
     const char *root_as_user;
     /* If the request is unsigned and carries an identity token, this is the ARN
      * of the identity provider. An Allow statement then applies only if it
-     * names that provider as its principal. It is NULL for all other
+     * names that provider as its principal. The field is NULL for all other
      * requests. */
     const char *federated;
     /* True if the requester belongs to an account, but the requester's own
@@ -103,10 +104,11 @@ struct iam_text {
 int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
-/* Compiles @text as the new policy of @bucket. The parameter @there holds the
- * bucket's current policy. Unlike iam_read, this function refuses misspelt
- * actions and unknown kinds of principal, because they would never match a
- * request. It skips that check if @text is identical to the current policy. */
+/* Compiles @text as the new policy of @bucket. The bucket's current policy is
+ * passed in the parameter @there. Unlike iam_read, this function refuses
+ * misspelt actions and unknown kinds of principal, because they would never
+ * match a request. It skips that check if @text is identical to the current
+ * policy. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

@@ -4,9 +4,9 @@
  * loaded with iam_read, which does not apply these rules, so a policy that was
  * once accepted stays valid.
  *
- * There are two rules. Each non-empty Sid must be unique. If a role trusts an
- * issuer from which anyone can get a token, such as GitHub, its trust policy
- * must have a condition on the token's subject.
+ * There are two rules. Each non-empty Sid must be unique. Some issuers, such as
+ * GitHub, give a token to anyone. If a role trusts such an issuer, the role's
+ * trust policy must have a condition on the token's subject.
  *
  * Source: AWS "IAM JSON policy elements: Sid". Bucket policies are exempt,
  * because S3 accepts duplicate Sids.
@@ -18,7 +18,7 @@
 #include "policy/iam.h"
 
 /* Validates a policy as iam_read does, and also applies the stricter rules for
- * new policies that are listed at the top of this file. */
+ * new policies. The comment at the top of this file lists those rules. */
 int iam_check(enum iam_kind kind, const void *p, size_t len, struct err *err);
 
 #endif

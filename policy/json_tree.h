@@ -5,7 +5,7 @@
  * on depth, count and size keep a tree within a few hundred times the size of
  * its document.
  *
- * Threads: any may read a tree, which is immutable.
+ * Threads: any thread may read a tree, which is immutable.
  */
 #ifndef GODWIT_POLICY_JSON_TREE_H
 #define GODWIT_POLICY_JSON_TREE_H

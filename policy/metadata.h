@@ -1,8 +1,9 @@
-/* metadata.h: validates the names and values of object metadata that edge
- * devices upload, and the metadata names that a bucket's rules refer to.
+/* metadata.h: validates the names and values of object metadata.
  *
- * A device applies the same checks as the cluster, so that the device never
- * accepts an object that the cluster would later refuse.
+ * The checks cover the metadata that edge devices upload, and the metadata
+ * names in a bucket's rules. A device applies the same checks as the cluster,
+ * so that the device never accepts an object that the cluster would later
+ * refuse.
  *
  * Source: AWS S3 User Guide, "Working with object metadata".
  * Threads: any; no state.

@@ -1,9 +1,10 @@
-/* pattern.h: compiled patterns of policies: literals, '*', '?', ${variables}.
+/* pattern.h: compiles and matches the patterns in access policies.
  *
- * Most mismatches occur in a pattern's literal prefix, so that is compared
- * first, as plain bytes.
+ * A pattern consists of literal text, the wildcards '*' and '?', and variables,
+ * written ${key}. Most mismatches occur in a pattern's literal prefix, so the
+ * prefix is compared first, as plain bytes.
  *
- * Threads: any may use a pattern, which is immutable.
+ * Threads: any thread may use a pattern, which is immutable.
  */
 #ifndef GODWIT_POLICY_PATTERN_H
 #define GODWIT_POLICY_PATTERN_H
@@ -46,9 +47,9 @@ void pattern_free(struct pattern *p);
  * be NULL. */
 bool pattern_match(const struct pattern *p, const char *s, size_t len,
                    pattern_value_fn *value, void *arg, bool *unknown);
-/* The hash and length of a literal part of a pattern. Every text that matches
- * the pattern contains this part. Both fields are 0 if the pattern has no such
- * part. */
+/* The hash and length of a literal part of a pattern. A string can match the
+ * pattern only if the string contains this part. Both fields are 0 if the
+ * pattern has no such part. */
 struct pattern_part {
     uint32_t hash;
     uint16_t len;
@@ -59,9 +60,10 @@ struct pattern_part pattern_head(const struct pattern *p);
 /* Returns the literal text at the end of the pattern, as a hash and a length.
  * The result is empty if the whole pattern is literal. */
 struct pattern_part pattern_tail(const struct pattern *p);
-/* If the pattern's literal prefix is followed by a variable, this returns the
- * literal text after that variable, and sets *@key to the variable's name.
- * Otherwise it returns an empty result and sets *@key to NULL. */
+/* Finds the literal text that follows a variable. If a variable comes directly
+ * after the pattern's literal prefix, the function returns the hash and length
+ * of the literal text after that variable, and sets *@key to the variable's
+ * name. Otherwise it returns an empty result and sets *@key to NULL. */
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);
 
 /* The base of the polynomial hash that pattern_hash_step computes. The hash

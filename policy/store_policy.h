@@ -42,8 +42,9 @@ struct err;
 /* The maximum number of entries in a rule's list of users or of purposes. */
 #define STORE_POLICY_WORDS_MAX 64
 #define STORE_POLICY_WORD_MAX 128
-/* The maximum number of names in each list of the policy's "redact" field,
- * which names the metadata and the JSON members that devices must remove. */
+/* The maximum number of names in each list of the policy's "redact" field. That
+ * field says which metadata fields and JSON members a device must remove from
+ * an object. */
 #define STORE_POLICY_REDACT_MAX 32
 /* The maximum size of the policy's whole "redact" field, encoded as JSON. */
 #define STORE_POLICY_REDACT_BYTES 1024
@@ -86,8 +87,8 @@ struct store_words {
 
 struct store_rule {
     char *name, *prefix;
-    /* How long a version must be kept, and how long it may be kept. 0 means
-     * that the rule sets no such limit. */
+    /* The shortest and the longest time for which an object version is kept. 0
+     * means that the rule sets no such limit. */
     uint64_t minimum_ms, maximum_ms;
     enum store_mode mode; /* applies to the minimum */
     bool hold;
@@ -98,12 +99,14 @@ struct store_rule {
     enum store_sealing sealing;
     /* With STORE_SEALING_CLUSTER, the master key to use; NULL allows any. */
     char *key;
-    /* With STORE_SEALING_END_TO_END, these identify the only public keys to
-     * which an object may be encrypted. An empty list allows any key. */
+    /* If the rule requires STORE_SEALING_END_TO_END, an object may be encrypted
+     * only to the public keys whose ids are listed here. An empty list allows
+     * any key. */
     uint8_t recipients[STORE_POLICY_RECIPIENTS_MAX][OBJECT_RECIPIENT];
     size_t recipient_count;
-    /* With STORE_SEALING_CLUSTER, the only users who may decrypt. If the list
-     * is empty, everyone who may read may also decrypt. */
+    /* If the rule requires STORE_SEALING_CLUSTER, only the users in this list
+     * may decrypt objects. If the list is empty, every user who may read an
+     * object may also decrypt it. */
     struct store_words openers;
     /* An upload must name one of these purposes, unless the list is empty. */
     struct store_words purposes;
@@ -141,9 +144,9 @@ struct store_policy {
     /* The name of the metadata field that identifies the person whose data an
      * object contains (the data subject), or NULL. */
     char *subject;
-    /* The metadata fields and JSON members that edge devices must remove from
-     * an object before they encrypt it. This is canonical JSON of the form
-     * {"metadata":[...],"json":[...]}, or NULL if there is nothing to
+    /* Lists the metadata fields and JSON members that an edge device must
+     * remove before it encrypts an object. The value is canonical JSON of the
+     * form {"metadata":[...],"json":[...]}, or NULL if there is nothing to
      * remove. */
     char *redact;
     struct store_rule *rules;
@@ -203,8 +206,8 @@ enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 struct store_verdict {
     enum store_kept kept;
     uint64_t until_ms; /* end of the retention */
-    /* The retention mode. A rule and the version's own Object Lock may both set
-     * a retention; this is the mode of the one that ends later. */
+    /* The retention mode. If both a rule and the version's own Object Lock set
+     * a retention, the mode comes from the retention that ends later. */
     enum store_mode mode;
     /* The rule that prevents the version's deletion, or NULL if the version's
      * own Object Lock settings prevent it. */
@@ -226,29 +229,30 @@ void store_policy_judge(const struct store_policy *p,
                         const struct store_version *v, uint64_t now_ms,
                         struct store_verdict *out);
 
-/* Returns the rule that sets the erasure code of a version of @key that is
- * @age_ms old. Each rule that changes the erasure code applies from a certain
- * age. Among the rules that already apply to the version, the function returns
- * the one with the highest age. If the version is too young for all of them, it
- * returns the rule that will apply first. Returns NULL if no such rule matches
- * @key. */
+/* Returns the rule that sets the erasure code for an object version with the
+ * key @key and the age @age_ms. Each rule that changes the erasure code applies
+ * from a certain age. Among the rules that already apply to the version, the
+ * function returns the rule with the highest starting age. If the version is
+ * too young for every rule, the function returns the rule that will apply
+ * first. Returns NULL if no such rule matches @key. */
 const struct store_rule *store_policy_recode(const struct store_policy *p,
                                              const void *key, size_t key_len,
                                              uint64_t age_ms);
 
 /* Checks that the object described by @f is encrypted as the rules for @key
- * require. Returns the first rule that it violates, or NULL. */
+ * require. Returns the first rule that the object violates, or NULL. */
 const struct store_rule *store_policy_unsealed(const struct store_policy *p,
                                                const void *key, size_t key_len,
                                                const struct object_facts *f);
-/* Checks that the rules for @key allow the purpose that the object declares in
- * @f. Returns the first rule whose list of purposes excludes it, or NULL. */
+/* Checks an object's declared purpose (@f->purpose) against the rules for @key.
+ * Returns the first rule that does not allow this purpose, or NULL if all rules
+ * allow it. */
 const struct store_rule *store_policy_aimless(const struct store_policy *p,
                                               const void *key, size_t key_len,
                                               const struct object_facts *f);
-/* Checks @key against the rules that require encrypted object names. Returns
- * the first such rule for which the part of @key after the rule's prefix does
- * not look encrypted, or NULL. */
+/* Checks @key against the rules that require encrypted object names. Such a
+ * rule is violated if the part of @key after the rule's prefix does not look
+ * encrypted. Returns the first violated rule, or NULL if there is none. */
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
 /* Returns the first rule that forbids @user to decrypt the object @key, or NULL
