@@ -111,7 +111,8 @@ struct cli_options {
             "http://127.0.0.1:9000."),                                         \
         CLI_ROW(type, "region", STRING, common.region, NULL, 0, 0, "NAME",     \
                 "Region to sign for. Default: $AWS_REGION, "                   \
-                "$AWS_DEFAULT_REGION, the profile's, or else us-east-1."),     \
+                "$AWS_DEFAULT_REGION, the profile's region, or else "          \
+                "us-east-1."),                                                 \
         CLI_ROW(type, "profile", STRING, common.profile, NULL, 0, 0, "NAME",   \
                 "Section of the credentials file. Default: $AWS_PROFILE, or "  \
                 "else \"default\"."),                                          \

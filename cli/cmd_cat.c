@@ -30,7 +30,8 @@ static const struct config_row table[] = {
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
             "Read objects whose names are sealed (encrypted) with the first "
-            "identity in FILE. Give their keys in plain text."),
+            "identity in FILE. On the command line, give the object names in "
+            "plain text."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };

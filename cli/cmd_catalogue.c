@@ -37,9 +37,9 @@ static const struct config_row table[] = {
             "restore: the backup."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
-            "The root key file, needed to restore, or to back up a stopped "
-            "server. Default: DIR/master.key. A backup can be restored only "
-            "with the root key that it was made with."),
+            "The root key file. It is needed to restore a backup, and to back "
+            "up a stopped server. Default: DIR/master.key. A backup can be "
+            "restored only with the root key that it was made with."),
     CLI_ROW(struct options, "master-key-passphrase", STRING,
             master_key_passphrase, NULL, 0, 0, "FILE",
             "Derive the root key from the passphrase in FILE."),
@@ -314,13 +314,16 @@ const struct cli_command cli_catalogue = {
     "locations, but not the objects' data) to one file with a checksum. It "
     "works on a running server or on a stopped server's folder.\n\n"
     "shrink makes a running server return its database's free space to the "
-    "disk. This also happens automatically when more than half is free.\n\n"
-    "The other commands need a stopped server. restore creates its catalogue "
-    "from a backup. Later writes are lost, and objects that were deleted after "
-    "the backup may be listed again, although their data is gone.\n\n"
+    "disk. This also happens automatically when more than half of the database "
+    "is free.\n\n"
+    "The other commands need a stopped server. restore creates the server's "
+    "catalogue from a backup. Writes made after the backup are lost, and "
+    "objects that were deleted after the backup may be listed again, although "
+    "their data is gone.\n\n"
     "Use recover when a majority of the voters is permanently lost. Run it on "
-    "the remaining server with the newest copy, which becomes the only voter. "
-    "Acknowledged writes that only the lost servers had are lost.\n\n"
+    "the remaining server that has the newest copy of the catalogue. That "
+    "server becomes the only voter. Acknowledged writes that only the lost "
+    "servers had are lost.\n\n"
     "After restore or recover, other servers exit when they notice that their "
     "catalogue is outdated. rejoin moves that catalogue aside, so that the "
     "server fetches a new copy at its next start. Nothing is deleted: the old "

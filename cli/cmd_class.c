@@ -44,8 +44,8 @@ static const struct config_row table[] = {
             "Default: 7d."),
     CLI_ROW(struct options, "piece-bytes", STRING, piece_bytes, NULL, 0, 0,
             "BYTES",
-            "add: larger objects are stored at the remote in pieces of this "
-            "size. Default: 128MiB."),
+            "add: objects larger than this are stored at the remote in pieces "
+            "of this size. Default: 128MiB."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -188,10 +188,11 @@ const struct cli_command cli_class = {
     "code (--ec), on the drives of a label or of some zones (--drives), or in "
     "a bucket of a remote (--remote and --bucket). Lifecycle rules and the "
     "header x-amz-storage-class refer to a class by its name. Repeat add to "
-    "change a class's other settings, or to reopen a closed class.\n\n"
-    "check compares a remote's bucket with the catalogue now, and deletes old "
-    "data of the class that the catalogue does not know. Do not run it on a "
-    "copy of a store.\n\n"
+    "reopen a closed class, or to change a class's settings; its erasure code "
+    "and location cannot be changed.\n\n"
+    "check compares a remote's bucket with the catalogue now. It deletes the "
+    "class's remote data if that data is missing from the catalogue and older "
+    "than --keep. Do not run check on a copy of a store.\n\n"
     "empty closes a class to new objects, and moves its objects out in the "
     "background. rm removes a class that is empty.",
     table,

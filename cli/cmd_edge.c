@@ -34,10 +34,10 @@ static const struct config_row table[] = {
         "read the objects. `godwit identity create` makes a key pair. Required "
         "except with --seal cluster."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
-        "enroll, group: who can decrypt the objects. end-to-end: only the "
-        "owners of the --recipient keys. age: the same, as standard age files. "
-        "cluster: the servers, which decrypt them for any user with read "
-        "permission."),
+        "enroll, group: who can decrypt the objects. With \"end-to-end\" or "
+        "\"age\", only the owners of the --recipient keys can; \"age\" stores "
+        "standard age files. With \"cluster\", the servers decrypt the objects "
+        "for any user with read permission."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
         "enroll: encrypt the names of objects, too. The holder of the identity "
         "in FILE can list them (ls --names)."),
@@ -47,15 +47,14 @@ static const struct config_row table[] = {
         (uint64_t)365 * 86400 * 1000, "TIME",
         "enroll: how long the code is valid."),
     ROW("group", STRING, group, NULL, 0, 0, "NAME",
-        "enroll, move: the device's group. ls, policy, remove, update: act on "
-        "this "
-        "group."),
+        "With enroll or move, put the device in this group. With ls, policy, "
+        "remove or update, act on this group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
         "enroll --group, without a device: make one code for up to N devices. "
         "The new code replaces the group's previous one. With 0, the previous "
         "code is cancelled and no new one is made."),
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
-        "policy: set the policy in this file; - is the standard input."),
+        "policy: read the new policy from FILE ('-' is standard input)."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
         "sign: the file with the signing key, made by keygen."),
@@ -651,9 +650,9 @@ static int act_policy(const struct edge_options *o, int rest, char **argv,
 static int usage(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, groups, group NAME, keygen FILE, sign PROGRAM "
-                   "or update; or enroll, show, policy, move, revoke or remove "
-                   "followed by a device's name");
+                   "expected ls, groups, group NAME, keygen FILE, sign "
+                   "PROGRAM, update, or "
+                   "(enroll|show|policy|move|revoke|remove) DEVICE");
 }
 
 /* The verbs that take no name. */

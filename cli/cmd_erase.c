@@ -34,20 +34,20 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "version", STRING, version, NULL, 0, 0, "ID",
             "Erase only this version of the key. Default: all versions."),
     CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "Erase all keys with this prefix; with only s3://BUCKET, the whole "
-            "bucket."),
+            "Erase all keys with this prefix. If you give only s3://BUCKET, "
+            "erase everything in the bucket."),
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "Erase all objects of the bucket that have this value in "
-            "x-amz-meta-FIELD. By default, FIELD is the one that \"subject\" "
-            "names in the bucket's policy."),
+            "x-amz-meta-FIELD. By default, FIELD is the value of \"subject\" "
+            "in the bucket's policy."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "Erase every object that this device delivered to the bucket."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
             "The reason, which appears in the receipt."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
-            "Show what would be erased, and what is held or retained; erase "
-            "nothing."),
+            "Show what would be erased, and what is under legal hold or "
+            "retention; erase nothing."),
     CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
             "Wait until every server has finished; fail if a hold or retention "
             "blocks the erasure."),
@@ -424,11 +424,11 @@ const struct cli_command cli_erase = {
     "Permanently destroy object versions, delete markers and unfinished "
     "uploads that exist at the time of the request. If the server encrypted an "
     "object, its encryption key is destroyed, so its bytes become unreadable "
-    "wherever they are. The space of other objects is freed. A version under "
-    "legal hold or Object Lock retention is kept until the hold or retention "
-    "ends, and is then erased automatically. Afterwards every server wipes the "
-    "traces from its catalogue, and `godwit receipt get ID` returns a signed "
-    "receipt.\n\n"
+    "wherever they are. If the server did not encrypt an object, erasing it "
+    "only frees its disk space. A version under legal hold or Object Lock "
+    "retention is kept until the hold or retention ends, and is then erased "
+    "automatically. Afterwards every server wipes the traces from its "
+    "catalogue, and `godwit receipt get ID` returns a signed receipt.\n\n"
     "Earlier backups of the catalogue still contain the encryption keys, and "
     "copies made by clients still contain the data.",
     table,
@@ -546,8 +546,8 @@ static void print_receipt(const char *json, const char *key)
            (unsigned long long)json_u64(json, "id"), by, requested, done);
     if (shared > 0) {
         printf(
-            "Versions whose key and bytes remain, because a copy shares them: "
-            "%zu\n",
+            "Versions whose encryption key and bytes remain, because a copy "
+            "shares them: %zu\n",
             shared);
     }
     if (json_is(json, "old_store", "not erased")) {
@@ -638,8 +638,9 @@ const struct cli_command cli_receipt = {
     "A receipt says what was erased, when, why and for whom, and is signed by "
     "the store (JSON Web Signature, Ed25519). get prints the receipt of an "
     "erasure that all servers have finished. verify checks a receipt without a "
-    "server; with --key it also checks that this store signed it. `godwit "
-    "receipt key` prints that key; keep a copy outside the store.",
+    "server; with --key it also checks that the receipt was signed by that "
+    "key. `godwit receipt key` prints the store's public key; keep a copy "
+    "outside the store.",
     receipt_table,
     run_receipt,
 };

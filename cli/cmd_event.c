@@ -34,11 +34,12 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "target add: the secret that signs messages (16 to 256 bytes). By "
-            "default a new target gets a random one, which is printed, and an "
-            "existing target keeps its secret."),
+            "default a new target gets a random secret, which the command "
+            "prints. An existing target keeps its secret."),
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
             "target add: the maximum number of events queued for the target. "
-            "Further events are dropped and counted."),
+            "The limit applies to each partition of the catalogue. Further "
+            "events are dropped and counted."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -177,7 +178,7 @@ const struct cli_command cli_event = {
     "and USER@ before the host to log in.\n\n"
     "ls shows for each target how many events are waiting, sent and dropped, "
     "and the last error. Repeat target add to change a target. target rm "
-    "removes one that no bucket uses.",
+    "removes a target that no bucket uses.",
     table,
     run,
 };

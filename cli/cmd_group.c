@@ -131,7 +131,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else {
         rc = err_set(
             err, ERR_BAD_INPUT,
-            "expected ls, show or policy GROUP, or add or remove GROUP [USER]");
+            "expected ls, show GROUP, policy GROUP, add GROUP [USER] or remove "
+            "GROUP [USER]");
     }
     return rc;
 }
@@ -147,11 +148,11 @@ const struct cli_command cli_group = {
     "group",
     "ls | show|policy GROUP | add|remove GROUP [USER] [options]",
     "manage groups of users that share a policy",
-    "A group's policy applies to its members in addition to their own. add "
-    "GROUP creates a group, and add GROUP USER adds a member; a user can be in "
-    "up to 10 groups. remove deletes a group or a membership. policy replaces "
-    "the policy with --policy FILE, or removes it with --clear. Changes take "
-    "effect at once on every server.",
+    "A group's policy applies to its members in addition to their own "
+    "policies. add GROUP creates a group, and add GROUP USER adds a member; a "
+    "user can be in up to 10 groups. remove deletes a group or a membership. "
+    "policy replaces the policy with --policy FILE, or removes it with "
+    "--clear. Changes take effect at once on every server.",
     table,
     run,
 };

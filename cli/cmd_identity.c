@@ -129,9 +129,10 @@ const struct cli_command cli_identity = {
     "create identities (private keys) for sealed objects",
     "create generates an identity (a private key) in the format of age-keygen. "
     "With --output, it writes the identity to a file with mode 0600 and prints "
-    "its recipient (the public key, age1...). Give the recipient to godwit "
-    "seal, age or devices. Keep the file: without it, nobody can open what was "
-    "sealed. show FILE prints the recipients of the identities in FILE.",
+    "its recipient (the public key, age1...). Use the recipient with godwit "
+    "seal, with age, or when you enrol devices. Keep the file: without it, "
+    "nobody can open what was sealed. show FILE prints the recipients of the "
+    "identities in FILE.",
     table,
     run,
 };

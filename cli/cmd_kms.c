@@ -126,8 +126,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = change(o, argv[1], argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "expected ls, root, root rotate, or create, rotate, "
-                     "disable or enable NAME");
+                     "expected ls, root, root rotate, create NAME, rotate "
+                     "NAME, disable NAME or enable NAME");
     }
     return rc;
 }
@@ -143,17 +143,17 @@ const struct cli_command cli_kms = {
     "kms",
     "ls | create|rotate|disable|enable NAME | root [rotate] [options]",
     "create and rotate encryption keys",
-    "Objects uploaded with aws:kms name one of the store's master keys. The "
-    "key \"s3\" is used for AES256, and for aws:kms without a key name. rotate "
-    "adds a version of a key for new objects; existing objects stay readable "
-    "with the older versions. While a key is disabled, its objects cannot be "
-    "read or written.\n\n"
-    "Master keys are stored in the catalogue, encrypted with the root key, "
-    "which the server reads from master.key, or from the source given by "
-    "--master-key. root shows the root key's state. root rotate replaces the "
-    "root key with a generated key, or with the first key that the servers' "
-    "--master-key provides. The master keys are encrypted again and their old "
-    "copies are overwritten; no object is rewritten.",
+    "An upload that uses aws:kms selects one of the store's master keys by "
+    "name. The key \"s3\" is used for AES256, and for aws:kms without a key "
+    "name. rotate adds a version of a key for new objects; existing objects "
+    "stay readable with the older versions. While a key is disabled, its "
+    "objects cannot be read or written.\n\n"
+    "Master keys are stored in the catalogue, encrypted with the root key. The "
+    "server reads the root key from master.key, or from the source given by "
+    "--master-key. The subcommand root shows the root key's state, and root "
+    "rotate replaces the root key with a generated key, or with the first key "
+    "that the servers' --master-key provides. The master keys are encrypted "
+    "again and their old copies are overwritten; no object is rewritten.",
     cli_admin_table,
     run,
 };

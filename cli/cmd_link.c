@@ -168,8 +168,8 @@ const struct cli_command cli_link = {
     "link",
     "ls | add BUCKET REMOTE[/BUCKET] | rm BUCKET",
     "replicate buckets to other stores",
-    "add replicates a bucket's existing objects and all later changes to a "
-    "bucket of another store (see godwit remote). Both buckets must be "
+    "add replicates a bucket to a bucket in another store (see godwit remote), "
+    "including existing objects and all later changes. Both buckets must be "
     "versioned. add replaces the bucket's replication rules.\n\n"
     "rm ends the replication and discards its backlog. It deletes no object. "
     "If the link was made with --both, rm ends both directions.\n\n"

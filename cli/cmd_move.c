@@ -38,8 +38,9 @@ static const struct config_row table[] = {
             "0 for no limit. The limit also applies to prove --bytes, but not "
             "to clients' reads. Run start again to change the limit."),
     CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
-            "start: make the remote's access key a root key of this store. Use "
-            "it to keep MinIO's root key, which MinIO does not export."),
+            "start: add the remote's access key to the root user of this "
+            "store. Use this option to keep the access key of MinIO's root "
+            "user, because MinIO does not export that key."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "switch: proceed even if some versions failed. end: skip the final "
             "check of the old store, and give up any Expires headers and "
@@ -511,15 +512,15 @@ const struct cli_command cli_move = {
     "move",
     USAGE,
     "move buckets and users in from another store",
-    "The server moves the named buckets, or all, from REMOTE (see godwit "
-    "remote). Versions keep their ids, times, ETags, metadata, tags and locks. "
-    "The old store is never changed.\n\n"
+    "The server moves the named buckets, or all buckets, from REMOTE (see "
+    "godwit remote). Versions keep their ids, times, ETags, metadata, tags and "
+    "locks. The old store is never changed.\n\n"
     "start creates the buckets, copies their settings, and returns. The server "
     "first copies the names and metadata of all versions. Until it has fetched "
-    "a version's bytes, it serves them from the old store. It keeps checking "
-    "the old store for writes and deletions; run start again to make it check "
-    "at once.\n\n"
-    "status shows the progress, and when clients may be switched to this "
+    "a version's bytes, it serves that version from the old store. The server "
+    "keeps checking the old store for writes and deletions; run start again to "
+    "make it check at once.\n\n"
+    "status shows the progress, and says when clients may be switched to this "
     "store.\n\n"
     "Run switch after you have pointed the clients at this store. It checks "
     "the old store once more for changes, and copies the lifecycle rules. From "

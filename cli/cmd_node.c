@@ -242,7 +242,7 @@ const struct cli_command cli_node = {
     "list shows the servers of the cluster. drain moves all data off a server, "
     "and resume cancels that. remove permanently removes a server that is "
     "empty or, with --force, lost. Name a server by its id or its name. To add "
-    "one, use godwit server --join.",
+    "a server, use godwit server --join.",
     table,
     run_node,
 };

@@ -139,7 +139,7 @@ static void print_refused(const char *json)
 {
     for (size_t i = 0; i < json_count(json, "refused"); i++) {
         char *why = json_text(json_item(json, "refused", i), "");
-        printf("it would be refused: %s\n", why);
+        printf("the policy would be refused: %s\n", why);
         free(why);
     }
 }
@@ -153,28 +153,31 @@ static void print_dry_run(const char *json)
            (unsigned long long)json_u64(json, "versions"),
            (unsigned long long)json_u64(json, "retained"),
            (unsigned long long)json_u64(json, "held"));
-    printf("%llu would be removed at once, with a total size of %s\n",
+    printf("%llu versions would be removed at once, with a total size of %s\n",
            (unsigned long long)json_u64(json, "due"),
            cli_size(json_u64(json, "due_bytes"), true, bytes));
-    printf("%llu are not sealed as required, and would stay unchanged\n",
-           (unsigned long long)json_u64(json, "unsealed"));
+    printf(
+        "%llu versions are not sealed as required, and would stay "
+        "unchanged\n",
+        (unsigned long long)json_u64(json, "unsealed"));
     if (json_u64(json, "recoded") > 0) {
         printf(
-            "%llu are old enough to be rewritten with another erasure code\n",
+            "%llu versions are old enough to be rewritten with another erasure "
+            "code\n",
             (unsigned long long)json_u64(json, "recoded"));
     }
     if (json_u64(json, "elsewhere") > 0) {
         printf(
-            "%llu are outside the allowed zones and would be moved; godwit "
-            "bucket show reports the progress\n",
+            "%llu versions are outside the allowed zones and would be moved; "
+            "godwit bucket show reports the progress\n",
             (unsigned long long)json_u64(json, "elsewhere"));
     }
     for (size_t i = 0; i < json_count(json, "outside"); i++) {
         const char *s = json_item(json, "outside", i);
         char *name = json_text(s, "name"), *zone = json_text(s, "zone");
         printf(
-            "it would be refused: server %llu (%s) is in zone %s, which the "
-            "policy does not allow for the catalogue\n",
+            "the policy would be refused: server %llu (%s) is in zone %s, "
+            "which the policy does not allow for the catalogue\n",
             (unsigned long long)json_u64(s, "server"), name, zone);
         free(name);
         free(zone);
@@ -185,8 +188,8 @@ static void print_dry_run(const char *json)
     }
     if (weakens[0] != '\0') {
         printf(
-            "it would be refused, because it weakens rule %s, which has "
-            "compliance retention\n",
+            "the policy would be refused, because it weakens rule %s, which "
+            "has compliance retention\n",
             weakens);
     }
     print_versions(json);

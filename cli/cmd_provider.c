@@ -63,8 +63,8 @@ static const struct config_row table[] = {
     TEXT("bind-password-file", bind_password_file, "FILE",
          "File with the password of --bind-dn."),
     TEXT("user-filter", user_filter, "FILTER",
-         "LDAP filter that finds a person; %s is the login name. Default: by "
-         "uid, sAMAccountName or userPrincipalName."),
+         "LDAP filter that finds a person; %s is the login name. Default: a "
+         "filter that matches uid, sAMAccountName or userPrincipalName."),
     TEXT("group-base", group_base, "DN",
          "The base DN for groups, if it differs from --base."),
     FLAG("nested", nested, "Also count nested groups."),

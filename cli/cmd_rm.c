@@ -24,7 +24,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "bucket", BOOL, bucket, NULL, 0, 0, NULL,
             "Remove the bucket too; without --recursive it must be empty."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "Do not ask, and succeed even if there is nothing to remove."),
+            "Do not ask for confirmation, and succeed even if there is nothing "
+            "to remove."),
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Permanently remove this version of a single KEY."),
     CLI_ROWS(struct options),
@@ -279,8 +280,8 @@ const struct cli_command cli_rm = {
     "[options] s3://BUCKET[/KEY] ...",
     "remove objects or buckets",
     "Remove objects. --recursive also removes everything below KEY, and asks "
-    "first on a terminal. --bucket removes the bucket itself. Exits with 1 if "
-    "something did not exist or could not be removed.",
+    "for confirmation if run on a terminal. --bucket removes the bucket "
+    "itself. Exits with 1 if something did not exist or could not be removed.",
     table,
     run,
 };

@@ -384,10 +384,10 @@ const struct cli_command cli_open_command = {
     "open",
     "--identity FILE [options] FILE",
     "open a sealed file",
-    "Decrypt a file that godwit seal, a device or age sealed ('-' is standard "
-    "input). The output file appears only when it is authentic and complete. "
-    "Bytes written to standard output are authentic, but complete only if the "
-    "command succeeds.",
+    "Decrypt a file that was sealed by godwit seal, by a device or by age ('-' "
+    "is standard input). The output file appears only when it is authentic and "
+    "complete. Bytes written to standard output are authentic, but complete "
+    "only if the command succeeds.",
     open_table,
     run_open,
 };

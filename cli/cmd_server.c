@@ -31,13 +31,15 @@ static void usage(FILE *out)
         "usage: godwit server --data DIR [options]\n\n"
         "Serve S3 from DIR: catalogue, drives and gateway in one "
         "process.\n\n%s"
-        "  --config FILE             Read \"key = value\" lines from FILE; "
-        "flags win.\n\n"
+        "  --config FILE             Read \"key = value\" lines from FILE.\n"
+        "                            Flags override the file.\n\n"
         "Root credentials come from GODWIT_ACCESS_KEY_ID and "
         "GODWIT_SECRET_ACCESS_KEY,\n"
-        "or else from DIR/credentials, which the first start creates. During a "
-        "rotation,\n"
-        "GODWIT_PREVIOUS_... or the section [previous] holds the old pair.\n",
+        "or else from DIR/credentials, which the first start creates. While "
+        "you rotate\n"
+        "them, put the old credentials in GODWIT_PREVIOUS_ACCESS_KEY_ID and\n"
+        "GODWIT_PREVIOUS_SECRET_ACCESS_KEY, or in the section [previous] of "
+        "that file.\n",
         (const char *)b.data);
     buf_free(&b);
 }

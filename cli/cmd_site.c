@@ -31,8 +31,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
             "NAME", "join: the region of the other cluster."),
     CLI_ROW(struct options, "own-url", STRING, own_url, NULL, 0, 0, "URL",
-            "join: where the other sites reach this cluster. Default: the "
-            "endpoint that this command uses."),
+            "join: the URL at which the other sites reach this cluster. "
+            "Default: the endpoint that this command uses."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,

@@ -347,8 +347,8 @@ const struct cli_command cli_limit = {
     "limit the size and the traffic of a bucket or account",
     "SUBJECT is s3://BUCKET, or account/NAME for all buckets of that owner "
     "together; root's account is account/root. set changes the limits that are "
-    "given and keeps the others; the value none removes one. rm removes "
-    "all.\n\n"
+    "given and keeps the others; the value none removes a limit. rm removes "
+    "all of the subject's limits.\n\n"
     "A write that would exceed --bytes or --objects gets 403 QuotaExceeded; "
     "deletes always work. Requests above --requests get 503 SlowDown. "
     "Transfers "

@@ -40,8 +40,8 @@ static const struct config_row user_table[] = {
             ". Without a policy, a user can create buckets and has full access "
             "to them."),
     CLI_ROW(struct options, "account", STRING, account, NULL, 0, 0, "NAME",
-            "add: create the user within this account, such as root. It may do "
-            "only what its policies allow."),
+            "add: create the user within this account, such as root. The user "
+            "may do only what its policies allow."),
     CLI_ROW(struct options, "attach", STRING, attach, NULL, 0, 0, "NAMES",
             "add, with --account: attach these managed or ready-made policies, "
             "separated by commas."),
@@ -437,8 +437,8 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
         rc = take_away(o, KEYS, "access_key", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "expected ls [USER], add or list USER, or rotate or rm "
-                     "ACCESS-KEY");
+                     "expected ls [USER], add USER, list USER, rotate "
+                     "ACCESS-KEY or rm ACCESS-KEY");
     }
     return rc;
 }
@@ -470,10 +470,10 @@ const struct cli_command cli_user = {
     "--account, the user gets its own account. A user within an account is "
     "called ACCOUNT/NAME; a user in root's account is called /NAME, or just "
     "NAME. ls works like list, but also shows each user's account. show prints "
-    "a user's policy and its canonical id, which policies and ACLs use. policy "
-    "replaces the policy with --policy FILE, or removes it with --clear. "
-    "remove deletes a user and its keys; it fails if the user still owns "
-    "buckets.",
+    "a user's policy and canonical id; policies and ACLs refer to the user by "
+    "that id. policy replaces the policy with --policy FILE, or removes it "
+    "with --clear. remove deletes a user and its keys; it fails if the user "
+    "still owns buckets.",
     user_table,
     run_user,
 };

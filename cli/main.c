@@ -23,7 +23,8 @@ static const struct cli_command server_command = {
     "credentials come from GODWIT_ACCESS_KEY_ID and "
     "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which the first "
     "start creates. Every option can also be set in a file of "
-    "\"key = value\" lines, given with --config FILE; flags override it.",
+    "\"key = value\" lines, given with --config FILE; flags override the "
+    "file.",
     server_table,
     cmd_server,
 };
@@ -131,9 +132,11 @@ static const char man_head[] =
     ".SH NAME\ngodwit \\- edge\\-to\\-cloud object store that speaks S3\n"
     ".SH SYNOPSIS\n.B godwit\n.I COMMAND\n[\\fIoptions\\fR]\n"
     ".SH DESCRIPTION\n"
-    "One program is the server and the command line. Objects are named\n"
-    "s3://BUCKET/KEY. Sizes are bytes, or take KiB, MiB, GiB or TiB; times\n"
-    "are seconds, or take ms, s, m, h or d.\n"
+    "This program is both the server and the command-line client. Objects "
+    "are\n"
+    "named s3://BUCKET/KEY. Sizes are in bytes unless they end in KiB, MiB, "
+    "GiB\n"
+    "or TiB. Times are in seconds unless they end in ms, s, m, h or d.\n"
     ".SH COMMANDS\n";
 
 static const char man_tail[] =

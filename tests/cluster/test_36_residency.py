@@ -56,8 +56,8 @@ def test_a_bucket_keeps_to_its_zones(tmp_path):
         godwit("kms", "create", "clinic")
         home = policy["residency"]["data"]
         file.write_text(json.dumps(policy))
-        assert "it would be refused: residency.data: the erasure code 4+2 is meant to survive" in (
-            godwit("policy", "dry-run", str(file)))
+        assert ("the policy would be refused: residency.data: the erasure code 4+2 is meant "
+                "to survive") in godwit("policy", "dry-run", str(file))
         apply(["mars"], refused="residency.data: there is no zone mars")
         apply(home, refused="4+2 is meant to survive the loss of any 2 drives")
         godwit("bucket", "set", "clinic", "--ec", "1+1")

@@ -293,7 +293,7 @@ def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
     assert no_key == ("rules[0].privacy.key: there is no key lacking; create it "
                       "with godwit kms create lacking")
     said = server.cli("policy", "dry-run", str(file)).stdout.decode()
-    assert f"it would be refused: {no_key}\n" in said
+    assert f"the policy would be refused: {no_key}\n" in said
     write()
     said = server.cli("policy", "apply", str(file), check=False)
     assert said.returncode != 0 and no_key in said.stderr.decode()
