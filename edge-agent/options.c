@@ -17,10 +17,11 @@ const struct config_row agent_table[] = {
     {"socket", CONFIG_STRING, AT(socket), NULL, 0, 0, "PATH",
      "Socket file for local requests. Default: DATA/socket."},
     {"watch", CONFIG_LIST, AT(watch), NULL, 0, 0, "DIR",
-     "Store the files that appear in this folder, and delete each once it is "
-     "durable."},
+     "Store the files that appear in this folder, and delete each file once it "
+     "is stored durably."},
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
-     "Also store files in subfolders, whose path becomes part of the key."},
+     "Also store files in subfolders. The subfolder's path becomes part of the "
+     "object key."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},
@@ -62,28 +63,29 @@ const struct config_row agent_table[] = {
      "Maximum number of objects in the spool."},
     {"when-full", CONFIG_STRING, AT(when_full), "refuse", 0, 0,
      "refuse|oldest|class",
-     "When the spool is full: refuse new objects, drop the oldest, or drop the "
-     "oldest of the class with the lowest priority."},
+     "What to do when the spool is full: refuse new objects, drop the oldest "
+     "objects, or drop the oldest objects of the class with the lowest "
+     "priority."},
     {"commit-delay", CONFIG_DURATION, AT(commit_delay), NULL, 0, 30000, "TIME",
      "Wait up to this long for more small objects before writing and "
      "acknowledging them. Each write takes at least 4 KiB of flash."},
     {"local-read", CONFIG_BOOL, AT(local_read), NULL, 0, 0, NULL,
-     "Keep a key in memory, so that objects accepted since the start can be "
-     "read back on this device."},
+     "Keep a decryption key in memory, so that objects accepted since the "
+     "agent started can be read back on this device."},
     {"cache", CONFIG_SIZE, AT(cache), NULL, 0, 0, "SIZE",
-     "Let clients read the cluster's objects through the agent, and cache up "
-     "to this much of them on the disk, encrypted, for reading offline. At "
-     "least 1MiB; 0: no "
-     "cache. The device must be enrolled with --read."},
+     "Let clients read the cluster's objects through the agent. The agent "
+     "keeps an encrypted cache of this size on the disk, so that cached "
+     "objects can be read offline. The minimum is 1MiB; 0 means no cache. The "
+     "device must be enrolled with --read."},
     {"zstd", CONFIG_BOOL, AT(zstd), NULL, 0, 0, NULL,
-     "Compress before sealing, if that saves at least a sixteenth. Cannot be "
-     "combined with --format age."},
+     "Compress before sealing, if that saves at least a sixteenth of the size. "
+     "Cannot be combined with --format age."},
     {"mqtt", CONFIG_STRING, AT(mqtt), NULL, 0, 0, "URL",
      "Store messages from this broker: mqtt://127.0.0.1:1883, or with TLS "
      "mqtts://HOST[:8883]. Each is acknowledged once it is durable."},
     {"mqtt-topic", CONFIG_LIST, AT(mqtt_topic), NULL, 0, 0, "FILTER",
-     "Topics to subscribe to, such as sensors/#. They become part of the "
-     "keys."},
+     "Topics to subscribe to, such as sensors/#. A message's topic becomes "
+     "part of its object key."},
     {"mqtt-client", CONFIG_STRING, AT(mqtt_client), "", 0, 0, "NAME",
      "MQTT client identifier, under which the broker keeps messages while the "
      "agent is disconnected. Default: godwit-edge-HOST."},
@@ -101,16 +103,16 @@ const struct config_row agent_table[] = {
      "Requests from other machines need the token in this file."},
     {"bucket", CONFIG_STRING, AT(bucket), "inbox", 0, 0, "NAME",
      "Bucket for watched files, MQTT messages, collected lines, and files "
-     "given to `put` without a key."},
+     "given to `put` without an object key."},
     {"prefix", CONFIG_STRING, AT(prefix), "", 0, 0, "TEXT",
      "Key prefix for the objects that go to --bucket."},
     {"gateway", CONFIG_STRING, AT(gateway), NULL, 0, 0, "URL",
-     "enroll: https://HOST[:PORT] of the cluster, or several separated by "
-     "commas, in order of preference. run: deliver to these addresses instead "
-     "of those used at enrolment."},
+     "enroll: the cluster's address, as https://HOST[:PORT], or several "
+     "addresses separated by commas, in order of preference. run: deliver to "
+     "these addresses instead of those used at enrolment."},
     {"proxy", CONFIG_STRING, AT(proxy), NULL, 0, 0, "URL",
-     "Reach the gateway or --s3-endpoint through "
-     "http://[USER:PASSWORD@]HOST:PORT, or the same with socks5://."},
+     "Reach the gateway or --s3-endpoint through this proxy: "
+     "http://[USER:PASSWORD@]HOST:PORT or socks5://[USER:PASSWORD@]HOST:PORT."},
     {"s3-endpoint", CONFIG_STRING, AT(s3_endpoint), NULL, 0, 0, "URL",
      "Deliver to --bucket of the S3 store at https://HOST[:PORT], without "
      "enrolment."},

@@ -424,7 +424,7 @@ int intake_judge_key(const struct intake *in, const char *key, size_t len,
         seal_name_size(slash + 1, own) > SEAL_NAME_MAX) {
         return err_set(
             err, ERR_LIMIT,
-            "the key would have more than %d bytes when it is sealed",
+            "the object key would have more than %d bytes when it is sealed",
             SEAL_NAME_MAX);
     }
     return text_utf8(key, len)

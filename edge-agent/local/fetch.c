@@ -364,8 +364,8 @@ static void on_answer(void *arg, int code, const struct uplink_answer *a,
         case 403:
             cache_drop(f->cache, (char *)f->name.data, f->name.len);
             end(f, ERR_DENIED,
-                "the cluster does not let this device read it; enrol the "
-                "device with godwit edge enroll --read");
+                "the cluster does not let this device read the object; enrol "
+                "the device with godwit edge enroll --read");
             return;
         default:
             enroll_answer_error(a->status, a->body, a->body_len, &text);

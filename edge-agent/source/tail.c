@@ -207,7 +207,7 @@ static void locate(struct tail *t)
     if (t->at.offset > 0 && !holds) {
         log_line(LOG_WARN,
                  "a followed file was truncated or replaced; any lines that "
-                 "were not read before are lost",
+                 "the agent had not yet read are lost",
                  "path", t->path, NULL);
     }
     go_to(t, &live, !holds);
