@@ -130,7 +130,8 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
         at = (size_t)snprintf(
             out, CLUSTER_WARNING_MAX,
             "no other drive can take over %zu placement group slots from %s, "
-            "so it will not become empty: add a drive or a server",
+            "which therefore cannot be drained completely: add a drive or a "
+            "server",
             homeless, name);
     } else if ((after.nodes == 0 && before.nodes > 0) ||
                (after.drives == 0 && before.drives > 0)) {
@@ -326,7 +327,7 @@ static int check_gone(struct cluster *c, const struct view *v,
     }
     return err_set(err, ERR_PRECONDITION,
                    "drive %u is healthy and its server %u is reachable: drain "
-                   "it first, or disconnect its disk",
+                   "the drive first, or disconnect its disk",
                    (unsigned)d->id, server);
 }
 

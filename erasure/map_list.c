@@ -286,7 +286,7 @@ static int judge(const struct placement_map *map,
     return err_set(
         err, ERR_PRECONDITION,
         "the erasure code %s is meant to survive the loss of any %u drives, "
-        "for which it needs %u drives; with the current drives, the data %s",
+        "and needs %u drives to do so; with the current drives, the data %s",
         ec_policy_text(map->policy, policy), wanted, map_slots(map),
         map_survives_text(&s, text));
 }

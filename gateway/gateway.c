@@ -119,8 +119,8 @@ int gateway_start(const struct server_options *options, struct gateway **out,
 
 void gateway_reload(struct gateway *g)
 {
-    log_line(LOG_INFO, "reloading certificates and root's keys", "https",
-             gateway_is_https(g) ? "yes" : "no", NULL);
+    log_line(LOG_INFO, "reloading certificates and the root user's access keys",
+             "https", gateway_is_https(g) ? "yes" : "no", NULL);
     tls_cert_look_now();
     credentials_reload(g->store);
 }

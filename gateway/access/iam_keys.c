@@ -52,8 +52,9 @@ bool iam_create_key(struct iam_call *c)
 
     if (strcmp(user_of(c), META_ROOT_USER) == 0) {
         return iam_call_refuse(c, S3_AccessDenied,
-                               "%s: root's keys are configured on the server, "
-                               "or made with `godwit key add root`",
+                               "%s: the root user's access keys are configured "
+                               "on the server, or made with `godwit key add "
+                               "root`",
                                c->action->name);
     }
     if (rc == 0 && keys >= IAM_LIST_MAX) {

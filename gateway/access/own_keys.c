@@ -22,8 +22,8 @@ int own_keys_check(const struct request *r, struct err *err)
                ? person_keys_check(r->store, &s->claims, err)
                : err_set(err, ERR_DENIED,
                          "this request must be signed with the temporary "
-                         "credentials that the person got by signing in, "
-                         "without a session policy");
+                         "credentials that the person got by signing in, and "
+                         "these credentials must have no session policy");
 }
 
 bool own_keys_authorize(struct request *r, const char *action)

@@ -118,7 +118,8 @@ static int check_owner(const struct request *r, const char *user,
 
     return is_root || strcmp(user, META_ROOT_USER) != 0
                ? 0
-               : err_set(err, ERR_DENIED, "only root may manage root's keys");
+               : err_set(err, ERR_DENIED,
+                         "only root may manage the root user's access keys");
 }
 
 /* Checks the terms that a key of @user is to get, and appends them to @text. */

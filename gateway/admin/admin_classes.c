@@ -425,7 +425,7 @@ static void change(struct request *r, change_fn *fn)
     if (name == NULL || !s3_lifecycle_is_class_name(name)) {
         reply_error(r, S3_InvalidArgument,
                     "name: must have 1 to %d capital letters, digits, _ and -, "
-                    "other than STANDARD",
+                    "and must not be STANDARD",
                     META_CLASS_NAME_MAX);
         return;
     }

@@ -132,8 +132,8 @@ static int check_endpoint(const struct asked *a, struct err *err)
 {
     return a->password != NULL
                ? err_set(err, ERR_BAD_INPUT,
-                         "password: only a broker takes one; messages to an "
-                         "HTTP target are signed with a secret")
+                         "password: only a broker takes a password; messages "
+                         "to an HTTP target are signed with a secret")
                : event_url_check(a->url, err);
 }
 

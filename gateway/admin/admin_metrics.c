@@ -275,8 +275,8 @@ static void take_fleet(struct store *store, struct sample *s)
       "Chunks that cannot be read: too many shards are gone.",                 \
       s->object.chunks_lost)                                                   \
     X(repairs_dropped_total, metric_counter_fn, object,                        \
-      "Repairs dropped because the queue was full; the next scan repeats "     \
-      "them.",                                                                 \
+      "Number of repairs that were dropped because the queue was full; the "   \
+      "next scan queues them again.",                                          \
       s->object.repairs_dropped)                                               \
     X(catalogue_leader, metric_gauge_fn, meta,                                 \
       "1 when this server leads the catalogue, else 0.", s->meta.leader)       \
@@ -285,7 +285,7 @@ static void take_fleet(struct store *store, struct sample *s)
       s->meta.leader || s->meta.leader_server != 0)                            \
     X(catalogue_full, metric_gauge_fn, meta,                                   \
       "1 when the catalogue's disk has room only for deletes, 2 when it has "  \
-      "none, else 0.",                                                         \
+      "no room at all, else 0.",                                               \
       s->meta.room)                                                            \
     X(catalogue_term, metric_gauge_fn, meta, "Current Raft term.",             \
       s->meta.term)                                                            \

@@ -319,9 +319,10 @@ static bool is_inside(struct request *r, const struct store_policy *policy)
     if (n > 0) {
         reply_error(
             r, S3_PreconditionFailed,
-            "residency: to restrict catalogue, keys or repair, every server "
-            "must be in the listed zones. Outside them: server%s%s. Drain and "
-            "remove such servers, or restrict only data",
+            "residency: to restrict \"catalogue\", \"keys\" or \"repair\", "
+            "every server must be in the listed zones, which is not true of "
+            "server%s%s. Drain and remove such servers, or restrict only "
+            "\"data\"",
             n > 1 ? "s" : "", (const char *)names.data);
     }
     buf_free(&names);

@@ -187,8 +187,8 @@ void admin_usage_metrics(struct store *store, struct buf *b)
                    "Buckets whose usage is not fully counted yet.");
     buf_printf(b, "godwit_buckets_counting %zu\n", counting);
     put_gauge_head(b, "godwit_limit_warnings",
-                   "Buckets and accounts that have reached their warning level "
-                   "or their limit.");
+                   "Number of buckets and accounts that have reached their "
+                   "warning level or their limit.");
     buf_printf(b, "godwit_limit_warnings %zu\n",
                find_warnings(&report, NULL, 0));
     usage_report_free(&report);
@@ -262,8 +262,8 @@ static bool read_values(struct request *r, uint64_t value[META_LIMIT_KINDS])
     }
     if (!any) {
         reply_error(r, S3_InvalidArgument,
-                    "give at least one of bytes, objects, warn_at, requests, "
-                    "upload and download");
+                    "give at least one of the parameters bytes, objects, "
+                    "warn_at, requests, upload and download");
     }
     return any;
 }

@@ -70,8 +70,8 @@ static void judge_service(struct judging *j, const struct health_facts *f)
                             : "has no leader, so nothing can be written");
     }
     add(j, "servers", warn_if(f->servers_silent > 0),
-        "godwit status marks them SILENT; remove permanently lost servers with "
-        "godwit node remove",
+        "godwit status marks unreachable servers SILENT; remove permanently "
+        "lost servers with godwit node remove",
         "%llu of %llu other servers are unreachable",
         (unsigned long long)f->servers_silent, (unsigned long long)f->servers);
 }

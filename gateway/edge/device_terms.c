@@ -126,9 +126,9 @@ int device_terms_check(struct store *store, const struct device_terms *t,
     meta_bucket_free(&bucket);
     if (rc == 0 && !is_for_cluster(t) && !has_keys) {
         return err_set(err, ERR_BAD_INPUT,
-                       "recipients: give a public key to encrypt for "
-                       "(--recipient; godwit identity create makes one), or "
-                       "set seal to \"cluster\", which needs no recipient");
+                       "recipients: give the public key to encrypt for with "
+                       "--recipient (godwit identity create makes a key pair), "
+                       "or set seal to \"cluster\", which needs no recipient");
     }
     return rc;
 }

@@ -96,8 +96,8 @@ bool s3_replica_judge_time(struct request *r, const char *field, uint64_t ms)
 {
     if (ms > r->time_ms + SIGV4_SKEW_MAX_MS) {
         reply_error(r, S3_InvalidArgument,
-                    "%s: its time is more than 15 minutes ahead of the "
-                    "receiving store's clock",
+                    "%s: the time in this field is more than 15 minutes ahead "
+                    "of the receiving store's clock",
                     field);
         return false;
     }

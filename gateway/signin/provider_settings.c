@@ -291,7 +291,8 @@ static int take_console(const struct json_node *body, struct record_row *p,
     if (n != NULL && wanted && !possible) {
         return err_set(err, ERR_BAD_INPUT,
                        "console: requires a provider with a name and a client "
-                       "id, and cannot be used with jwks, GitHub or Google");
+                       "id; the provider must not have the jwks setting, and "
+                       "must not be GitHub or Google");
     }
     if (wanted && possible) {
         return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);

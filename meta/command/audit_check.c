@@ -46,7 +46,8 @@ static int refuse_key(const struct audit_check *c,
     return err_set(
         err, ERR_CORRUPT,
         "checkpoint %llu is signed by %s, but earlier ones by %s: if the root "
-        "key was replaced (kms root rotate), pass both with --key",
+        "key was replaced (kms root rotate), pass both signing keys with "
+        "--key",
         (unsigned long long)p->number, hex,
         text_hex(c->keys[0], AUDIT_KEY, before));
 }

@@ -591,8 +591,8 @@ void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
     X(LAYOUT_CHANGED, 22, "the data layout was changed concurrently")         \
     X(REGISTRY_CHANGED, 23, "servers or drives were changed concurrently")    \
     X(OLDER, 29,                                                              \
-      "all servers of the cluster have a newer Godwit by now: upgrade to "    \
-      "their version")
+      "the cluster's other servers have a newer Godwit by now: upgrade this " \
+      "server to their version")
 /* The reasons why a bucket's policy can refuse a command
  * (meta/apply/apply_policy.c). */
 #define COMMAND_POLICY_REFUSALS(X)                                             \

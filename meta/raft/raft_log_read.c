@@ -261,7 +261,7 @@ static int scan_segment(struct raft_log *l, size_t i, uint64_t after,
     } else if ((s.next > after ? s.next : after + 1) < bound) {
         rc = err_set(err, ERR_CORRUPT,
                      "%s: offset %llu: record %llu is damaged or missing, but "
-                     "the log continues with %llu in a later file",
+                     "the log continues with record %llu in a later file",
                      s.path, (unsigned long long)s.at,
                      (unsigned long long)s.next, (unsigned long long)bound);
     }
@@ -294,7 +294,7 @@ int raft_log_read(struct raft_log *l, uint64_t after, raft_log_entry_fn fn,
     if (start > after + 1) {
         return err_set(err, ERR_CORRUPT,
                        "%s: the log starts with record %llu, but the snapshot "
-                       "ends with %llu",
+                       "ends with record %llu",
                        l->dir, (unsigned long long)start,
                        (unsigned long long)after);
     }

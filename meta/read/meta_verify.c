@@ -575,7 +575,7 @@ static const struct {
      NAMED " SELECT r.hi, r.lo, r.refs AS counted FROM run r"
            " LEFT JOIN named n ON n.hi = r.hi AND n.lo = r.lo"
            " WHERE r.refs <> 0 AND n.n IS NULL"},
-    {"data in a remote store with a wrong reference count or state:",
+    {"wrong reference count or state for data in a remote store:",
      "SELECT hex(id) AS id FROM (SELECT substr(content, 9, 16) AS id, 1 AS n"
      " FROM " MANIFESTS " WHERE " META_SQL_IS_AWAY
      " AND substr(content, 2, 1) = x'01' UNION ALL SELECT id, -refs FROM away)"
@@ -598,7 +598,8 @@ static const struct {
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"small object that is missing or wrong in the list of its shared chunk:",
+    {"small object whose entry in its shared chunk's list of objects is "
+     "missing or wrong:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -609,7 +610,8 @@ static const struct {
     {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
-    {"record of an object's former chunk, whose chunk or body does not exist:",
+    {"record of an object's former shared chunk, but the chunk or the data "
+     "record (body) does not exist:",
      "SELECT hi, lo, body FROM bundle_left l WHERE NOT EXISTS"
      " (SELECT 1 FROM run r WHERE r.hi = l.hi AND r.lo = l.lo)"
      " OR body <> 0 AND body NOT IN (SELECT id FROM body)"},

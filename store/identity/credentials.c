@@ -146,8 +146,8 @@ static int read_all(const char *data, struct root_credentials *out,
     if (rc == 0 && out->count == 2 &&
         strcmp(out->keys[0].access_key, out->keys[1].access_key) == 0) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "root's new and previous access keys are both %s: a new "
-                     "secret needs a new access key",
+                     "the root user's new and previous access keys are both "
+                     "%s: a new secret needs a new access key",
                      out->keys[0].access_key);
     }
     return rc;
@@ -186,11 +186,12 @@ void credentials_reload(struct store *store)
 
     if (read_all(store->options->data, &c, &err) != 0) {
         log_errf(LOG_ERROR,
-                 "could not reload root's keys; keeping the current ones", "%s",
-                 err.text);
+                 "could not reload the root user's access keys; keeping the "
+                 "current ones",
+                 "%s", err.text);
     } else {
         access_set_root(store->access, c.keys, c.count);
-        log_line(LOG_INFO, "root's keys", "valid",
+        log_line(LOG_INFO, "loaded the root user's access keys", "valid",
                  c.count > 1 ? "the new and the previous" : "one", NULL);
     }
     drop(&c);

@@ -110,7 +110,8 @@ static int read_list(const struct json_node *root, const char *name,
         if (n->kind != JSON_STRING || !iam_list_put(out, n->name, n->text)) {
             return err_set(
                 err, ERR_BAD_INPUT,
-                "%s has too many members, or one that is not a string", name);
+                "%s has too many members, or a member that is not a string",
+                name);
         }
     }
     return 0;

@@ -316,8 +316,9 @@ static int check_present(const struct json_node *claims, const char *name,
          (strcmp(name, "groups") == 0 &&
           json_tree_member(claims, "hasgroups") != NULL))) {
         return err_set(err, ERR_DENIED,
-                       "%.64s: the provider left this claim out of the token "
-                       "because it is too long, but a sign-in rule needs it",
+                       "%.64s: a sign-in rule needs this claim, but the "
+                       "provider left it out of the token because the claim is "
+                       "too long",
                        name);
     }
     return 0;

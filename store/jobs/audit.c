@@ -393,8 +393,8 @@ static void audit_close(void *state)
 const struct job_kind audit_job = {
     JOB_NAME("audit"),
     .purpose =
-        "writes allowed and denied requests to the audit log, and signs the "
-        "log",
+        "adds entries for allowed and denied requests to the audit log, and "
+        "signs the log",
     .place = JOB_EVERY_SERVER,
     .always = true, /* entries for which there is no room are lost */
     .open = audit_open,

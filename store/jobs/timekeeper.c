@@ -52,7 +52,7 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
                 agreed, latest);
             return "new objects are dated with the later time. If the clocks "
                    "are correct now, run godwit clock set-back; otherwise "
-                   "correct them";
+                   "correct the clocks";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, but the store's time is %s",

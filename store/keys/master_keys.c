@@ -591,9 +591,10 @@ static int judge_roots(const struct store *store, size_t roots, size_t keys,
     } else if (shut[0] != '\0') {
         rc = err_set(
             err, ERR_MISMATCH,
-            "%s: this root key cannot decrypt the master key %s, so it is "
-            "outdated or belongs to another store. Provide the right root key, "
-            "or serve only unencrypted objects with --master-key none",
+            "%s: this root key cannot decrypt the master key %s, so the root "
+            "key is outdated or belongs to another store. Provide the right "
+            "root key, or serve only unencrypted objects with --master-key "
+            "none",
             source, shut);
     }
     free(source);

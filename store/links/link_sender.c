@@ -779,8 +779,9 @@ static void *sender_open(void *arg, struct job *job)
                              "Changes replicated to other stores.");
     s->owed =
         metric_gauge("godwit_link_owed", NULL,
-                     "Changes waiting for replication, plus running scans of "
-                     "existing objects; reported by the leader.");
+                     "Number of changes waiting for replication, plus the "
+                     "number of unfinished scans of existing objects; reported "
+                     "by the leader.");
     s->bytes =
         metric_gauge("godwit_link_owed_bytes", NULL,
                      "Bytes waiting for replication; reported by the leader.");

@@ -23,8 +23,8 @@ static void warn(const struct map_survival *before,
     if (unit != NULL) {
         snprintf(out, LABELS_WARNING_MAX,
                  "some data will no longer survive the loss of a %s; spread "
-                 "the drives that storage classes reserve, and the remaining "
-                 "drives, over more %ss",
+                 "both the drives reserved for storage classes and the "
+                 "unreserved drives over more %ss",
                  unit, unit);
     }
 }

@@ -110,8 +110,9 @@ int mounts_judge(void *data, const char *path, uint16_t *drive, struct err *err)
     if (rc == 0 && folder != NULL && any_line(&text, is_away, folder, &line)) {
         rc = err_set(
             err, ERR_IO,
-            "nothing is mounted at %s any more: mount its disk, or, to start "
-            "an empty drive in this folder, remove the line from %s/mounts",
+            "nothing is mounted at %s any more: mount the disk again. To start "
+            "an empty drive in this folder instead, remove that mount point "
+            "from %s/mounts",
             line, (const char *)data);
     }
     free(line);

@@ -428,7 +428,7 @@ int site_join(struct store *store, const struct site_join *asked,
     if (rc == 0 && j.here.own != NULL) {
         rc = err_set(err, ERR_PRECONDITION,
                      "this cluster is in a site group already; run the command "
-                     "on the new cluster");
+                     "on the cluster that you want to add");
     }
     rc = rc == 0 ? fetch(&j, err) : rc;
     rc = rc == 0 ? plan(&j, err) : rc;

@@ -369,8 +369,9 @@ static void *sites_open(void *store, struct job *job)
     s->job = job;
     s->unsettled = metric_gauge(
         "godwit_site_unsettled", NULL,
-        "Users and settings from other sites that could not be applied here, "
-        "plus sites that do not accept changes; reported by the leader.");
+        "Number of users and settings that this site has received but could "
+        "not apply, plus the number of other sites that do not accept this "
+        "site's changes; reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     return s;
 }

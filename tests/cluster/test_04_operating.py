@@ -230,13 +230,13 @@ def test_bad_commands_say_why(three):
 
 def test_force_is_for_what_is_gone(three):
     admin = three.members[0]
-    for arguments, text in (
-            (["node", "remove", "2", "--force"], "reachable and healthy"),
-            (["node", "remove", "1", "--force"], "reachable and healthy"),
-            (["drive", "remove", "7", "--force"], "drive 7 is healthy")):
+    for arguments, text, what in (
+            (["node", "remove", "2", "--force"], "reachable and healthy", "it"),
+            (["node", "remove", "1", "--force"], "reachable and healthy", "it"),
+            (["drive", "remove", "7", "--force"], "drive 7 is healthy", "the drive")):
         result = admin.cli(*arguments)
         assert result.returncode == 1, (arguments, result)
-        assert text in result.stderr and "drain it first" in result.stderr
+        assert text in result.stderr and f"drain {what} first" in result.stderr
     # Nor is who was not heard yet, as the server that is asked has just started.
     admin.stop()
     admin.spawn()

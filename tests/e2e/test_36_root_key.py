@@ -127,7 +127,7 @@ def check_audit(s, old):
     said = s.cli("audit", "verify", check=False)
     new = json.loads(s.cli("audit", "level", "--json").stdout)["key"]
     assert said.returncode == 1 and old != new
-    for word in old, new, "pass both with --key":
+    for word in old, new, "pass both signing keys with --key":
         assert word in said.stderr.decode(), said
     said = s.cli("audit", "verify", "--key", old, "--key", new)
     assert f"{old} {new}" in said.stdout.decode()

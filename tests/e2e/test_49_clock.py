@@ -154,7 +154,7 @@ def test_a_machine_without_a_battery_is_put_right(store):
     version = put_locked(store, "locked", "k", 41)
     store.go_to(0)
     state, _, todo = health(store)
-    assert state == "warning" and "correct them" in todo
+    assert state == "warning" and "otherwise correct the clocks" in todo
     store.clock.set(42 * DAY)
     store.day = 42
     assert remove(store, "locked", "k", version) == (403, "AccessDenied")

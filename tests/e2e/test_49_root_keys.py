@@ -113,7 +113,7 @@ def test_devices_deliver_meanwhile():
         try:
             for number, pairs in enumerate(((old,), (NEW, old), (NEW,)), 1):
                 reload(s, *pairs)
-                eventually(lambda: s.log().count("msg=\"root's keys\"") == number)
+                eventually(lambda: s.log().count("loaded the root user's access keys") == number)
                 item = Item(number, f"dev/{number}", b"reading")
                 assert device.batch([item]) == {number: STORED}
         finally:

@@ -98,7 +98,7 @@ def test_a_claim_that_was_left_out_is_noticed(store, raw, corp):
     rule(store, "sub=ann", "readwrite")
     for sign in ({"_claim_names": {"groups": "src1"}}, {"hasgroups": True}):
         code, message = refusal(by_token(raw, corp.token(**sign)))
-        assert code == "AccessDenied" and "groups: the provider left" in message
+        assert code == "AccessDenied" and "groups: a sign-in rule needs" in message
     many = [f"{i:036}" for i in range(199)] + ["readers"]
     assert session(raw, corp, sub="bob", groups=many).may() == "get"
     store.cli("provider", "unmap", "corp", "--claim", "groups=readers")

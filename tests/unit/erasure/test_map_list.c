@@ -216,7 +216,7 @@ static void what_the_drives_cannot_hold_is_refused(void **state)
     assert_string_equal(
         err.text,
         "the erasure code 6+2+2 is meant to survive the loss of any 3 drives, "
-        "for which it needs 10 drives; with the current drives, the data "
+        "and needs 10 drives to do so; with the current drives, the data "
         "survives the loss of any 1 drive, or any 1 node, or any 1 zone");
     assert_int_equal(map_list_add(&l, rs42, &anywhere, drives, count, &err),
                      ERR_EXISTS);

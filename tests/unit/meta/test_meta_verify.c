@@ -184,9 +184,9 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
            "wrong count of changes that await replication");
     broken(&db, "DELETE FROM bundled",
-           "small object that is missing or wrong in the list");
+           "small object whose entry in its shared chunk's list");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "small object that is missing or wrong in the list");
+           "small object whose entry in its shared chunk's list");
     broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
            "deleted bytes recorded for a shared chunk that does not exist");
     broken(&db, "DELETE FROM run WHERE refs = 0", "does not match its run");
