@@ -519,7 +519,8 @@ def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
     left = other.list_object_versions(Bucket="vault")
     assert "Versions" not in left and "DeleteMarkers" not in left
     assert classes() == ["STANDARD"] * 8
-    assert "bucket photos names VAULT" in store.refusal("class", "rm", "VAULT")
+    assert "bucket photos still uses the class VAULT" in store.refusal(
+        "class", "rm", "VAULT")
     s3.delete_bucket_lifecycle(Bucket="photos")
     store.server.cli("class", "rm", "VAULT")
     store.server.cli("remote", "rm", "far")
@@ -547,7 +548,7 @@ def test_a_class_of_another_code_outlasts_its_buckets_recoding(store):
             ("ec:", "A", "--ec", "two"), ("no zones", "A", "--drives", "slow"),
             ("drives:", "A", "--drives", "a,,b"), ("bucket:", "A", "--remote", "far"),
             ("keep:", "A", "--ec", "4+1", "--keep", "1d"),
-            ("elsewhere", "COLD", "--ec", "5+1"),
+            ("a different location", "COLD", "--ec", "5+1"),
             ("remote near", "A", "--remote", "near", "--bucket", "vault"),
             ("piece-bytes:", "A", "--remote", "far", "--bucket", "vault",
              "--piece-bytes", "3MiB")):

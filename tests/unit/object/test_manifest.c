@@ -291,10 +291,10 @@ static void each_condition_of_version_3_is_refused_by_name(void **state)
         {32, 0, 4, "slice lies outside"},
         {32, 71, 4, "slice lies outside"},
         {32, 0xffffffe2, 4, "slice lies outside"}, /* the sum is 0 */
-        {44, 16, 1, "count"},
-        {44, 1, 1, "count"},
-        {24, 2, 4, "count"},
-        {24, 0, 4, "count"},
+        {44, 16, 1, "number of chunks"},
+        {44, 1, 1, "number of chunks"},
+        {24, 2, 4, "number of chunks"},
+        {24, 0, 4, "number of chunks"},
         {45, 99, 4, "slice lies outside"},
     };
 
@@ -348,7 +348,7 @@ static void each_condition_is_refused_by_name(void **state)
         const char *says;
     } rows[] = {
         {0, 0, 1, "version"},
-        {0, 3, 1, "count"}, /* a slice is of one chunk */
+        {0, 3, 1, "number of chunks"}, /* a slice is of one chunk */
         {0, 4, 1, "version"},
         {3, 1, 1, "local groups"},
         {3, 2, 1, "local groups"}, /* 4+2+0 */
@@ -358,11 +358,11 @@ static void each_condition_is_refused_by_name(void **state)
         {2, 7, 1, "data or parity shards is"},
         {16, 1, 1, "first chunk id is invalid"},
         {18, 1, 1, "first chunk id is invalid"},
-        {24, 0, 4, "count"},
-        {24, 1, 4, "count"},
-        {24, 3, 4, "count"},
-        {24, MANIFEST_CHUNKS_MAX + 1, 4, "count"},
-        {24, 0xffffffff, 4, "count"},
+        {24, 0, 4, "number of chunks"},
+        {24, 1, 4, "number of chunks"},
+        {24, 3, 4, "number of chunks"},
+        {24, MANIFEST_CHUNKS_MAX + 1, 4, "number of chunks"},
+        {24, 0xffffffff, 4, "number of chunks"},
         {28, 0, 4, "chunk 0: its size"},
         {28, GEOMETRY_CHUNK_MAX + 1, 4, "chunk 0: its size"},
         {40, 0, 4, "chunk 1: its size"},
