@@ -53,11 +53,28 @@ static void print_wrapped(const char *text)
     putchar('\n');
 }
 
+/* Prints each form of the command on a line of its own. */
+static void print_forms(FILE *out, const struct cli_command *c)
+{
+    const char *lead = "usage:";
+    const char *form = c->usage;
+    const char *bar;
+
+    while ((bar = strstr(form, " | ")) != NULL) {
+        fprintf(out, "%s godwit %s %.*s\n", lead, c->name, (int)(bar - form),
+                form);
+        lead = "   or:";
+        form = bar + strlen(" | ");
+    }
+    fprintf(out, "%s godwit %s %s\n", lead, c->name, form);
+}
+
 void cli_usage(const struct cli_command *c)
 {
     struct buf b = {0};
 
-    printf("usage: godwit %s %s\n\n", c->name, c->usage);
+    print_forms(stdout, c);
+    putchar('\n');
     print_wrapped(c->details);
     if (c->table != NULL) {
         config_help(c->table, &b);
@@ -113,8 +130,9 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
         fprintf(stderr, "godwit %s: unknown option %s\n", c->name,
                 stray_flag(argv, *rest));
     } else if (*rest < rest_min || *rest > rest_max) {
-        fprintf(stderr, "godwit %s: too %s arguments\nusage: godwit %s %s\n",
-                c->name, *rest < rest_min ? "few" : "many", c->name, c->usage);
+        fprintf(stderr, "godwit %s: too %s arguments\n", c->name,
+                *rest < rest_min ? "few" : "many");
+        print_forms(stderr, c);
     } else {
         return true;
     }

@@ -27,7 +27,7 @@ struct server_options;
 
 struct cli_command {
     const char *name;                  /* "ls" */
-    const char *usage;                 /* "[s3://BUCKET[/PREFIX]]" */
+    const char *usage;                 /* forms, separated by " | " */
     const char *summary;               /* one line, no full stop */
     const char *details;               /* blank lines separate paragraphs */
     const struct config_row *table;    /* options; NULL for none */

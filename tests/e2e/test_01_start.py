@@ -43,6 +43,14 @@ def test_every_command_of_the_list_has_help():
         assert late.stdout.startswith(f"usage: godwit {command}"), late
 
 
+def test_each_form_of_a_command_has_a_line_of_its_own():
+    forms = ("usage: godwit job ls\n"
+             "   or: godwit job pause JOB\n"
+             "   or: godwit job resume JOB\n")
+    assert run_godwit("job", "--help").stdout.startswith(forms + "\n")
+    assert forms in run_godwit("job", "a", "b", "c").stderr
+
+
 def test_bad_flags_are_refused_with_the_flag_and_the_reason(tmp):
     cases = [
         (["--data", tmp, "--listne", "x"], "listne"),
