@@ -217,7 +217,8 @@ bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
  * move is committed. @out needs room for OBJECT_ARRIVALS_MAX entries. If an
  * earlier call listed a move and this call does not, the move was either
  * committed or abandoned. If the call fails, the caller must assume that moves
- * may still be in progress. The call blocks. */
+ * may still be in progress. A leader that runs an older release reports no
+ * moves at all. The call blocks. */
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
