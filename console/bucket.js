@@ -55,7 +55,7 @@ async function versioning(bucket) {
   return panel("Versioning", small(verb, "versioning", turn),
     h("p", {}, badge(on ? "good" : "off", now || "Off")),
     hint(on ? "Overwritten and deleted objects can be restored."
-      : "Objects that are overwritten or deleted now cannot be restored."));
+      : "Without versioning, overwritten or deleted objects cannot be restored."));
 }
 
 async function lock(bucket, isSet) {

@@ -84,12 +84,12 @@ async function one(name, signal) {
           h("small", {}, ` objects, ${size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           ["Delivered", count(r.delivered ?? 0)],
-          ["Files waiting in watched folders", count(r.watch_waiting ?? 0)]])),
+          ["Files waiting in watched folders", count(r.watch_waiting ?? 0)]], "counts")),
       card("Problems", facts([
         ["Rejected by the device", count(r.rejected ?? 0)],
         ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
         ["Lost to damage", count(r.damaged ?? 0)],
-        ["Encrypted without redaction", count(r.unredacted ?? 0)]])),
+        ["Encrypted without redaction", count(r.unredacted ?? 0)]], "counts")),
       card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],

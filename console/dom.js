@@ -236,8 +236,8 @@ export const panel = (title, actions, ...more) =>
 export const card = (title, ...more) =>
   h("section", { class: "card" }, h("h2", {}, title), more);
 export const hint = (...words) => h("p", { class: "hint" }, words);
-export const facts = (rows) =>
-  h("dl", { class: "facts" }, rows.filter(Boolean).map(([name, value]) =>
+export const facts = (rows, kind = "") =>
+  h("dl", { class: `facts ${kind}` }, rows.filter(Boolean).map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 
 /** @param {string} label @param {HTMLElement} input @param {string} [hint] */

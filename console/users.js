@@ -85,7 +85,7 @@ async function one(full, signal) {
       button("Create access key", () => addKey(full).catch(told), "small"),
       keys.keys.length > 0 ? keyTable(keys.keys) : hint(`${name} has no key and cannot sign in.`)),
     isOfAccount(full) ? managedPolicies(user.policy) : identityPolicy(user.policy,
-      `A user without a policy can ${OWN}. A policy replaces that.`,
+      `A user without a policy can ${OWN}. A policy replaces this default.`,
       (policy) => admin("POST", "users", { update: "" },
         { body: JSON.stringify({ name: full, policy }) }), OWN),
   ] };

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(
 BEGIN = {"overview": "Create the first one", "buckets": "No buckets yet",
          "servers": "Add a server", "devices": "No devices yet", "users": "No users besides root",
          "encryption": "Root key", "events": "No targets yet", "erasures": "No erasures yet",
-         "audit": "Verify"}
+         "replication": "No remotes yet", "audit": "Verify"}
 FILLED = {"overview": "1 object", "buckets": "desk", "objects/desk": "a.txt",
           "object/desk/a.txt": "text", "bucket/desk": "Bucket policy",
           "policy/desk": "Data policy", "calendar/desk": "Not protected",
