@@ -85,7 +85,7 @@ static const struct config_row table[] = {
     TEXT("group", group, "DN",
          "map, unmap: match the members of this LDAP group."),
     TEXT("user", user, "DN|NAME",
-         "map, unmap: the DN of a person. test: a login name."),
+         "For map and unmap, a person's DN; for test, a login name."),
     TEXT("attach", attach, "LIST",
          "map: managed policies of root's account, or " READY_POLICY_NAMES "."),
     TEXT("token-file", token_file, "FILE", "test: the token."),

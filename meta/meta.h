@@ -512,7 +512,7 @@ void meta_stats(struct meta *m, struct meta_stats *out);
 void meta_shrink(struct meta *m);
 /* Returns the cluster time without waiting. */
 uint64_t meta_clock_ms(struct meta *m);
-/* Returns the highest cluster time so far, also without waiting. */
+/* Returns the highest cluster time so far. It does not wait. */
 uint64_t meta_latest_ms(struct meta *m);
 
 #endif

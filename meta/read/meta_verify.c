@@ -685,7 +685,7 @@ static const struct {
      "  -uploads, -upload_bytes FROM usage)"
      " GROUP BY bucket HAVING max(b) - min(b) < 1 << 53 AND"
      " (bytes OR objects OR versions OR markers OR uploads OR upload_bytes)"},
-    {"usage or limit without a bucket:",
+    {"usage record or limit of a bucket that does not exist:",
      "SELECT bucket FROM usage WHERE bucket NOT IN (SELECT id FROM bucket)"
      " UNION ALL SELECT subject FROM"
      " (SELECT subject FROM limits UNION SELECT subject FROM allowance)"

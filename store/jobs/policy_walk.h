@@ -99,9 +99,9 @@ int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
  * bucket. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
-/* Returns the text of an error message. The text says how the bucket's policy
- * requires the object @key to be encrypted ("sealed"). The caller frees the
- * text. Pass NULL for @key if the object's key is unknown. */
+/* Returns an error message, which the caller frees. The message names the kind
+ * of encryption ("sealing") that the bucket's policy requires for the object
+ * @key. Pass NULL for @key if the object's key is unknown. */
 char *policy_wants_sealing(struct store *store, const char *bucket,
                            const char *key);
 
