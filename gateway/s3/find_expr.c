@@ -95,13 +95,20 @@ static bool is(const struct reader *r, const char *word)
     return text_ieq(text, word);
 }
 
-static int complain(const struct reader *r, const char *what)
+static unsigned token_column(const struct reader *r)
 {
     unsigned column = 1;
 
     for (const char *p = r->text; p < r->token; p++) {
         column += ((unsigned char)*p & 0xc0) != 0x80; /* not within a letter */
     }
+    return column;
+}
+
+static int complain(const struct reader *r, const char *what)
+{
+    unsigned column = token_column(r);
+
     if (r->len == 0) {
         return err_set(r->err, ERR_BAD_INPUT, "column %u: %s is missing",
                        column, what);
@@ -301,13 +308,16 @@ static int take_value(struct reader *r, struct node *n, bool age)
     return rc;
 }
 
-/* NULL: there are too many, and it was complained. */
+/* Sets the error and returns NULL if there are too many nodes. */
 static struct node *add(struct reader *r, enum kind kind)
 {
     struct node *n = NULL;
 
     if (r->e->count == FIND_EXPR_NODES_MAX) {
-        complain(r, "an expression with fewer terms");
+        err_set(r->err, ERR_BAD_INPUT,
+                "column %u: the expression has more than %d comparisons and "
+                "operators",
+                token_column(r), FIND_EXPR_NODES_MAX);
     } else {
         n = &r->e->nodes[r->e->count++];
         n->kind = kind;
@@ -345,7 +355,10 @@ static int take_one(struct reader *r, const struct node **out)
         return take_comparison(r, out);
     }
     if (r->depth == FIND_EXPR_DEPTH_MAX) {
-        return complain(r, "an expression with less nesting");
+        return err_set(
+            r->err, ERR_BAD_INPUT,
+            "column %u: the expression is nested more than %d levels deep",
+            token_column(r), FIND_EXPR_DEPTH_MAX);
     }
     r->depth++;
     if (is(r, "not")) {

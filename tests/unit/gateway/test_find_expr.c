@@ -171,13 +171,15 @@ static void parts_and_levels_have_bounds(void **state)
     strcat(text, "(tag.a");
     assert_int_equal(find_expr_read(text, NOW, &e, &err), ERR_BAD_INPUT);
     assert_string_equal(
-        err.text, "column 33: an expression with less nesting expected, not (");
+        err.text,
+        "column 33: the expression is nested more than 32 levels deep");
     strcpy(text, "tag.a");
     for (size_t i = 0; i < FIND_EXPR_NODES_MAX / 2; i++) {
         strcat(text, " or tag.a");
     }
     assert_int_equal(find_expr_read(text, NOW, &e, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "an expression with fewer terms"));
+    assert_non_null(
+        strstr(err.text, "more than 256 comparisons and operators"));
 }
 
 static void a_prefix_is_found_in_what_must_hold(void **state)
