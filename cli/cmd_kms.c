@@ -145,15 +145,16 @@ const struct cli_command cli_kms = {
     "create and rotate encryption keys",
     "An upload that uses aws:kms selects one of the store's master keys by "
     "name. The key \"s3\" is used for AES256, and for aws:kms without a key "
-    "name. rotate adds a version of a key for new objects; existing objects "
-    "stay readable with the older versions. While a key is disabled, its "
-    "objects cannot be read or written.\n\n"
+    "name. \"kms rotate\" adds a version of a key. New objects use that "
+    "version, and existing objects stay readable with the older ones. While a "
+    "key is disabled, its objects cannot be read or written.\n\n"
     "Master keys are stored in the catalogue, encrypted with the root key. The "
     "server reads the root key from master.key, or from the source given by "
-    "--master-key. The subcommand root shows the root key's state, and root "
-    "rotate replaces the root key with a generated key, or with the first key "
-    "that the servers' --master-key provides. The master keys are encrypted "
-    "again and their old copies are overwritten; no object is rewritten.",
+    "--master-key. \"kms root\" shows the state of the root key, and \"kms "
+    "root rotate\" replaces it. If the servers run with --master-key, the "
+    "first key from that source becomes the new root key; otherwise Godwit "
+    "generates one. The master keys are encrypted again and their old copies "
+    "are overwritten; no object is rewritten.",
     cli_admin_table,
     run,
 };
