@@ -33,7 +33,7 @@ struct meta_net {
 
     /* Under mutex; any thread. */
     pthread_mutex_t mutex;
-    struct list_node asking; /* this and the other lists: meta_net_read.c */
+    struct list_node asking; /* meta_net_read.c explains these lists */
     bool closed;
     struct loop_call read_call;
 

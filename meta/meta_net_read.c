@@ -1,14 +1,14 @@
 /* Reads that see every acknowledged write: ReadIndex (dissertation, 6.4).
  *
- * A reader passes through three lists:
+ * A reader waits in each of these lists in turn:
  *
  *     asking      until the loop starts the next round
- *     a round     until the leader has named its commit index
+ *     its round   until the leader has named its commit index
  *     committing  until this member knows that this index is committed
+ *     applying    until the apply thread has reached this index
  *
- * If the apply thread is behind at that point, the reader also waits for it, in
- * the list applying. Nothing on this way waits for a tick, except after a
- * failure.
+ * An event ends each wait. Only after a failed round does a reader have to wait
+ * for the next tick.
  */
 #include <stdlib.h>
 
@@ -26,7 +26,7 @@ struct reader {
     struct list_node node;
     struct barrier *barrier;
     uint64_t deadline_ms;
-    uint64_t index; /* of the log: the reader waits until it is applied */
+    uint64_t index; /* the log index that must be applied before it reads */
 };
 
 struct barrier {
@@ -197,8 +197,9 @@ static void on_index(struct loop_call *back)
     meta_call_free(c);
 }
 
-/* The term is read after the readers came. So it tells the leader that this
- * member had seen no later term when their reads began. */
+/* The question carries this member's term, which is read after the readers have
+ * arrived. The leader thus learns that this member had seen no later term when
+ * those reads began. */
 static void ask_leader(struct meta_net *n, uint64_t leader, uint64_t round)
 {
     struct call *c =
@@ -220,7 +221,8 @@ static bool may_ask(struct meta_net *n, uint64_t leader)
                                   clock_mono_ms() - n->index_call_ms);
 }
 
-/* If it is too early, the next reader, answer or tick calls this again. */
+/* Does nothing if no round may start yet. The next reader, answer or tick then
+ * calls this function again. */
 static void start_round(struct meta_net *n)
 {
     uint64_t leader = meta_other_leader(n->m);

@@ -5,7 +5,8 @@
 #include "meta/raft/raft_entry.h"
 
 #define SNAPSHOT_AGAIN_MS 2000 /* the member fetches meanwhile, or not */
-/* The clock counts whole milliseconds, so this is at least one. */
+/* The least time between overlapping rounds. The clock counts whole
+ * milliseconds, so a difference of 2 means that at least one has passed. */
 #define ROUND_GAP_MS 2
 #define ROUNDS_OPEN_MAX 16
 

@@ -578,8 +578,8 @@ void sim_core_see(const struct sim_member *m, struct sim_view *out)
     }
 }
 
-/* Asks itself and all others, whoever it takes for the leader: no answer may
- * be stale. */
+/* The member asks itself and every other member for the read index, not only
+ * the one that it takes for the leader. No answer may be stale. */
 static void start_read(struct sim_member *m, uint64_t term)
 {
     uint8_t question[SIM_TERM_BYTES] = {SIM_ASK_INDEX};
