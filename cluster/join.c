@@ -394,8 +394,8 @@ static int let_in(struct cluster *c, const struct net_request *r,
     rc = read_token(ca, q.token, hash, err);
     if (rc == 0 && c->identity.ca_key.len == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
-                     "this server has no copy of the catalogue; give --join "
-                     "the address of a server with the role meta");
+                     "this server lacks the private key of the cluster's CA; "
+                     "give --join the address of a server with the role meta");
     }
     if (rc == 0) {
         rc = propose(c, &q, hash, &a.server, err);

@@ -391,7 +391,8 @@ static void who_has_no_vote_lets_nobody_in(void **state)
     must_start(b, w->sites[1].listen, t);
     assert_false(exists(b, "ca.key"));
     assert_int_equal(start(&w->sites[3], b->listen, t, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "has no copy of the catalogue"));
+    assert_non_null(
+        strstr(err.text, "lacks the private key of the cluster's CA"));
     await_members(w, 1, 1); /* it has a copy, and never votes */
     free(t);
 }
