@@ -5,9 +5,9 @@
  *      audit_entry.h writes;
  *   2. the entry numbers are consecutive;
  *   3. no entry is missing at the start. Normally the first entry is number 1.
- *      If the entries up to number N have expired, a signed checkpoint for
- *      entry N must directly follow the header, and the last entry of the kind
- *      CUT (which records an expiry) must name N too;
+ *      If entries 1 to N have expired, a signed checkpoint for entry N must
+ *      directly follow the header. Each expiry is also logged, as an entry of
+ *      the kind CUT, and the last such entry must give the same N;
  *   4. each entry's hash continues the chain, and cluster time never decreases;
  *   5. every checkpoint has the number and hash of the preceding entry;
  *   6. every checkpoint is signed by a trusted key or, if the caller gives no
@@ -41,7 +41,7 @@ struct audit_check {
      * log. */
     uint64_t lost;
     /* The remaining fields are private to the check. */
-    bool named; /* the caller supplied the keys */
+    bool named; /* true if the caller supplied the trusted keys */
     uint8_t cluster[16];
     uint8_t hash[AUDIT_HASH];
     uint64_t base, cut, clock_ms;

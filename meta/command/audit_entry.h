@@ -45,11 +45,11 @@ struct err;
 
 /* The kinds of audit entry. Each row has the kind's name in C, its encoded
  * value and its name in JSON. */
-#define AUDIT_KIND_TABLE(X)                                             \
-    X(DECISION, 1, "decision") /* on a request */                       \
-    X(CHANGE, 2, "change")     /* a setting was changed */              \
-    X(LOST, 3, "lost")         /* a gateway dropped @count decisions */ \
-    X(CUT, 4, "cut")           /* entries up to @count were removed */
+#define AUDIT_KIND_TABLE(X)                                           \
+    X(DECISION, 1, "decision") /* on a request */                     \
+    X(CHANGE, 2, "change")     /* a setting was changed */            \
+    X(LOST, 3, "lost")         /* @count decisions were not logged */ \
+    X(CUT, 4, "cut")           /* entries 1 to @count have expired */
 
 /* The kinds of rule that can allow or deny a request. */
 #define AUDIT_RULE_TABLE(X)                                          \
@@ -187,7 +187,9 @@ void audit_checkpoint_text(const struct audit_checkpoint *c,
                            const uint8_t cluster[16],
                            uint8_t out[AUDIT_SIGNED]);
 
-/* Each of these appends one line, including its newline. */
+/* These functions each append one line of an exported audit log to @out,
+ * including the newline. They write the header, an entry and a checkpoint,
+ * respectively. */
 void audit_line_head(struct buf *out, const uint8_t cluster[16]);
 void audit_line_entry(struct buf *out, const struct audit_entry *e,
                       const uint8_t hash[AUDIT_HASH]);

@@ -65,9 +65,10 @@ struct meta_master_key; /* values.h */
 
 #define META_MASTER_NAME_MAX 64
 #define META_MASTER_WRAPPED_MAX 256
-#define META_ROOT_MARK 8           /* bytes of a root key's fingerprint */
-#define META_MASTER_KEYS_MAX 10000 /* master key versions in total */
-#define META_DEVICE_MAX 64         /* bytes of a device's name */
+#define META_ROOT_MARK 8 /* bytes of a root key's fingerprint */
+/* The maximum number of master key versions, summed over all master keys. */
+#define META_MASTER_KEYS_MAX 10000
+#define META_DEVICE_MAX 64                 /* bytes of a device's name */
 #define META_DEVICE_SETTINGS_MAX (8 << 10) /* bytes of its settings */
 #define META_DEVICE_REPORT_MAX (4 << 10)   /* bytes of a status report */
 #define META_CODE_HASH 32                  /* an enrolment code's SHA-256 */
@@ -158,7 +159,8 @@ void command_root_account(struct buf *out, const char *name, uint64_t time_ms);
 void command_master_key_put(struct buf *out, const char *name, uint32_t number,
                             const void *wrapped, size_t wrapped_len,
                             uint64_t time_ms);
-/* Disables or enables every version of key @name. Fails with ERR_NOT_FOUND. */
+/* Disables or enables all versions of the master key @name. Fails with
+ * ERR_NOT_FOUND if there is no such master key. */
 void command_master_key_state(struct buf *out, const char *name, bool disabled);
 /* Replaces the root key, which encrypts the master keys. @from and @to are the
  * fingerprints of the old and the new root key. @keys must hold all master
@@ -241,9 +243,10 @@ void command_device_remove(struct buf *out, const char *name);
  * is not enrolled or was revoked. */
 void command_device_report(struct buf *out, uint64_t number, const void *report,
                            size_t len, uint64_t time_ms);
-/* Tells a partition that the device number @number is no longer valid, so that
- * the partition refuses deliveries with that number. Only the first partition
- * stores the devices, so all other partitions need this command. */
+/* Makes one partition refuse further uploads that carry the device number
+ * @number, because that number is no longer valid. Only the first partition
+ * stores the device records, so propose this command to each of the other
+ * partitions. */
 void command_device_end(struct buf *out, uint64_t number);
 
 /* The If-Match and If-None-Match conditions on a key's current object. Each is
@@ -282,7 +285,9 @@ enum meta_erase_selector {
     META_ERASE_PREFIX,      /* all versions of all keys with a prefix */
     META_ERASE_SUBJECT,     /* versions with a given metadata value */
     META_ERASE_DEVICE,      /* versions that a given device delivered */
-    META_ERASE_POLICY,      /* versions expired under the bucket's policy */
+    /* Selects the versions that have expired according to the bucket's store
+     * policy (policy/store_policy.h). */
+    META_ERASE_POLICY,
     META_ERASE_SELECTORS
 };
 struct command_erase {
@@ -298,7 +303,9 @@ struct command_erase {
      * match. For META_ERASE_DEVICE, @value is the device's name. Unused fields
      * are "". */
     const char *field, *value;
-    const char *reason, *by; /* the reason and the requester */
+    /* @reason says why the erasure was requested, and @by says who requested
+     * it. */
+    const char *reason, *by;
 };
 
 /* Says how an erasure made a version's bytes unreadable. */
@@ -307,7 +314,8 @@ enum meta_erased_how {
     /* The version had no encryption key, so its bytes were released for
      * deletion. */
     META_ERASED_BYTES,
-    META_ERASED_MARKER, /* it was a delete marker, which has no bytes */
+    /* The version was a delete marker, so it had no bytes to erase. */
+    META_ERASED_MARKER,
     /* The erased version's bytes are still readable, because a copy of the
      * object uses the same bytes and the same encryption key. Commands never
      * carry this value; apply detects the case itself. */
@@ -469,13 +477,17 @@ void command_object_delete(struct buf *out, const char *bucket, const char *key,
                            uint64_t time_ms);
 /* command_objects_delete deletes up to META_DELETE_MAX keys. @etags[i] is the
  * ETag that key i must have, or NULL. The answer has one byte for each key.
- * Each byte holds a status (META_CODE_STATUS) and the two flags below. */
+ * Each byte holds a status (in the bits META_CODE_STATUS) and the flags
+ * META_CODE_MADE_MARKER and META_CODE_WAS_MARKER. */
 
-/* In the answer to OBJECTS_DELETE, this flag says that deleting key i created a
- * delete marker. The marker's version is the answer's @version + i, unless the
- * marker is the key's null version. */
+/* The answer to OBJECTS_DELETE has one result code for each key. This flag is
+ * set in a key's code if deleting the key created a delete marker. For the key
+ * at index i, the marker's version is the answer's @version plus i, unless the
+ * marker has the version id "null". */
 #define META_CODE_MADE_MARKER 0x80
-#define META_CODE_WAS_MARKER 0x40 /* the removed version was a marker */
+/* This flag is set in a key's result code if OBJECTS_DELETE removed a delete
+ * marker. */
+#define META_CODE_WAS_MARKER 0x40
 #define META_CODE_STATUS 0x3f
 void command_objects_delete(struct buf *out, const char *bucket,
                             const char *const *keys, const char *const *etags,
@@ -494,9 +506,9 @@ void command_object_copy(struct buf *out, const char *src_bucket,
 /* Sets a version's tags, retention or legal hold to the value in @more; @type
  * selects which of the three. Fails with ERR_NO_BUCKET, ERR_NO_KEY,
  * ERR_NO_VERSION, ERR_IS_MARKER or ERR_NO_LOCK. Setting a retention also fails
- * with ERR_BAD_INPUT if the new retention does not end in the future. The
- * command fails with ERR_RETAINED if the new retention is weaker than the
- * current one, and the requester may not bypass the current one. */
+ * with ERR_BAD_INPUT if the new retention does not end in the future. It fails
+ * with ERR_RETAINED if it would weaken an existing retention that the requester
+ * is not allowed to bypass. */
 void command_object_set(struct buf *out, enum command_type type,
                         const char *bucket, const char *key,
                         const struct command_more *more, uint64_t time_ms);
@@ -667,8 +679,9 @@ void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
  * marks the entries of that list as processed, up to entry number @changes.
  *
  * @position is the log position (meta_position) at which the caller began to
- * read the keys. The command fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
- * if another caller has read keys at a later position. */
+ * read the keys. If another caller has already stored times that are based on a
+ * later position, the command fails with ERR_PRECONDITION. It can also fail
+ * with ERR_NO_BUCKET. */
 struct command_due {
     const char *key;
     uint64_t at_ms;
@@ -694,15 +707,16 @@ void command_erase_begin(struct buf *out, const struct command_erase *e,
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* Encodes one partition's share of the ERASE_SOME command @some. The new
- * command has only the items that belong to partition @which. @of[i] is the
- * partition of item i. The answer's @body is the number of versions that this
- * partition had to keep because of a legal hold or retention.
+/* An ERASE_SOME command may list versions from several partitions, and must
+ * then be split. This function takes such a command, @some, and encodes a new
+ * command with only the items that belong to partition @which. @of[i] is the
+ * partition of item i. The answer's @body is the number of versions that the
+ * partition could not erase because of a legal hold or retention.
  *
  * The first partition stores the erasure request, and the other partitions
- * store only their own results. If another partition has kept a version, set
- * @kept in the command for the first partition, so that the request is not
- * marked as complete. */
+ * store only their own results. If one of the other partitions could not erase
+ * a version, set @kept in the command for the first partition, so that the
+ * request is not marked as complete. */
 void command_erase_share(struct buf *out, const struct command *some,
                          const char *bucket, const uint16_t *of, unsigned which,
                          bool kept);
@@ -736,11 +750,12 @@ void command_clock_vote(struct buf *out, const struct command_clock *votes,
  * highest cluster time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* After the cluster time has moved back (command_clock_follow), new retention
- * periods still start from the highest time that the cluster has ever reached.
- * With this command, an operator confirms that this highest time was wrong. New
- * retention periods then start from the current cluster time. @latest_ms is the
- * highest time, and is used only for the audit log. */
+/* With this command, an operator confirms that the cluster time had been too
+ * far ahead before it moved back (command_clock_follow). Until the operator
+ * confirms that, new retention periods start from the highest time that the
+ * cluster has ever reached. Afterwards they start from the current cluster
+ * time. @latest_ms is the highest time that was reached, and is used only for
+ * the audit log. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
 
@@ -751,9 +766,9 @@ void command_clock_set_back(struct buf *out, uint64_t latest_ms,
 enum meta_shadow_state {
     META_SHADOW_GONE, /* there is no such bucket */
     META_SHADOW_OPEN, /* the bucket exists */
-    /* The bucket is being deleted. If this partition holds no data of the
-     * bucket, the partition refuses requests for the bucket with ERR_BUSY, so
-     * that the bucket stays empty. */
+    /* The bucket is being deleted. If the bucket is empty in this partition,
+     * the partition keeps it empty by refusing requests for it with
+     * ERR_BUSY. */
     META_SHADOW_CLOSED,
     META_SHADOW_STATES
 };
@@ -761,9 +776,9 @@ enum meta_shadow_state {
  * settings. command_bucket_shadow updates the copy to @revision, and fails with
  * ERR_PRECONDITION if the partition already has a newer revision.
  *
- * If the partition still holds data of the bucket, setting META_SHADOW_CLOSED
- * returns 1 in the answer's @body, and setting META_SHADOW_GONE fails with
- * ERR_BUCKET_NOT_EMPTY. */
+ * If the bucket is not empty in this partition, the result depends on @state.
+ * With META_SHADOW_CLOSED, the answer's @body is 1. With META_SHADOW_GONE, the
+ * command fails with ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
     const char *bucket;
     uint64_t revision;

@@ -47,15 +47,16 @@
 #define META_CLASSES_MAX 64 /* storage classes in a cluster */
 
 struct meta_away {
-    /* This id identifies the bytes in the remote store, just as a run's id
-     * identifies chunks on the drives. The id is random, except that its bytes
-     * 8 to 10 are zero. */
+    /* The id of the data in the remote store. It serves the same purpose as the
+     * id of a run of chunks on the local drives. The id is random, except that
+     * the bytes at offsets 8 to 10 are zero. */
     uint8_t id[META_AWAY_ID];
-    uint64_t bytes; /* size of this body or part, at least 1 */
-    /* These bytes are counted under this label in the usage totals
-     * (meta_away.h). If this store encrypted and uploaded the bytes (@sealed),
-     * the label is the name of their storage class. Otherwise the label may be
-     * any name that contains a '/'. */
+    /* The size of the object's or part's data. It is at least 1. */
+    uint64_t bytes;
+    /* The label under which the usage totals count this data (meta_away.h). If
+     * this store encrypted and uploaded the data (@sealed), the label is the
+     * name of the data's storage class. Otherwise the label may be any name
+     * that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
@@ -119,10 +120,18 @@ void command_away_begin(struct buf *out, const struct meta_away *a,
  * table "away". The command skips a row if the row is not in the state that the
  * change expects. */
 enum meta_away_change {
-    META_AWAY_DOOM = 1, /* BEGUN or RELEASED becomes DOOMED */
-    META_AWAY_FORGET,   /* a DOOMED row is removed */
-    META_AWAY_MISS,     /* marks a USED row as missing from the remote */
-    META_AWAY_FIND,     /* clears that mark, because the bytes are back */
+    /* Marks the remote data for deletion, by changing the row's state from
+     * BEGUN or RELEASED to DOOMED. */
+    META_AWAY_DOOM = 1,
+    /* Removes a row in the state DOOMED, after its data has been deleted from
+     * the remote store. */
+    META_AWAY_FORGET,
+    /* Records that the remote store has lost the data. The row must be in the
+     * state USED. */
+    META_AWAY_MISS,
+    /* Undoes META_AWAY_MISS, because the data was found in the remote store
+     * again. */
+    META_AWAY_FIND,
 };
 /* Applies @change to @count rows of the table "away". @ids holds their ids, of
  * META_AWAY_ID bytes each. Propose the command to the partition that holds
@@ -156,9 +165,11 @@ struct command_place {
      * must supply it, because apply does not parse the attributes. */
     const struct command_place_event *event;
 };
-/* Changes where a version's bytes are stored, as @p describes. If the version
- * shares its body (the record of its data) with a copy, the version first gets
- * a body of its own. The answer's @body is the version's body id afterwards.
+/* Changes where a version's bytes are stored, as @p describes. The catalogue
+ * describes a version's data in a record called a body, which copies of an
+ * object can share. If the version's body is shared, the command first gives
+ * the version its own body. The answer's @body is the id of the body that the
+ * version has afterwards.
  *
  * The command fails with:
  * - ERR_NO_BUCKET if there is no such bucket;

@@ -80,7 +80,8 @@ struct command {
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor, mark;
     struct command_replica replica;
-    /* The device's settings, for DEVICE_PUT. Its policy is in @content. */
+    /* In a DEVICE_PUT command, this field holds the device's settings, and
+     * @content holds the device's policy. */
     struct command_bytes settings;
     /* These fields are for ERASE_BEGIN. GROUP_MEMBER also uses @by, for the
      * name of the user. */
@@ -95,19 +96,20 @@ struct command {
     /* The hash of an enrolment code or of an audit checkpoint, or NULL. It has
      * META_CODE_HASH bytes. */
     const uint8_t *code;
-    /* @audit_set is true if an AUDIT_APPEND changes the settings to @audit.
-     * AUDIT_CHECKPOINT uses other fields: its entry number is in @revision, its
-     * public key in @fingerprint, and its signature in @content. */
+    /* True if an AUDIT_APPEND command changes the audit settings. The new
+     * settings are then in @audit. */
     bool audit_set;
     struct audit_settings audit;
     struct command_bytes actor; /* read with command_read_actor */
     uint64_t ticket;            /* BUCKET_CLOSE, BUCKET_DELETE */
-    /* The bucket's flags, for BUCKET_SHADOW. Its Object Lock setting is in
-     * @content. */
+    /* In a BUCKET_SHADOW command, this field holds the bucket's flags, and
+     * @content holds the bucket's Object Lock setting. */
     uint8_t flags;
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
     const uint8_t *amounts;     /* read with command_amount */
     /* Some commands store their arguments in fields with unrelated names:
+     * - AUDIT_CHECKPOINT has its entry number in @revision, its public key in
+     *   @fingerprint and its signature in @content.
      * - EVENT_TARGET has its URL in @address and its queue size in @revision.
      * - EVENT_SENT has the event number in @revision and the error in @reason.
      * - REMOTE_PUT has its URL in @address, its region in @field and its users
@@ -143,7 +145,8 @@ struct command_item {
     uint64_t id;
     uint32_t weight;     /* CLUSTER_INIT, SERVER_JOIN */
     const uint8_t *uuid; /* CLUSTER_INIT, SERVER_JOIN */
-    /* These are for EXPIRE and ERASE_SOME; DUE_TIMES uses only @due_ms. */
+    /* The items of EXPIRE and ERASE_SOME commands use these fields. The items
+     * of a DUE_TIMES command use only @due_ms. */
     uint64_t version, modified_ms, size_bytes, due_ms;
     uint8_t how; /* ERASE_SOME */
 };

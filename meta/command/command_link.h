@@ -65,21 +65,28 @@ struct buf;
 
 /* Flags that say which parts of a version must still be replicated. */
 enum meta_owed_what {
-    META_OWED_NEW = 1,  /* a new version: its bytes and all metadata */
-    META_OWED_TAGS = 2, /* its current tags */
-    META_OWED_LOCK = 4, /* its retention and its legal hold */
+    /* The version is new, so its bytes and all its metadata must be
+     * replicated. */
+    META_OWED_NEW = 1,
+    /* The version's current tags must be replicated. */
+    META_OWED_TAGS = 2,
+    /* The version's retention and legal hold must be replicated. */
+    META_OWED_LOCK = 4,
     /* The version was written before replication was set up, so the remote
      * store may already have it. */
     META_OWED_WALK = 8,
     META_OWED_ERASED = 16,  /* an erasure request removed the version */
     META_OWED_REPLICA = 32, /* the removed version came from another site */
-    /* The next two flags are set when the removal of a version is queued. They
-     * let the sender reconstruct the S3 version id of the removed version
-     * (version_name.h). */
-    META_OWED_SHARED = 64,   /* its 64-bit id has META_VERSION_SHARED set */
-    META_OWED_BROUGHT = 128, /* another site chose the version's id */
-    /* This flag is used only together with META_OWED_WALK. It says that the
-     * version was a delete marker or a noncurrent version. */
+    /* When the removal of a version is queued, this flag says that the
+     * version's id, in its 64-bit form, had the bit META_VERSION_SHARED set.
+     * The sender uses this flag and META_OWED_BROUGHT to reconstruct the S3
+     * version id of the removed version (version_name.h). */
+    META_OWED_SHARED = 64,
+    /* The removed version's id was chosen by another site. */
+    META_OWED_BROUGHT = 128,
+    /* The version was a delete marker or a noncurrent version when the scan of
+     * existing objects queued it. This flag is used only together with
+     * META_OWED_WALK. */
     META_OWED_OLDER = 64,
 };
 /* The removal of a version gets its own row in the replication queue, with this
@@ -149,8 +156,9 @@ void command_remote_remove(struct buf *out, const char *name);
  * @trouble is "" if the change was only postponed. */
 struct command_owed {
     const char *key;
-    /* The version number in the queue's row. META_OWED_SECOND may be set in
-     * it. */
+    /* The version number, as read from the replication queue. Set the bit
+     * META_OWED_SECOND in it if the change came from the bucket's second
+     * queue. */
     uint64_t version;
     uint64_t number;
     uint64_t again_ms;
@@ -170,9 +178,10 @@ void command_owed_told(struct buf *out, const char *bucket,
  * the key @reached or, if @end is set, the end of the bucket. The command fails
  * with ERR_NO_BUCKET, or with ERR_PRECONDITION if the bucket is not replicated.
  *
- * If the bit META_OWED_SECOND is set in @id, the command opens the bucket's
- * second queue, which gets all changes from then on. But if no other bit is set
- * in @id, the command closes the second queue instead. */
+ * The command can also open or close the bucket's second replication queue. If
+ * @id is a walk's id with the bit META_OWED_SECOND set, the command opens that
+ * queue, which gets all changes from then on. If @id is exactly
+ * META_OWED_SECOND, the command closes that queue. */
 struct command_walked {
     const char *key;
     uint64_t version;

@@ -26,22 +26,22 @@
 
 #include "meta/command/command.h"
 
-/* This value marks a version that a migration removed from this store because
- * the version had been deleted in the old store. Such a version may be migrated
- * again, unlike a version that a client deleted in this store. The mark is
- * stored in the version's row of the table "replica". It uses the column that
- * normally holds the time when the version's tags last changed. */
+/* When a version is deleted in the old store, the migration removes it from
+ * this store too, and marks it with this value. A version with this mark may be
+ * migrated again, unlike a version that a client deleted in this store. The
+ * mark is stored in the version's row of the table "replica", in the column
+ * that normally holds the time of the last change to the tags. */
 #define META_MOVE_WITHDRAWN 1
 
-/* Starts or stops the recording of deletions in @bucket, in one partition. The
- * records keep a migration from undoing the deletions. If @on is false, the
- * command stops the recording and removes a limited number of the records. The
- * answer's @body is then 1 if the command must be repeated to remove the
- * remaining records. Fails with ERR_NO_BUCKET. */
+/* Makes one partition start or stop recording the deletions in @bucket. A
+ * migration uses these records to avoid bringing deleted objects back. If @on
+ * is false, the command stops the recording and removes one batch of the
+ * records. If more records remain, the answer's @body is 1, and the command
+ * must be repeated. Fails with ERR_NO_BUCKET. */
 void command_move_watch(struct buf *out, const char *bucket, bool on);
-/* Like command_object_attrs, but for the migrated version that @r identifies.
- * It causes no event notification, and does nothing if the version no longer
- * exists. */
+/* Replaces the attrs (the stored headers) of the migrated version that @r
+ * identifies. Unlike command_object_attrs, this command causes no event
+ * notification, and does nothing if the version no longer exists. */
 void command_move_attrs(struct buf *out, const char *bucket, const char *key,
                         const struct command_replica *r,
                         const struct command_bytes *read,

@@ -27,15 +27,18 @@ struct site_item {
     char *name;
     uint64_t stamp;   /* the time of the change, in ms */
     struct buf value; /* empty if the item was deleted */
-    /* The remaining fields describe this cluster's own state. A command stores
-     * @seen and @trouble only if @local is true. */
+    /* The remaining fields describe the item's state in this cluster only.
+     * command_site_items stores the fields @seen and @trouble only if @local is
+     * true. */
     bool local;
-    /* This digest is used to detect local changes to the user, bucket or
-     * setting that the item describes. It is the digest that the local value
-     * had when this cluster last compared that value with the item
-     * (site_seen). */
+    /* This field is used to detect local changes to the user, bucket or setting
+     * that the item describes. It holds two digests (site_seen). The first is
+     * the digest of the local value when this cluster last checked it. The
+     * second is the digest of the value that the cluster was then about to
+     * apply. */
     uint64_t seen;
-    char *trouble; /* why the value could not be applied here, or NULL */
+    /* The reason why this cluster could not apply the item's value, or NULL. */
+    char *trouble;
     /* A number that increases whenever a new value is stored. It is not part of
      * the item's encoding. */
     uint64_t number;

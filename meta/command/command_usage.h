@@ -34,8 +34,12 @@ struct buf;
 
 /* The counters of a bucket. */
 enum meta_count {
-    META_COUNT_BYTES,        /* bytes of all versions and open uploads */
-    META_COUNT_OBJECTS,      /* current versions and open uploads */
+    /* Counts the bytes of all object versions and unfinished multipart
+     * uploads. */
+    META_COUNT_BYTES,
+    /* Counts the current object versions plus the unfinished multipart
+     * uploads. */
+    META_COUNT_OBJECTS,
     META_COUNT_VERSIONS,     /* all versions except delete markers */
     META_COUNT_MARKERS,      /* delete markers */
     META_COUNT_UPLOADS,      /* open uploads */
@@ -107,11 +111,11 @@ void command_add_upload(struct buf *out, size_t start,
  * ALLOWANCE_SET command. */
 uint64_t command_amount(const struct command *c, unsigned i);
 
-/* A command that would exceed its partition's share of a quota fails with
- * ERR_QUOTA, and the answer's @version says how much quota the command needs.
- * These functions encode and decode that value. The value holds the number of
- * bytes that the command needs, and one bit that says whether the command also
- * increases the object count. */
+/* If a command would exceed its partition's share of a quota, it fails with
+ * ERR_QUOTA. The amount of quota that the command needs is then returned in the
+ * answer's field @version. These two functions encode and decode that amount.
+ * The encoding holds a number of bytes, and one bit that says whether the
+ * command also increases the object count. */
 uint64_t command_need_pack(const uint64_t need[META_QUOTAS]);
 void command_need_unpack(uint64_t version, uint64_t need[META_QUOTAS]);
 

@@ -11,9 +11,10 @@
  *
  * The records of edge devices are stored in partition 0 too. The other
  * partitions know only which devices are revoked, and accept uploads from all
- * other devices. These partitions keep no copies of the device records, because
- * a copy could arrive late. A partition without its copy would refuse a valid
- * upload, and a device never retries a refused upload.
+ * other devices. They keep no copies of the device records, because a device's
+ * upload could reach a partition before the copy of its record does. The
+ * partition would then refuse a valid upload, and a device never retries a
+ * refused upload.
  *
  * The ids of bodies and of garbage hold their partition number in bits 54..61,
  * and upload ids hold that number in their first byte. A lookup by id therefore

@@ -46,9 +46,10 @@
  * key). */
 #define META_FORMAT_IDS 8
 
-/* command_replica.site has this value if a version comes from another store by
- * any means other than Godwit's own replication. command_replica.origin then
- * holds the internal form of the version's S3 id (its "name"). */
+/* This special site id marks a version that came from another store, but not
+ * through Godwit's own replication. If the field @site of a struct
+ * command_replica has this value, the field @origin holds the version's S3 id
+ * in its internal 64-bit form. */
 #define REPLICA_SITE_FOREIGN 1
 
 /* Marks a change as replicated from another bucket. Each bucket that takes part
@@ -68,12 +69,12 @@ struct command_replica {
     uint64_t stamp;
     uint8_t how; /* OBJECT_DELETE: enum command_replica_how */
     /* The remaining fields need the data format META_FORMAT_IDS. */
-    /* The version's original S3 version id, which it keeps in this store, or
-     * NULL. The id is not NUL-terminated. */
+    /* The S3 version id that the version had in its original store, or NULL.
+     * The version keeps this id in this store. The id is not NUL-terminated. */
     const char *id;
     size_t id_len;
-    /* The version name that corresponds to @id, or 0. It is not part of the
-     * command's encoding. */
+    /* The S3 version id @id, converted to its internal 64-bit form
+     * (version_name_of), or 0. This field is not encoded in the command. */
     uint64_t name;
     /* True if the version was migrated from an old store (command_move.h), and
      * so does not count as a replica. This flag is used only together with
@@ -81,20 +82,24 @@ struct command_replica {
     bool moved;
 };
 
-/* Converts the S3 version id @text to a version name. Returns 0 if @text is not
- * a valid id. An id from another store is valid if it has 20 or more characters
- * from the set A-Z a-z 0-9 . _ - + / =. */
+/* Converts the S3 version id @text to its internal 64-bit form, which is called
+ * the version's name. Returns 0 if @text is not a valid id. An id from another
+ * store is valid if it has 20 to META_VERSION_ID_MAX characters, each of which
+ * is a letter, a digit or one of "._-+/=". */
 uint64_t version_name_of(const char *text, size_t len);
-/* Converts the version name @name to an S3 version id, so that version_name_of
- * gives @name again. Writes the id to @out, and returns @out. */
+/* Converts @name, the internal 64-bit form of an S3 version id, to text. This
+ * is the inverse of version_name_of. Writes the text to @out, and returns
+ * @out. */
 const char *version_name_text(uint64_t name, char out[META_VERSION_ID_MAX + 1]);
 bool version_name_is_hashed(uint64_t name);
 
-/* Returns the name (the internal form of the S3 version id) of version @number
- * in a replicated bucket. @site is the bucket's site id. If one command creates
- * several versions, they get consecutive names. */
+/* Computes the S3 version id for a version in a replicated bucket, and returns
+ * the id in its internal 64-bit form (the version's "name"). @number is the
+ * version's number in this catalogue, and @site is the bucket's site id. If one
+ * command creates several versions, they get consecutive names. */
 uint64_t version_name_shared(uint64_t site, uint64_t number);
-/* Returns the number of the version @name. This is the inverse of
+/* Converts @name, an S3 version id in its internal 64-bit form, back to the
+ * version's number at the site @site. This is the inverse of
  * version_name_shared. */
 uint64_t version_name_number(uint64_t site, uint64_t name);
 

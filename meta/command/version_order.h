@@ -1,4 +1,4 @@
-/* version_order.h: tells from a version's number when the version was stored.
+/* version_order.h: finds out when a version was stored, from its number.
  *
  * Each command owns a range of version numbers, and a later command owns a
  * higher range. The versions that the command creates use at most the first
