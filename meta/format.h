@@ -5,8 +5,9 @@
  * cluster's format is the lowest of them. No server uses a feature of a higher
  * format until all are upgraded.
  *
- * - format_of_options returns the format that a command with its options
- *   needs, and meta_propose refuses a command above the cluster's format.
+ * - format_of_options returns the format that is needed for a command and its
+ *   options. meta_propose refuses the command if that format is higher than the
+ *   cluster's.
  * - The cluster's format never decreases: the catalogue refuses to register a
  *   server that would lower it. That server reports the reason and exits. Until
  *   the last server is upgraded, any server can be rolled back.

@@ -144,12 +144,13 @@ struct meta_proposal {
      * caller supplies META_DELETE_MAX bytes, or NULL. */
     uint8_t *codes;
     /* For OBJECTS_DELETE, the caller may supply an array of META_DELETE_MAX
-     * elements here. For each key whose code is META_CODE_MADE_MARKER,
-     * meta_propose_wait stores the version of the new delete marker in that
-     * key's element. */
+     * elements here, or NULL. If deleting key i created a delete marker
+     * (META_CODE_MADE_MARKER), meta_propose_wait stores that marker's version
+     * in element i. */
     uint64_t *markers;
-    void *owner;        /* for the caller's use */
-    uint64_t queued_us; /* this and @next are private to the catalogue */
+    void *owner; /* for the caller's use */
+    /* @queued_us and @next are private to the catalogue. */
+    uint64_t queued_us;
     struct meta_proposal *next;
 };
 
@@ -171,10 +172,11 @@ int meta_barrier(struct meta *m, struct err *err);
  * ERR_UNAVAILABLE. */
 void meta_barrier_then(struct meta *m,
                        void (*done)(void *arg, const char *failure), void *arg);
-/* While @skip is true, the calling thread's reads use the local copy without a
- * barrier, so they never wait for another server. Skip barriers only while
- * serving a request that a barrier already covers: meta_barrier_then must have
- * been called after the request arrived, and must have succeeded. */
+/* Turns read barriers (meta_barrier) off or on for the calling thread. While
+ * @skip is true, the thread's reads use the local copy directly, and never wait
+ * for another server. Skipping is safe only while the thread serves a request
+ * that has already passed a barrier. That is, meta_barrier_then must have been
+ * called after the request arrived, and must have succeeded. */
 void meta_skip_barriers(bool skip);
 
 /* Gets the current log position of partition @m, or of the first partition if
@@ -221,14 +223,16 @@ bool meta_owes_answers(struct meta *m);
  * ERR_NO_KEY or ERR_NO_UPLOAD. */
 
 struct meta_config {
-    uint8_t *value; /* NULL if never set; otherwise followed by a NUL */
+    /* The configuration's value, or NULL if it was never set. A NUL byte
+     * follows the value. */
+    uint8_t *value;
     size_t len;
 };
 struct meta_bucket {
     char name[META_BUCKET_MAX + 1];
     char *owner;
     uint64_t created_ms;
-    /* Listings of buckets do not fill in these fields: */
+    /* The functions that list buckets do not fill in the remaining fields. */
     /* Identifies the expiry rules for which the bucket's expiry index
      * (meta_due.h) was built. While the index is being built, the value is
      * META_DUE_FILLING. command_due_rules sets this field. */

@@ -42,9 +42,9 @@ int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err);
  * has finished the initial count of usage. Returns ERR_BUSY if the call was
  * repeatedly interrupted by concurrent redistributions of the same quota. */
 int meta_limit_enforce(struct meta *m, const char *subject, struct err *err);
-/* Redistributes @limit among the partitions (meta_limit_enforce) if their
- * shares of it are wrong or uneven. The check reads the local copy of the
- * catalogue. */
+/* Checks each partition's share of the quota @limit, using the local copy of
+ * the catalogue. If the shares do not match the quota or are uneven, the
+ * function redistributes the quota (meta_limit_enforce). */
 int meta_limit_tend(struct meta *m, const struct meta_limit *limit,
                     struct err *err);
 

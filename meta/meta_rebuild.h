@@ -22,7 +22,8 @@ struct err;
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
-    uint32_t server; /* 1 on a single server */
+    /* This server's id, which is 1 on a standalone server. */
+    uint32_t server;
     /* Set this if the server belongs to a cluster. The rebuild then fails
      * unless the catalogue lists this server. */
     bool member;

@@ -16,7 +16,8 @@ struct meta;
 
 struct meta_audit_state {
     uint64_t number; /* of the last entry */
-    uint64_t base;   /* entries up to this number were removed */
+    /* The audit entries up to this number have expired and were removed. */
+    uint64_t base;
     uint8_t hash[AUDIT_HASH];
     struct audit_settings set;
     /* The entry number and the time of the latest checkpoint; 0 if there is

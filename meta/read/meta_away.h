@@ -20,18 +20,19 @@ struct meta;
 
 /* Counters for data that is stored in remote S3 stores. Each *place* has its
  * own counters. A place is the name under which the data is counted, such as
- * the name of a storage class. A *run* here is the content of one object or one
- * part. */
+ * the name of a storage class. The content of one object or one part counts as
+ * one *run*. */
 struct meta_away_count {
-    /* The number and total size of the runs that object versions and multipart
-     * uploads refer to. */
+    /* These fields count the remotely stored objects and parts that are in use.
+     * @runs is their number, and @bytes is their total size. Data is in use if
+     * an object version or a multipart upload refers to it. */
     uint64_t runs, bytes;
-    /* The number of unreferenced runs that this store encrypted and uploaded to
-     * a remote store. A run is unreferenced while its upload is unfinished, and
-     * while it awaits deletion. */
+    /* The number of objects and parts that this store encrypted for a remote
+     * store, but that are not in use. Either their upload is unfinished, or
+     * they are waiting to be deleted. */
     uint64_t unused;
-    /* The number of runs that this store uploaded and that the remote store has
-     * since lost. */
+    /* The number of objects and parts that this store uploaded to a remote
+     * store, and that the remote store has since lost. */
     uint64_t missing;
 };
 /* Gets the counts of remotely stored data, summed over all partitions. @place

@@ -25,7 +25,9 @@ struct meta_device {
     uint8_t fingerprint[META_FINGERPRINT]; /* of its public key */
     char *policy;                          /* an IAM document, NUL-terminated */
     size_t policy_len;
-    char *settings; /* JSON; this and @report are NUL-terminated */
+    /* The device's settings, as JSON. Both @settings and @report are
+     * NUL-terminated. */
+    char *settings;
     size_t settings_len;
     char *report; /* NULL until the device first reports */
     size_t report_len;
@@ -35,7 +37,9 @@ struct meta_device {
     uint64_t floor;
 };
 
-/* These return ERR_NOT_FOUND if there is no such device. */
+/* meta_device_get gets a device by name. meta_device_local gets a device by
+ * number, from the local copy. Both return ERR_NOT_FOUND if there is no such
+ * device. */
 int meta_device_get(struct meta *m, const char *name, struct meta_device *out,
                     struct err *err);
 int meta_device_local(struct meta *m, uint64_t number, struct meta_device *out,
@@ -63,12 +67,15 @@ int meta_devices_local(struct meta *m, const char *after, size_t max,
 /* A group of devices (meta/command/command_device.h). */
 struct meta_device_group {
     char name[META_DEVICE_MAX + 1];
-    char *defaults, *policy; /* JSON; the policy is "" until one is set */
+    /* The default settings and the policy for the group's new devices, both as
+     * JSON. @policy is "" until a policy is set. */
+    char *defaults, *policy;
     /* When the enrolment code expires; 0 if the group never had one. */
     uint64_t code_expires_ms;
     uint64_t code_uses; /* how many more devices the code may enrol */
 };
-/* These return ERR_NOT_FOUND if there is no such group. */
+/* These two functions get a group of devices, by its name or by the hash of its
+ * enrolment code. Both return ERR_NOT_FOUND if there is no such group. */
 int meta_device_group_get(struct meta *m, const char *name,
                           struct meta_device_group *out, struct err *err);
 int meta_device_group_by_code(struct meta *m,
@@ -98,13 +105,15 @@ struct meta_fleet {
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err);
 
-/* Returns the floor of device @number, which is the lowest sequence number that
- * the device may still send. @told is the floor that the caller already knows.
- * Each partition stores its own floor for the device, and a delivery updates
- * the floor only in the partition that holds the object's key. So the function
- * reads the floor from this server's copy of every partition, and returns the
- * highest of these floors and @told. If there is only one partition, it returns
- * @told. */
+/* Returns the lowest sequence number that the device @number may still send.
+ * This value is called the device's floor. Each partition stores its own floor
+ * for the device. These floors can differ, because a delivery updates only the
+ * partition that holds the object's key.
+ *
+ * The caller passes the floor that it already knows in @told. The function
+ * reads the floors from the local copies of all partitions, and returns the
+ * highest value, or @told if that is higher. If there is only one partition, it
+ * just returns @told. */
 uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
 /* Sets *@yes to whether a device's @delivery to this key was already applied.

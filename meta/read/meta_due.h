@@ -21,9 +21,10 @@
 
 #include "meta/meta.h"
 
-/* Looks at the first @count entries in the bucket's list of changed keys, and
- * sets *@number to the highest change number among them, or to 0 if the list is
- * empty. A change number gives the order of a change within that list. */
+/* The bucket's expiry index has a list of changed keys, in which each entry has
+ * an increasing change number. This function sets *@number to the highest
+ * change number among the first @count entries, or to 0 if the list is
+ * empty. */
 int meta_due_changes(struct meta *one, const char *bucket, size_t count,
                      uint64_t *number, struct err *err);
 
@@ -32,10 +33,13 @@ enum meta_due_by { META_DUE_BY_TIME, META_DUE_BY_CHANGE };
 /* A cursor that records where meta_due_list continues. Zero it to start at the
  * beginning. */
 struct meta_due_place {
-    /* A due time or a change number, depending on the order of the listing. */
+    /* The position that the listing has reached. It is a key's due time for
+     * META_DUE_BY_TIME, and a change number for META_DUE_BY_CHANGE. */
     uint64_t at;
     char key[META_KEY_MAX + 1];
-    uint64_t version; /* the last version read; 0 if @key was read completely */
+    /* The last version of @key that was listed, or 0 if all its versions were
+     * listed. */
+    uint64_t version;
 };
 /* Lists up to @max versions that the lifecycle job must check, and advances the
  * cursor @place. All versions of each selected key are listed, as by
@@ -44,8 +48,7 @@ struct meta_due_place {
  * META_DUE_BY_TIME selects the keys whose due time is at most @until, ordered
  * by that time. META_DUE_BY_CHANGE selects the keys whose change number is at
  * most @until, ordered by that number. If a key was written again after a
- * change, that change is skipped, and the key is listed when the listing
- * reaches the later change.
+ * change, the key is listed only under the number of the later change.
  *
  * An empty list marks the end. @out->truncated is set if the last key in the
  * list has more versions than were listed. */

@@ -68,17 +68,20 @@ struct meta_erase {
      * element is the log position at which that partition recorded the request.
      * The first partition's position is in @version. */
     uint64_t *places;
-    /* True if some partition has not yet recorded its log position for this
-     * request. That position determines which versions the request covers. To
-     * record the position, propose command_erase_place. */
+    /* An erasure request applies only to versions that were written before it,
+     * so each partition must record its log position for the request. This flag
+     * is true if some partition has not done so yet. Propose
+     * command_erase_place to make a partition record its position. */
     bool unplaced;
 };
 void meta_erase_free(struct meta_erase *e);
 
-/* Returns the log position that @key's partition had reached when the erasure
- * @e was requested. The erasure covers the versions whose @order (struct
- * meta_list_entry) is below that position. If the result is 0, the caller must
- * instead compare each version's time with the time of the request. */
+/* Returns the log position that the partition of @key had reached when the
+ * erasure @e was requested. The erasure applies only to versions that were
+ * written before that position. To test a version, compare its @order (struct
+ * meta_list_entry) with the position. If the function returns 0, the position
+ * is unknown, and the caller must compare the version's time with the time of
+ * the request instead. */
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 

@@ -36,7 +36,8 @@ struct meta_event {
     /* Increases with each event, and so orders the events of a key. */
     uint64_t number;
     uint8_t *content;
-    size_t len; /* the length of @content, which event_read decodes */
+    /* The length of @content. Decode @content with event_read. */
+    size_t len;
 };
 /* Lists the first @max events queued for @target, in order. @m must be a single
  * partition (meta_partition). The command EVENT_SENT must also be proposed to a

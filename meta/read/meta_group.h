@@ -22,7 +22,8 @@ int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
 /* Lists the members. The list is empty if the group does not exist. */
 int meta_group_members(struct meta *m, const char *group,
                        struct meta_user **out, size_t *count, struct err *err);
-/* Lists the groups of a user. With @local it reads the local copy. */
+/* Lists the groups that a user belongs to. If @local is set, the function reads
+ * this server's copy of the catalogue. */
 int meta_groups_of(struct meta *m, const char *user, bool local,
                    struct meta_user **out, size_t *count, struct err *err);
 

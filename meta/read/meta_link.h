@@ -113,14 +113,17 @@ struct meta_replica {
     uint64_t origin;
     uint64_t tags_stamp, hold_stamp; /* 0: never changed */
 };
-/* Gets the cross-site identity of the version with the number @version, even if
- * that version has been removed. If the catalogue stores no identity for the
- * version, the function reports that the version was created in this bucket. */
+/* Finds out which site created a version, and which number the version has at
+ * that site. @version is the version's number in this bucket. The function
+ * works even if the version has been removed. If the catalogue has no record of
+ * the version's origin, the function reports that the version was created in
+ * this bucket. */
 int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err);
-/* Sets *@known to whether this bucket has received the version that @r
- * identifies, or the removal of that version. */
+/* Checks whether this bucket already knows the replicated version @r. Sets
+ * *@known to true if the bucket created the version, has received it from
+ * another site, or has received its removal. */
 int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        const struct command_replica *r, bool *known,
                        struct err *err);

@@ -63,15 +63,17 @@ int meta_user_local(struct meta *m, const char *name, struct meta_user *out,
  * unchanged. */
 int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
                    struct meta_user *user, struct err *err);
-/* Gets the name of the root account, or ERR_NOT_FOUND if it has none yet. */
+/* Gets the name of the root account, or returns ERR_NOT_FOUND if no name has
+ * been set yet. */
 int meta_root_account_local(struct meta *m, char name[META_USER_MAX + 1],
                             struct err *err);
 /* Like meta_bucket_get, but reads the local copy. */
 int meta_bucket_local(struct meta *m, const char *bucket,
                       struct meta_bucket *out, struct err *err);
 
-/* Lists all master keys by name and number; free() the array. With @local it
- * reads the local copy. */
+/* Lists all versions of all master keys, ordered by name and version number. If
+ * @local is set, the function reads this server's copy of the catalogue. Free
+ * the array with free(). */
 int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
                      size_t *count, struct err *err);
 
