@@ -52,7 +52,8 @@ struct access_user {
      * such a user can grant access only within that account. */
     bool confined;
     char name[META_ACCESS_KEY_MAX + 1];
-    /* The owner of what this user creates: the user itself or its account. */
+    /* The owner of the buckets and objects that this user creates. The owner is
+     * either the user itself or the user's account. */
     char owner[META_ACCESS_KEY_MAX + 1];
     const char *short_name; /* within its account */
     char *secret_key;
@@ -65,7 +66,8 @@ struct access_user {
     char short_arn[128];
     struct iam_policy *policy; /* NULL if the user has no policy of its own */
     struct iam_list tags;      /* aws:principaltag/KEY */
-    uint64_t device;           /* device number; 0 if not a device */
+    /* The device's number, or 0 if the user is not a device. */
+    uint64_t device;
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
     /* The fields below describe the access key that was used to look up the
      * user. */
@@ -135,7 +137,8 @@ void access_set_root(struct access *a, const struct credentials *keys,
 /* Copies root's keys to @out, which has room for ACCESS_ROOT_KEYS, and returns
  * their number. The caller frees them. */
 size_t access_root_keys(struct access *a, struct credentials *out);
-/* Returns the root user, with its newest key. */
+/* Returns the root user. If root has several access keys, the result holds the
+ * newest one. */
 struct access_user *access_root(const struct store *store);
 /* Returns the name of root's account. It is valid as long as @store is. */
 const char *access_root_name(const struct store *store);

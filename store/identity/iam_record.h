@@ -95,8 +95,9 @@ void iam_record_free(struct iam_record *u);
  * is unknown to Godwit. */
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
-/* Compiles the record's own policies into one; free it with iam_free. Can
- * return ERR_BAD_INPUT. */
+/* Compiles the policy documents of the record @u (see iam_record_texts) into a
+ * single policy. Free the result with iam_free. Returns ERR_BAD_INPUT if a
+ * policy is invalid or unknown. */
 int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
                       struct err *err);
 

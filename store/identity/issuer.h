@@ -28,7 +28,8 @@ struct record_row;
 #define ISSUER_PAUSE_MS 10000
 /* The maximum number of threads that may wait for one provider's keys. */
 #define ISSUER_WAITING_MAX 4
-#define ISSUERS_MAX 64 /* providers whose keys are cached */
+/* The maximum number of providers whose keys are cached. */
+#define ISSUERS_MAX 64
 
 struct issuers *issuers_new(void);
 void issuers_free(struct issuers *s); /* accepts NULL */
@@ -55,7 +56,9 @@ int issuer_sign_in_page(struct issuers *s, const struct record_row *p,
                         char **out, struct err *err);
 
 struct issuer_code {
-    const char *client_id, *secret; /* "" for a public client */
+    /* The OAuth client's id and secret. The secret is "" for a public
+     * client. */
+    const char *client_id, *secret;
     const char *code, *verifier, *redirect_uri;
 };
 /* Exchanges an authorization code for an ID token, and appends the token to

@@ -33,9 +33,10 @@ struct buf;
 struct err;
 
 #define KEY_ENDLESS_MS ((uint64_t)1 << 53)
-/* The lowest cluster format version in which root's access key from the server
- * configuration can be given an expiry time (see "configured" above). An older
- * server would keep accepting the key after it has expired. */
+/* The lowest cluster format version that allows an expiry time for root's
+ * configured access key, which is the key that comes from the server's
+ * configuration. An older server would keep accepting the key after it has
+ * expired. */
 #define KEY_CONFIGURED_FORMAT 8
 
 struct key_terms {

@@ -27,9 +27,9 @@ struct err;
 struct store;
 
 #define PERSON_ROWS PROVIDER_ROWS "person:"
-/* A sign-in updates the person's row in the catalogue, but another server may
- * receive that update late. A server that does not have the update yet accepts
- * the new session for this long after the sign-in. */
+/* A server's copy of the catalogue may lag behind, and so may not show a recent
+ * sign-in yet. The server still accepts the new session for this long after the
+ * sign-in. */
 #define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
 
 /* The names of the entries in the catalogue row of a person who has signed in
@@ -38,9 +38,9 @@ struct store;
 #define PERSON_DN "dn"               /* in canonical form */
 /* The login name that the person typed at the last sign-in. */
 #define PERSON_LOGIN "login"
-/* A person's sessions get their policies from rules of the provider. This entry
- * lists the ids of those rules. It has the format of a grant (provider.h). The
- * entry is removed when the sessions are ended. */
+/* This entry lists the ids of the provider's rules from which the person's
+ * sessions get their policies. The list has the format of a grant (provider.h).
+ * The entry is removed when the sessions are ended. */
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
 /* All of the person's sessions expire by this time. */
@@ -58,12 +58,11 @@ bool person_is(const struct access_user *u);
 int person_policy(const struct store *store, const char *name, char **out,
                   struct err *err);
 
-/* Prepares the claims @out for the new session of a person who has signed in,
- * by filling in the fields @user and @grant. @subject identifies the person at
- * the provider @p, and @login is the name shown in logs. The argument @grant
- * lists the provider's rules that match the person, and the policies that the
- * person's token names (provider.h). Returns ERR_DENIED if that list is empty
- * or too long. */
+/* Fills in @out->user and @out->grant for the new session of a person who has
+ * signed in. @subject identifies the person at the provider @p, and @login is
+ * the name shown in logs. @grant lists the provider's rules that match the
+ * person, and the policies that the person's token names (provider.h). Returns
+ * ERR_DENIED if that list is empty or too long. */
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err);

@@ -8,13 +8,14 @@
  * setting "keys", and only for a limited time after the last confirmation.
  * Removing the row removes the keys.
  *
- * The row has the entries PERSON_DIRECTORY (for either kind of provider) and
- * PERSON_GRANT, which is absent while no rule matches the person. For a
- * directory it also has PERSON_DN and PERSON_LOGIN. Its further entries are:
+ * The row has two entries that person.h defines: PERSON_DIRECTORY, even for an
+ * OpenID Connect provider, and PERSON_GRANT, which is absent while no rule
+ * matches the person. If the provider is an LDAP directory, the row also has
+ * PERSON_DN and PERSON_LOGIN. The row's other entries are:
  *
  *     provider       the name of the provider's row
  *     user           the person's name, /person:PROVIDER:LOGIN
- *     person         the hash of provider and subject
+ *     person         a hash of the provider and the person's id there
  *     context        a session's condition keys (session_token.h), in hex
  *     confirmed_ms   the time of the last confirmation; to save writes, it may
  *                    lag by up to an hour

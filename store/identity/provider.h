@@ -44,13 +44,15 @@ struct web_token;
  * configured. Older servers would ignore sign-in rules and sign-outs. */
 #define PROVIDER_FORMAT 7
 #define PROVIDER_NAME_MAX 32
-#define PROVIDER_SECRET_MAX 1024 /* bytes of a client secret or password */
+/* The maximum length in bytes of a client secret or an LDAP password. */
+#define PROVIDER_SECRET_MAX 1024
 /* The maximum number of rules of a provider. A provider's record has room for
  * 100 entries, and the provider's settings need some of those entries. */
 #define PROVIDER_RULES_MAX 80
 /* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
 #define PROVIDER_RULE_MAX 1024
-#define PROVIDER_RULE_ID 9 /* '#' and eight hex digits */
+/* The length of a rule's id, which is '#' followed by eight hex digits. */
+#define PROVIDER_RULE_ID 9
 
 /* Settings of both OpenID Connect providers and LDAP directories. */
 #define PROVIDER_NAME "name"
@@ -63,11 +65,15 @@ struct web_token;
  * keys. */
 #define PROVIDER_KEYS "keys"
 #define PROVIDER_RULE "rule:"
-/* Settings of OpenID Connect providers; web_token.h has more. */
-#define PROVIDER_JWKS "jwks"       /* the key set, or its URL */
+
+/* The following settings apply to OpenID Connect providers, and web_token.h
+ * defines more of them. PROVIDER_JWKS holds the provider's signing keys as a
+ * JSON Web Key Set, or the URL of that set. */
+#define PROVIDER_JWKS "jwks"
 #define PROVIDER_CONSOLE "console" /* the client id that the console uses */
 #define PROVIDER_SCOPES "scopes"
 #define PROVIDER_POLICY_CLAIM "policy_claim"
+
 /* Settings of LDAP directories. */
 #define PROVIDER_LDAP "ldap" /* its URL */
 #define PROVIDER_STARTTLS "starttls"
@@ -112,12 +118,13 @@ int provider_seal_secret(struct store *store, struct record_row *p,
 int provider_open_secret(struct store *store, const struct record_row *p,
                          char out[PROVIDER_SECRET_MAX + 1], struct err *err);
 
-/* A provider's trusted certificates as a file, because the TLS libraries read
- * them only from files. */
+/* A file with a provider's trusted CA certificates. It is needed because the
+ * TLS libraries read certificates only from files. */
 struct provider_ca {
     int fd;        /* an in-memory file; -1 if there is none */
     char name[32]; /* its path */
-    /* Points to @name, or is NULL if the provider has no setting "ca". */
+    /* The path of the certificate file, or NULL if the provider has no setting
+     * "ca". The path is stored in @name. */
     const char *path;
 };
 /* Writes the CA certificates of the provider @p, if it has any, to an in-memory
@@ -141,8 +148,8 @@ void provider_list_add(struct buf *list, const char *item);
 struct provider_rule {
     char id[PROVIDER_RULE_ID + 1];
     char claim[PROVIDER_RULE_MAX + 1];
-    /* @match is the rule's whole condition, CLAIM=VALUE. @match, @value and
-     * @policies point into the provider's row. */
+    /* The rule's whole condition, CLAIM=VALUE. This field and the next two
+     * point to strings in the provider's row. */
     const char *match;
     const char *value;
     const char *policies;

@@ -39,9 +39,9 @@ struct session {
     uint8_t id[SESSION_ID];
     /* The two fields below cache the result of the last check that the session
      * is still valid. The mutex of the session cache guards them. */
-    /* This field holds the value that meta_access_revision had, plus 1, when
-     * the session was last found valid. The session is checked again when that
-     * revision changes. */
+    /* This field records when the session was last found valid. It holds the
+     * value of meta_access_revision at that time, plus 1. The session is
+     * checked again when the revision changes. */
     uint64_t valid_at;
     /* If the session belongs to a person (person.h), this is the user that was
      * built for that person at the session's last successful check. Otherwise

@@ -6,27 +6,33 @@
  * (crypto/root_key.h) and the session's random id, so every server can check a
  * token. The values are built as follows:
  *
- *     prk         HKDF-Extract(salt: 16 bytes id, root key)
- *     token       base64 of u8 1 (the format), the id and the encrypted claims
+ *     prk         HKDF-Extract of the root key, with the 16-byte id as the salt
+ *     token       base64 of three fields: the format number 1 (u8), the id, and
+ *                 the encrypted claims
  *     encryption  AES-256-GCM with the key HKDF-Expand(prk, "godwit session
  *                 token 1"). The nonce is 0, because the key is used only once.
  *                 The token's first 17 bytes are the associated data.
  *     access key  "ASIA" and base32 (RFC 4648) of the first 10 bytes of id
  *     secret key  base64 of 30 bytes of HKDF-Expand(prk, "godwit session
  *                 secret 1")
- *     claims      u64 creation time and u64 expiry in ms, u8 kind, the
- *                 requester's access key and user, the 16-byte mark, the name
- *                 and the policy. Each text is a u32 length and its bytes
- *                 (base/wire.h). The role and the context follow, if present.
- *                 The context is a u32 length, then alternating names and
- *                 values of condition keys. For a person, the role is replaced
- *                 by the fields of struct session_grant: provider, person, u64
- *                 generation and items.
- *     mark        first 16 bytes of HMAC-SHA256(HKDF-Expand(prk, "godwit
- *                 session parent 1"), the requester's secret key). It makes
- *                 the session invalid if the requester's access key is created
- *                 again with another secret. For a web identity, the role's id
- *                 replaces the secret key.
+ *
+ * The claims include a 16-byte *mark*, which makes the session invalid if the
+ * access key that requested it is created again with another secret. The mark
+ * is the first 16 bytes of the HMAC-SHA256 of the requester's secret key. The
+ * HMAC's key is HKDF-Expand(prk, "godwit session parent 1"). A session from a
+ * web identity token uses the role's id in place of the secret key.
+ *
+ * The claims are encoded in the order below. Each string is written as a u32
+ * length followed by its bytes (base/wire.h).
+ *
+ * 1. The creation time and the expiry time (u64, in ms), and the kind (u8).
+ * 2. The requester's access key and user name, and the mark.
+ * 3. The session's name and policy.
+ * 4. The assumed role, if there is one. The session of a person who has signed
+ *    in (person.h) has the fields of struct session_grant here instead:
+ *    provider, person, generation (u64) and items.
+ * 5. The condition keys, if there are any: a u32 length, followed by
+ *    alternating names and values.
  *
  * Source: RFC 5869; NIST SP 800-38D. Threads: any; no state.
  */
@@ -61,8 +67,11 @@ struct err;
 enum session_kind {
     SESSION_ASSUMED = 1,
     SESSION_PLAIN,
-    SESSION_WEB,    /* from a web identity token: web_token.h */
-    SESSION_PERSON, /* from a sign-in at an identity provider: person.h */
+    /* The session was created from a web identity token (web_token.h). */
+    SESSION_WEB,
+    /* The session belongs to a person who signed in through an identity
+     * provider (person.h). */
+    SESSION_PERSON,
     SESSION_KINDS
 };
 
@@ -81,14 +90,15 @@ struct session_grant {
 struct session_claims {
     uint64_t made_ms, expires_ms;
     enum session_kind kind;
-    /* The key that requested the session. */
+    /* The access key that was used to request the session. */
     char access_key[META_ACCESS_KEY_MAX + 1];
     char user[META_ACCESS_KEY_MAX + 1]; /* the owner of @access_key */
     uint8_t mark[SESSION_MARK];
     char name[SESSION_NAME_MAX + 1]; /* RoleSessionName; "" for none */
     char policy[SESSION_POLICY_MAX + 1];
-    size_t policy_len;                    /* 0: no session policy */
-    char role[META_USER_MAX + 1];         /* the assumed role; "": none */
+    size_t policy_len; /* 0: no session policy */
+    /* The role that the session has assumed, or "" if there is none. */
+    char role[META_USER_MAX + 1];
     uint8_t context[SESSION_CONTEXT_MAX]; /* condition keys and their values */
     size_t context_len;
     struct session_grant grant; /* of SESSION_PERSON */

@@ -1,8 +1,8 @@
 /* sign_out.h: the sessions that were ended before they expired.
  *
- * The row /provider:ended:HOUR:HASH belongs to one user. It lists those of the
- * user's sessions that were ended early and would otherwise have expired during
- * one particular hour. HOUR identifies that hour, as the number of hours since
+ * Ended sessions are listed in catalogue rows called /provider:ended:HOUR:HASH.
+ * Each row belongs to one user and one hour. It lists the user's ended sessions
+ * that would have expired during that hour. HOUR is the number of hours since
  * 1970. Grouping by hour limits the number of rows that one user can fill, and
  * ensures that nothing is added to a row once its hour has passed.
  *
