@@ -38,9 +38,10 @@ struct store;
 struct audit *audit_new(struct store *store);
 void audit_free(struct audit *a); /* accepts NULL */
 
-/* Adds an access decision. @stranger means that the caller had no valid key. */
+/* Adds the entry @e, which records an access decision, to the audit log. Pass
+ * true for @stranger if the request had no valid access key. */
 void audit_add(struct audit *a, const struct audit_entry *e, bool stranger);
-/* Returns the number that identifies this server in entries. */
+/* Returns the number that identifies this server in audit log entries. */
 uint32_t audit_server(const struct store *store);
 
 /* These two functions return the store's audit settings. */

@@ -26,7 +26,8 @@
 /* Which servers run a job. */
 enum job_place {
     JOB_EVERY_SERVER,
-    JOB_LEADER, /* only on the catalogue's leader */
+    /* Only the catalogue's Raft leader runs the job. */
+    JOB_LEADER,
     /* Every server runs the job for the catalogue partitions that it leads. */
     JOB_EACH_PARTITION,
 };
@@ -43,15 +44,17 @@ struct job_kind {
     enum job_place place;
     /* True if the job cannot be paused, because requests rely on it. */
     bool always;
-    /* Creates the job's state, before its thread starts. @store is the owning
-     * store. */
+    /* Creates the job's state, before the job's thread starts. @store is the
+     * struct store that the job belongs to. */
     void *(*open)(void *store, struct job *job);
-    /* One round. Returns the milliseconds until the next one. */
+    /* Runs one round of the job. Returns the number of milliseconds to wait
+     * before the next round. */
     uint64_t (*round)(void *state);
     /* Called when the job must stop. If a round can block anywhere other than
      * in job_rest, this callback must wake it. May be NULL. */
     void (*leave)(void *state);
-    void (*close)(void *state); /* after the thread has ended */
+    /* Frees the job's state, after the job's thread has ended. */
+    void (*close)(void *state);
     /* True if the job flushes buffered entries. Such a job is stopped before
      * the others, while the catalogue still accepts its writes. */
     bool delivers;
@@ -91,7 +94,9 @@ enum job_state { JOB_IDLE, JOB_RUNNING, JOB_PAUSED, JOB_ELSEWHERE };
 
 struct job_progress {
     enum job_state state;
-    char task[JOB_TASK_MAX]; /* "" if no long task is running */
+    /* Describes the task that the job is working on (job_begin), or is "" if
+     * there is none. */
+    char task[JOB_TASK_MAX];
     uint64_t done, total;
     uint64_t left_ms; /* estimate; UINT64_MAX if unknown */
     uint64_t rounds;  /* completed since the start */

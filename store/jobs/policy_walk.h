@@ -40,7 +40,8 @@ struct policy_seen {
 struct policy_place {
     char *key; /* the last key seen, or NULL; the caller frees it */
     uint64_t version;
-    size_t newer;      /* noncurrent versions of @key seen so far */
+    /* How many noncurrent versions of @key the walk has visited so far. */
+    size_t newer;
     uint64_t since_ms; /* creation time of the last version seen */
 };
 
@@ -49,10 +50,10 @@ struct policy_walk {
     const char *bucket, *prefix;
     const struct store_policy *policy; /* NULL: none */
     uint64_t now_ms;                   /* the cluster's time */
-    /* If this field is set, the walk covers only the catalogue partition that
-     * the field points to. For speed, the walk then reads only listings, so it
-     * does not check encryption, zones, or a version's own legal hold and
-     * retention (policy_see_lock). */
+    /* The catalogue partition that the walk is limited to, or NULL to walk all
+     * partitions. For speed, a walk over one partition reads only listings. It
+     * therefore does not check encryption, zones, or a version's own legal hold
+     * and retention (policy_see_lock). */
     struct meta *part;
     /* If true, the walk visits only the keys that the lifecycle job has to
      * check. The walk selects those keys by passing @by and @until to
@@ -78,18 +79,21 @@ struct policy_walk {
 int policy_walk(const struct policy_walk *w, struct err *err);
 
 /* Returns true if the version should be deleted now, because it has expired
- * under a policy rule and no hold or retention protects it. A delete marker
- * that is the current version is a special case. If an expiry rule covers such
- * a marker, the marker should be deleted, whatever its age, as soon as its key
- * has no other version. */
+ * under a policy rule and no hold or retention protects it.
+ *
+ * Age does not matter for a delete marker that is the current version. The
+ * function returns true for such a marker if an expiry rule covers it and its
+ * key has no other version. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
-/* Reads a version's own hold and retention, which listings do not include. */
+/* Reads the legal hold and the retention period of the version @e into @v. A
+ * listing does not include them. */
 int policy_read_lock(struct store *store, const char *bucket,
                      const struct meta_list_entry *e, struct store_version *v,
                      struct err *err);
-/* Evaluates the policy for the version @seen again, this time taking the
- * version's own legal hold and retention into account. */
+/* Evaluates the policy again for the version that @seen describes. This time
+ * the function takes the version's own legal hold and retention into
+ * account. */
 int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
                     struct store_verdict *out, struct err *err);
 
@@ -99,9 +103,10 @@ int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
  * bucket. */
 bool policy_is_zoned(struct store *store, const char *bucket);
 
-/* Returns an error message, which the caller frees. The message names the kind
- * of encryption ("sealing") that the bucket's policy requires for the object
- * @key. Pass NULL for @key if the object's key is unknown. */
+/* Returns the error message for a write that lacks the encryption ("sealing")
+ * that the bucket's policy requires. The message names the kind of encryption
+ * that is required for the object @key. Pass NULL for @key if the object's key
+ * is unknown. The caller frees the message. */
 char *policy_wants_sealing(struct store *store, const char *bucket,
                            const char *key);
 

@@ -49,7 +49,8 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
 struct recode_progress {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t objects_done, objects;
-    /* Object bytes checked so far, and their total. */
+    /* @bytes is the total size of the objects to check, and @bytes_done is how
+     * many of those bytes have been checked so far. */
     uint64_t bytes_done, bytes;
     uint64_t runs_recoded, runs_failed;
     uint64_t eta_s; /* estimate; 0 if unknown */

@@ -28,10 +28,12 @@ enum time_trouble {
 };
 
 struct time_facts {
-    uint64_t own_ms;    /* by this machine's clock */
-    uint64_t agreed_ms; /* the cluster's time; 0: not set yet */
-    uint64_t latest_ms; /* the highest cluster time so far */
-    bool alone;         /* not in a cluster */
+    uint64_t own_ms; /* by this machine's clock */
+    /* The cluster's time, or 0 if it has not been set yet. */
+    uint64_t agreed_ms;
+    /* The highest value that the cluster's time has reached so far. */
+    uint64_t latest_ms;
+    bool alone; /* not in a cluster */
 };
 enum time_trouble time_judge(const struct time_facts *f);
 
@@ -56,10 +58,11 @@ void timekeeper_begin(struct store *store);
  * harm. */
 uint64_t timekeeper_now_ms(struct store *store);
 
-/* On a single server, reports the current time to the catalogue without
- * waiting, so that the catalogue's time is at most a second old when the next
- * command is applied. In a cluster the function does nothing, so a retention
- * period may end a few seconds late there. */
+/* Reports the current time to the catalogue, without waiting. Call it before
+ * proposing a command that checks a retention period. On a single server, the
+ * catalogue's time is then at most a second old when that command is applied.
+ * In a cluster the function does nothing, so a retention period may end a few
+ * seconds late. */
 void timekeeper_tell_soon(struct store *store);
 
 #endif

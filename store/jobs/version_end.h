@@ -1,10 +1,10 @@
 /* version_end.h: computes when an object version expires, and which storage
  * class it should be in.
  *
- * A version can expire by a lifecycle rule or by the bucket's policy, but never
- * during a legal hold or retention period. The exception is the current version
- * in a versioned bucket: a lifecycle rule only adds a delete marker on top of
- * it, which is always allowed.
+ * A lifecycle rule or the bucket's policy can make a version expire. A legal
+ * hold or a retention period normally prevents expiry. However, a lifecycle
+ * rule can always expire the current version in a versioned bucket, because
+ * that only adds a delete marker and removes no data.
  *
  * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
@@ -25,10 +25,12 @@ struct policy_seen;
 struct policy_walk;
 
 struct version_end {
-    /* When the version expires by a lifecycle rule, and by the bucket's policy.
-     * Each may be S3_LIFECYCLE_NEVER. */
+    /* @by_rule_ms is the time at which a lifecycle rule expires the version,
+     * and @by_policy_ms is the time at which the bucket's policy does. Each may
+     * be S3_LIFECYCLE_NEVER. */
     uint64_t by_rule_ms, by_policy_ms;
-    const struct s3_lifecycle_rule *rule; /* NULL if no rule expires it */
+    /* The lifecycle rule that expires the version, or NULL if there is none. */
+    const struct s3_lifecycle_rule *rule;
 };
 
 /* Computes when a version expires. @seen is the version, as policy_walk found

@@ -19,11 +19,10 @@
  * if the source is not DATA/master.key, the operator must add the new key and
  * remove the old one by hand.
  *
- * The root key itself is replaced. It would not be enough to encrypt
- * DATA/master.key with an outer key and rotate only the outer key, because the
- * root key would then stay the same. A rotation also changes the keys for
- * sessions, receipts and the audit log, so that anyone who had the old root key
- * can no longer sign.
+ * A rotation replaces the root key itself, because that also changes the
+ * derived keys for sessions, receipts and the audit log. Anyone who had
+ * the old root key can then no longer sign. Encrypting DATA/master.key with an
+ * outer key and rotating only the outer key would not achieve this.
  *
  * Threads: any; functions that block say so.
  */

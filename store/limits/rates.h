@@ -50,7 +50,9 @@ bool rates_any(struct rates *r);
  * @kind. */
 bool rates_apply(struct rates *r, const struct rate_subject *who,
                  enum rate_kind kind);
-/* Counts a request. Returns false if it exceeds the limit. */
+/* Checks one request against the request rate limits of the bucket and the
+ * account in @who, and counts the request. Returns false if the request exceeds
+ * a limit. */
 bool rates_admit(struct rates *r, const struct rate_subject *who,
                  uint64_t now_us);
 /* Requests bandwidth for @bytes, queued behind the bytes of other transfers.

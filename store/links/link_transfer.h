@@ -46,7 +46,8 @@ struct link_shared {
     atomic_ullong silent_until_ms;
     uint64_t own_site;              /* the site id of the local bucket */
     char header[META_USER_MAX + 1]; /* link_header_value */
-    uint64_t rate;                  /* bytes a second; 0: no limit */
+    /* The bandwidth limit in bytes per second, or 0 for no limit. */
+    uint64_t rate;
 
     pthread_mutex_t mutex; /* guards the fields below */
     struct pace pace;
@@ -56,7 +57,8 @@ struct link_shared {
          * the version's number. */
         uint64_t version;
         uint64_t body;
-        char *id; /* NULL: the slot is free */
+        /* The upload id, or NULL if this array element is unused. */
+        char *id;
     } uploads[LINK_UPLOADS];
 };
 void link_shared_init(struct link_shared *s);
@@ -65,7 +67,9 @@ void link_shared_init(struct link_shared *s);
 void link_shared_reset(struct link_shared *s);
 void link_shared_close(struct link_shared *s);
 
-/* Returns the value of REPLICA_LINK_HEADER for a bucket with @rules. */
+/* Returns the value of the header REPLICA_LINK_HEADER (replica_name.h) for the
+ * replication requests of @bucket. @rules is the bucket's replication
+ * configuration. */
 const char *link_header_value(const struct store *store,
                               const struct meta_bucket *bucket,
                               const struct s3_replication *rules);
@@ -84,12 +88,12 @@ struct link_transfer {
      * unless the bucket is replicated in a group of three sites
      * (link_ring.h). */
     struct link_claims *claims;
-    /* A client for the next site in the ring that three replicating sites form
-     * (link_ring.h). Before this site sends a version to the previous site, it
-     * asks the next site whether the version has arrived there. If so, the next
-     * site will forward the version. The field is NULL if @client does not
-     * connect to the previous site, or if the change has already waited too
-     * long to be forwarded. */
+    /* Three sites that replicate to each other form a ring (link_ring.h), and
+     * this field is a client for the next site in that ring. Before this site
+     * sends a version to the previous site, it asks whether the next site
+     * already has the version. If so, this site lets the next site forward the
+     * version. The field is NULL if @client does not connect to the previous
+     * site, or if the change has already waited too long to be forwarded. */
     struct s3_client *next_site;
 };
 

@@ -24,9 +24,9 @@ struct s3_client;
 struct storage_class;
 struct store;
 
-/* Returns a key prefix in the remote bucket of the storage class @c. The class
- * stores the objects of the catalogue partition @partition under that prefix.
- * The caller frees the result. */
+/* The storage class @c uses a separate key prefix in its remote bucket for each
+ * catalogue partition. This function returns the prefix for @partition. The
+ * caller frees the result. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
 /* Uploads the stored bytes of @run to the remote store of the storage class @c.
@@ -42,10 +42,10 @@ int away_put(struct store *store, const struct storage_class *c,
              const struct away_pace *pace, struct buf *manifest,
              struct err *err);
 
-/* Changes the recorded state of uploads to a remote store, as @change says.
- * @ids holds the ids of @count uploads, and @one is the catalogue partition
- * that tracks these uploads. The function proposes the command AWAY_CHANGE and
- * waits for the result. */
+/* Applies @change to the catalogue's records of uploads to the remote storage
+ * class @place. @ids holds the ids of @count uploads, and @one is the catalogue
+ * partition that holds their records. The function proposes the command
+ * AWAY_CHANGE and waits for the result. */
 int away_change(struct meta *one, const char *place,
                 enum meta_away_change change, const uint8_t *ids, size_t count,
                 struct err *err);

@@ -56,9 +56,8 @@ void away_buffer_free(struct store *store, struct object_bytes *b);
  * and returns the new total. @place is usually the name of a remote storage
  * class. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
-/* Reports that the data @a was read from its remote store. To do so, it calls
- * the callback that was registered with away_on_read (away.h), if there is such
- * a callback. */
+/* Calls the callback that was registered with away_on_read (away.h), if there
+ * is one, to report that the data @a was read from its remote store. */
 void away_note_read(struct store *store, const struct meta_away *a);
 
 #endif

@@ -33,13 +33,13 @@ struct bucket_rule {
     /* Identifies the set of zones that may store the data (erasure/map.h). 0
      * allows all zones. */
     uint32_t realm;
-    /* The bucket's policy may have rules that give versions another erasure
-     * code when they reach a certain age. This field is a hash of those rules,
-     * or 0 if there are none. */
+    /* A hash of the rules in the bucket's policy that change a version's
+     * erasure code when the version reaches a certain age. It is 0 if the
+     * policy has no such rules. */
     uint32_t recodes;
-    /* @compress_set is true if the bucket's configuration sets @compress, and
-     * @policy_set is true if it sets @policy. A field that the configuration
-     * does not set has its default value. */
+    /* @compress_set is true if the bucket's configuration explicitly sets the
+     * compression. @policy_set is true if it explicitly sets the erasure code.
+     * Otherwise the field @compress or @policy holds the default. */
     bool compress_set, policy_set;
 };
 
@@ -63,10 +63,9 @@ bool bucket_rules_known(struct store *store, const char *bucket,
  * bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
 
-/* Returns true if certain parts of the bucket's configuration have not changed
- * since @bucket was loaded. @kinds lists those parts. Long jobs call this
- * function before each step, so that they stop when the rule that they are
- * applying is removed. */
+/* Returns true if the bucket settings listed in @kinds have not changed since
+ * @bucket was loaded. A long job calls this function before each step, so that
+ * the job stops when the rule that it is applying is removed. */
 bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
                       const enum meta_config_kind *kinds, size_t count);
 

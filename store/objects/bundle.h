@@ -16,11 +16,11 @@
  * rewritten, which is why a shared chunk is limited to 1 MiB and 1,000 bodies.
  *
  * The chunk counts as a write in progress (object_put.h) until the catalogue
- * has accepted or refused each of its bodies. Before one body is committed, all
- * the others may already have been committed and deleted, which deletes the
- * chunk too. The catalogue then refuses the late body with ERR_BUSY
- * (meta/apply/apply_bundle.c). The gateway still has that body's bytes, and
- * stores them separately.
+ * has accepted or refused each of its bodies. The catalogue deletes a chunk
+ * once all of its committed bodies have been deleted, even if another body in
+ * the chunk is not committed yet. The catalogue then refuses that late body
+ * with ERR_BUSY (meta/apply/apply_bundle.c). The gateway still has the body's
+ * bytes, and stores them separately.
  *
  * Threads: any, unless noted otherwise.
  */
@@ -58,15 +58,17 @@ struct bundle_body {
     const uint64_t *crc64; /* the CRC64NVME of the bytes if known, or NULL */
     /* Write the body to a shared chunk even if no other body is queued. */
     bool always;
-    /* A worker thread calls this once, with one of these outcomes:
-     * - @status is 0 and the field @bundle is set: the body is durable.
+    /* A worker thread calls this once to report one of these outcomes:
+     * - If @status is 0 and the field @bundle is set, the body is durable.
      *   Continue with bundle_manifest and bundle_close.
-     * - @status is 0 and @bundle is NULL: no other body was queued, and nothing
-     *   was written. Store the body separately before returning, so that new
-     *   bodies queue up meanwhile.
-     * - @status is ERR_BUSY: there is no memory for a chunk. Store the body
+     * - If @status is 0 and @bundle is NULL, nothing was written, because no
+     *   other body was queued. The callback should store the body separately
+     *   before it returns. Bodies that arrive during that write are queued, and
+     *   can then share a chunk.
+     * - If @status is ERR_BUSY, there is no memory for a chunk. Store the body
      *   separately.
-     * - @status is another error of object_put.h: the write failed. */
+     * - Any other @status is an error of object_put.h, and means that the write
+     *   failed. */
     void (*done)(struct bundle_body *b, int status, const struct err *err);
     struct bundle *bundle;
     struct manifest_slice slice;
@@ -82,9 +84,9 @@ bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 /* Appends the manifest of @body, which says where in the shared chunk it is. */
 void bundle_manifest(const struct bundle_body *body, struct buf *out);
 
-/* Releases the shared chunk @b on behalf of one body of @len bytes. Pass true
- * for @stored if a catalogue command that refers to that body was applied, or
- * may have been. Only a worker thread may pass false. */
+/* Releases one body's reference to the shared chunk @b. @len is the size of
+ * that body. Pass true for @stored if a catalogue command that refers to the
+ * body was applied, or may have been. Only a worker thread may pass false. */
 void bundle_close(struct bundle *b, uint32_t len, bool stored);
 
 #endif

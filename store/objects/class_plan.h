@@ -77,14 +77,17 @@ struct class_facts {
 
 enum class_action {
     CLASS_STAY,
-    CLASS_MOVE,    /* store all bytes in the class @to */
+    /* Move all of the version's bytes to the planned storage class (the field
+     * @to of struct class_plan). */
+    CLASS_MOVE,
     CLASS_RESTORE, /* copy the bytes from the remote to the drives */
     CLASS_EXPIRE,  /* remove the restored copy */
 };
 
 struct class_plan {
     enum class_action action;
-    /* Where the bytes belong; NULL means the bucket's own drives. */
+    /* The storage class that should hold the version's bytes. NULL means that
+     * the bytes should be on the bucket's own drives. */
     const struct storage_class *to;
     /* The version's storage class attributes, as they will be after the
      * action. */

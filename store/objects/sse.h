@@ -68,9 +68,10 @@ struct sse;
  * so wipe it after use. */
 struct sse_how {
     enum sse_kind kind;
-    uint8_t client[AEAD_KEY];            /* SSE-C: the client's key */
-    char md5[SSE_MD5_TEXT];              /* SSE-C: the client key's MD5 */
-    char name[META_MASTER_NAME_MAX + 1]; /* SSE-S3, SSE-KMS: the master key */
+    uint8_t client[AEAD_KEY]; /* SSE-C: the client's key */
+    char md5[SSE_MD5_TEXT];   /* SSE-C: the client key's MD5 */
+    /* The name of the master key, for SSE-S3 and SSE-KMS. */
+    char name[META_MASTER_NAME_MAX + 1];
     bool bucket_key; /* SSE-KMS: a bucket key was requested */
 };
 /* Reads the encryption settings from the attributes of an object or upload. The
@@ -136,11 +137,11 @@ bool sse_is_sealed_size(uint64_t sealed);
  * its stored checksum @check. The caller frees the results. */
 char *sse_envelope_text(const void *attrs, size_t len);
 char *sse_salt_text(const char *check);
-/* Prepares to store bytes that another store has already encrypted. If the
- * returned struct is passed to sse_seal, the bytes stay unchanged. If the
- * struct is passed to sse_key, the result is not a usable key. @text is the
- * result of sse_salt_text if @is_part is true, and otherwise the result of
- * sse_envelope_text. Returns NULL if @text is invalid. */
+/* Prepares to store bytes that another store has already encrypted. With the
+ * returned struct, sse_seal leaves the bytes unchanged, and sse_key returns no
+ * usable key. For a part of a multipart upload, pass true for @is_part, and the
+ * result of sse_salt_text as @text. Otherwise pass the result of
+ * sse_envelope_text as @text. Returns NULL if @text is invalid. */
 struct sse *sse_make_sealed(const char *text, bool is_part);
 /* These two functions compute the sizes of an object from @given, the number of
  * bytes that are passed to sse_seal. sse_stored_size returns how many bytes are

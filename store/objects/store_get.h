@@ -35,7 +35,8 @@ struct store_get {
     uint64_t left;   /* bytes still to read */
     /* The object's data key (sse.h), or NULL if it is not encrypted. */
     const uint8_t *key;
-    bool for_store; /* the reader is a background job, not a client */
+    /* True if the bytes are read for a background job and not for a client. */
+    bool for_store;
     /* The remaining fields are private. */
     bool begun;             /* some bytes were returned */
     struct meta_part part;  /* the current part */

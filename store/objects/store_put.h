@@ -38,15 +38,17 @@ struct store_put_how {
      * encryption. */
     struct sse *sse;
     uint64_t size_bytes; /* the exact size, or STORE_PUT_UNKNOWN */
-    /* The object's key, or NULL. If the key is set, store_put_commit_then may
-     * store the bytes in a chunk shared with other objects. Set the key only
-     * for a whole object (the command OBJECT_PUT). That object must also arrive
-     * in a single call of store_put_chunk, or be small enough to be stored in
-     * its catalogue row. The string must stay valid until the put is closed. */
+    /* The object's key, or NULL. Setting the key allows store_put_commit_then
+     * to store the bytes in a chunk shared with other objects. The string must
+     * stay valid until the put is closed. Set the key only if both of these
+     * conditions hold:
+     * - The put stores a whole object (the command OBJECT_PUT).
+     * - The object arrives in a single call of store_put_chunk, or is small
+     *   enough to be stored in its catalogue row. */
     const char *key;
-    /* If this field is not NULL, the options that it points to replace the
-     * bucket's settings, and the bytes are written to drives even if they would
-     * fit in the catalogue row. */
+    /* Storage options to use instead of the bucket's settings, or NULL. If
+     * options are given, the bytes are written to drives even if they would fit
+     * in the catalogue row. */
     const struct object_put_how *as;
 };
 
@@ -84,25 +86,26 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
 int store_put_commit(struct store_put *p, uint64_t bytes,
                      struct meta_content *content, struct err *err);
 
-/* store_put_commit_then is the asynchronous form of store_put_commit, and this
- * struct holds its callback. A worker thread calls @done once with the status,
- * possibly before store_put_commit_then returns. Set the function's argument
- * @works to true if the caller is itself a worker thread. If the commit must
- * run on a worker thread and the caller is not a worker, the function returns
- * false and @done is not called. */
+/* The callback of store_put_commit_then. A worker thread calls @done once with
+ * the status of the commit, possibly before store_put_commit_then returns. */
 struct store_put_then {
     void (*done)(struct store_put_then *t, int status);
 };
+/* The asynchronous form of store_put_commit, which reports its result to
+ * @then->done. Pass true for @works if the caller is a worker thread. If the
+ * commit must run on a worker thread and the caller is not one, the function
+ * returns false and never calls @then->done. */
 bool store_put_commit_then(struct store_put *p, uint64_t bytes,
                            struct meta_content *content, struct err *err,
                            struct store_put_then *then, bool works);
 /* Returns true if the put's bytes share a chunk with other objects. Returns
  * false if @p is NULL.
  *
- * All the other objects in a shared chunk may be deleted before this object is
- * in the catalogue. The chunk is then deleted too, and the catalogue refuses
- * this object with ERR_BUSY. In that case, call store_put_again to store the
- * bytes separately, and propose the command again with the new @content. */
+ * A shared chunk is deleted once all of its committed objects have been
+ * deleted. That can happen before this put's object is committed, and the
+ * catalogue then refuses the object with ERR_BUSY. In that case, call
+ * store_put_again to store the bytes separately, and propose the command again
+ * with the new @content. */
 bool store_put_is_shared(const struct store_put *p);
 int store_put_again(struct store_put *p, struct meta_content *content,
                     struct err *err);

@@ -35,8 +35,9 @@ uint32_t layout_read_local(const struct store *store, struct map_list *out);
 int layout_use(struct object_store *objects, const struct map_list *maps,
                struct err *err);
 /* Fills @out with a standalone server's drives, as input for the placement
- * planner. @maps tells which drives are reserved for storage classes. @out
- * needs room for DRIVES_MAX entries. Returns the number of drives. */
+ * planner. The function looks up in the layout @maps which drives are reserved
+ * for storage classes. @out needs room for DRIVES_MAX entries. Returns the
+ * number of drives. */
 size_t layout_own_drives(const struct store *store, const struct map_list *maps,
                          struct map_drive *out);
 /* Calls @edit to change the layout, and commits the result to the catalogue.

@@ -48,8 +48,9 @@ int site_join(struct store *store, const struct site_join *j, struct err *err);
  * conflicts with its own items. Fails if this cluster cannot accept another
  * site, for example because the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
-/* Handles step 2 of another cluster's join: checks that the joining cluster is
- * reachable, and creates its access key here. @p is the encoded item that
+/* Prepares for another cluster to join this cluster's site group (step 2
+ * above). The function checks that the joining cluster is reachable, and
+ * creates an access key for it in this cluster. @p is the encoded item that
  * describes the joining cluster. */
 int site_invite(struct store *store, const void *p, size_t len,
                 struct err *err);

@@ -1,12 +1,12 @@
-/* site_state.h: what a cluster knows of its site group.
+/* site_state.h: the state that a cluster keeps about its site group.
  *
  * A *site group* is up to three clusters, its *sites*, that keep their buckets,
  * bucket settings, users, groups, policies and keys in sync. Each of these is
  * represented by an *item*, which has a name and a value
  * (meta/command/command_site.h; meta/read/meta_site.h lists the names). Each
- * site is represented by an item too, with this name and value:
- *
- *     site ID  + CLUSTER URL REGION SECRET
+ * site is represented by an item too. That item's name has the fields "site"
+ * and ID, and its value is '+' followed by the fields CLUSTER, URL, REGION and
+ * SECRET.
  *
  * The *stored* items describe the desired state, and the sites send them to
  * each other. The job "sites" compares them with the *present* items, which
@@ -51,7 +51,8 @@ struct store;
 #define SITE_REMOTE_PREFIX "site-"
 #define SITE_FIELDS_MAX 4
 
-/* The kinds of items, in an order in which they can be created. */
+/* The kinds of item that the sites share. They are listed in order of
+ * dependency, so a site can create items in this order. */
 enum site_kind {
     SITE_USER,
     SITE_GROUP,
@@ -67,10 +68,11 @@ enum site_kind {
 };
 enum site_kind site_kind_of(const char *name);
 
-/* An item's name or value, split into fields. A name begins with the item's
- * kind, and a value begins with '+'; neither is included in the fields. Missing
- * fields are "". site_split_value makes at most @count fields, and puts the
- * whole remainder of the value into the last field. */
+/* The fields of an item's name or value, as produced by site_split_name or
+ * site_split_value. The fields do not include the kind at the start of a name,
+ * or the '+' at the start of a value. A missing field is "". site_split_value
+ * produces at most @count fields, and the last field holds the whole rest of
+ * the value. */
 struct site_fields {
     char *copy;
     size_t len;
@@ -104,7 +106,9 @@ struct site_state {
     struct site_items present;
     struct site *sites; /* ordered by id; includes former sites */
     size_t site_count, members;
-    const struct site *own; /* NULL: this cluster is in no group */
+    /* This cluster's own site, or NULL if the cluster is not in a site
+     * group. */
+    const struct site *own;
     /* The next site in the ring, or NULL if there is no other site. */
     const struct site *next;
     /* The previous site in the ring. It is NULL unless the group has three
@@ -123,14 +127,15 @@ void site_state_free(struct site_state *s);
 /* Finds an item in a list that is in name order, or returns NULL. */
 struct site_item *site_find(const struct site_items *items, const char *name);
 void site_sort(struct site_items *items);
-/* Returns the digest of the item @present, or 0 if it is NULL or deleted. */
+/* Returns a hash of the value of the item @present. Returns 0 if @present is
+ * NULL or the item was deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes the value for an item's field @seen. The job "sites" later uses that
- * field to detect whether the item was changed in this cluster. The result
- * combines 32 bits from each of two digests. @present is the digest of the
- * item's current value, and @applying is the digest of the value that the job
- * is about to apply. Both are needed because after a crash the cluster may have
- * either value, and neither must be mistaken for a local change. */
+/* Computes an item's field @seen, which the job "sites" later uses to detect
+ * whether the item was changed in this cluster. The result combines 32 bits
+ * from each of two digests. @present is the digest of the item's current value,
+ * and @applying is the digest of the value that the job is about to apply. The
+ * field needs both digests because a crash can leave the cluster with either
+ * value, and the job must not mistake either one for a local change. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a new item to @out, with a copy of the name, timestamp and value of
  * @item, and returns the new item. */
@@ -138,13 +143,14 @@ struct site_item *site_copy(const struct site_item *item,
                             struct site_items *out);
 
 /* Compares the stored items, which describe the desired state, with this
- * cluster's actual state. Items that must be applied to this cluster are
- * appended to @wanted. Items that must be written to the catalogue are appended
- * to @record. They are of two kinds:
+ * cluster's actual state. The function appends to @wanted the items that must
+ * be applied to this cluster. It appends to @record the items that must be
+ * written to the catalogue. An item must be written in two cases:
  *
- * - items that were changed in this cluster; they get a timestamp of @now_ms
- *   or later
- * - items whose field @seen has changed */
+ * - The item was changed in this cluster. It then gets a timestamp of @now_ms
+ *   or later.
+ * - The item's field @seen, which is used to detect local changes, is out of
+ *   date. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
@@ -174,9 +180,9 @@ int site_apply(struct store *store, const struct site_state *s,
  * is false. */
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
-/* Creates the remote through which this cluster connects to @site. @own
- * describes this cluster. If @own is NULL, the function removes that remote
- * instead. */
+/* Creates a remote (the stored address and credentials of another S3 store) so
+ * that this cluster can connect to @site. @own is this cluster's own site. If
+ * @own is NULL, the function removes the remote instead. */
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);
 
@@ -195,8 +201,9 @@ int site_link(struct store *store, const char *bucket,
 int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
 
 struct site_backlog {
-    /* The total number of unsent changes, unfinished bucket scans, and buckets
-     * whose replication is not set up yet. */
+    /* The amount of replication work that is left. It is the sum of three
+     * counts: the changes that are not sent yet, the bucket scans that are not
+     * finished, and the buckets whose replication is not set up yet. */
     uint64_t owed;
     char trouble[320];
 };
