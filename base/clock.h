@@ -30,7 +30,8 @@ struct clock_ops {
     void (*sleep_ms)(void *data, uint64_t ms);
     void *data;
     uint64_t (*elapsed_us)(void *data); /* NULL: use mono_us */
-    /* Returns true if a time server keeps the wall clock right. May be NULL. */
+    /* An optional callback that returns true if the wall clock is synchronized
+     * with a time server. */
     bool (*is_synced)(void *data);
 };
 
@@ -45,10 +46,11 @@ uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
 /* clock_vouch_ms returns the wall-clock time, but does not follow sudden
- * forward jumps, because a clock that jumps may be wrong. The result never
- * exceeds the sum of the wall-clock time at the first call, the time elapsed
- * since then, and CLOCK_VOUCH_SLACK_MS. Only one larger jump is accepted: the
- * first correction by a time server. This exception is needed because a machine
+ * forward jumps, because a clock that jumps may be wrong. The function
+ * remembers the wall-clock time at its first call, and adds the time that has
+ * elapsed since then. The result is never more than CLOCK_VOUCH_SLACK_MS ahead
+ * of that sum. There is one exception: when a time server first corrects the
+ * clock, a jump of any size is accepted. This is needed because a machine
  * without a battery-backed clock boots with a time in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);

@@ -41,7 +41,8 @@ struct config_row {
     enum config_type type;
     size_t offset;     /* offsetof in the struct */
     const char *deflt; /* the default as text; NULL means zero or empty */
-    /* The range of a number; a @max of 0 means no upper bound. */
+    /* The smallest and largest values that a numeric setting accepts. A @max of
+     * 0 means no upper bound. */
     uint64_t min, max;
     /* The value's placeholder in the help, such as "ADDR:PORT". */
     const char *arg;

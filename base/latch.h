@@ -27,7 +27,8 @@ void latch_init(struct latch *l);
 void latch_close(struct latch *l);
 void latch_signal(struct latch *l); /* one more completion */
 
-/* Waits for @count completions. Returns false if @timeout_ms passes first. */
+/* Waits until the latch has been signalled @count times. Returns false if
+ * @timeout_ms passes first. */
 bool latch_wait(struct latch *l, uint64_t count, uint64_t timeout_ms);
 
 /* Initializes a condition variable whose timed waits use CLOCK_MONOTONIC. */

@@ -42,7 +42,8 @@ struct loop_timer {
 };
 
 struct loop *loop_new(void);
-void loop_free(struct loop *l); /* the loop must not be running */
+/* Frees the loop, which must not be running. */
+void loop_free(struct loop *l);
 
 /* Runs the loop until loop_stop. @before_wait, which may be NULL, is called
  * before each wait. The callback can shorten that wait by lowering

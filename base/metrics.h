@@ -42,11 +42,12 @@ void metric_set(struct metric *m, int64_t v);
 void metric_observe_us(struct metric_histogram *h, uint64_t us);
 uint64_t metric_value(const struct metric *m);
 #define METRIC_BUCKETS 18
-/* Adds the count of each bucket of the histogram @h to the corresponding
- * element of the array @counts. */
+/* For each bucket i of the histogram @h, adds the bucket's count to
+ * @counts[i]. */
 void metric_histogram_add(const struct metric_histogram *h,
                           uint64_t counts[METRIC_BUCKETS]);
-/* Returns the upper bound of bucket @i, or UINT64_MAX for the last bucket. */
+/* Returns the upper bound of histogram bucket @i in microseconds, or UINT64_MAX
+ * for the last bucket. */
 uint64_t metric_bucket_us(unsigned i);
 
 void metrics_print(struct buf *out);

@@ -34,7 +34,8 @@ struct pool_waiter {
 };
 
 struct pool *pool_new(size_t budget_bytes);
-void pool_free(struct pool *p); /* aborts if a buffer is still in use */
+/* Frees the pool. Aborts the process if a buffer is still in use. */
+void pool_free(struct pool *p);
 
 /* Returns a buffer of @size_bytes (page-aligned, not zeroed), or NULL if the
  * budget is used up or other callers are already waiting. Release it with

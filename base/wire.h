@@ -40,8 +40,9 @@ uint32_t get_u32(struct wire_reader *r);
 uint64_t get_u64(struct wire_reader *r);
 /* Returns a pointer to the next @len bytes of the input, or NULL on failure. */
 const uint8_t *get_bytes(struct wire_reader *r, size_t len);
-/* Returns a pointer to the next blob in the input, which may have at most @max
- * bytes. */
+/* Reads a length and that many bytes, as put_blob wrote them. Returns a pointer
+ * to the bytes and sets *@len. Returns NULL if the input ends early or if the
+ * length exceeds @max. */
 const uint8_t *get_blob(struct wire_reader *r, size_t max, size_t *len);
 /* Reads a string that put_text wrote, and returns a copy that the caller frees.
  * Fails if the string is longer than @max bytes or contains a NUL. The result
