@@ -33,8 +33,9 @@ struct credentials {
     char *session_token; /* NULL unless the keys are temporary */
     char *region;        /* from the profile, or NULL */
     char *endpoint;      /* the profile's endpoint_url, or NULL */
-    char *source;        /* where the keys were found, for messages */
-    char *ca_file;       /* the profile's ca_bundle, or NULL */
+    /* Says where the credentials were found. This text is used in messages. */
+    char *source;
+    char *ca_file; /* the profile's ca_bundle, or NULL */
 };
 
 void credentials_free(struct credentials *c); /* wipes */

@@ -21,12 +21,13 @@ struct s3_about {
 /* Collects the metadata from the headers of a GET or HEAD response. Such a
  * response does not include the tags. */
 void s3_about_take(const struct http_response *r, struct s3_about *out);
-/* Returns true if s3_about_take collects the header @name. */
+/* Returns true if @name is one of the metadata headers that s3_about_take
+ * collects for copying an object. */
 bool s3_about_is_header(const char *name);
 void s3_about_free(struct s3_about *a);
 
-/* Fetches the tags of an object, or of @version if that is not NULL, and adds
- * them as x-amz-tagging. */
+/* Fetches an object's tags, and adds them to @out as the header x-amz-tagging.
+ * @version selects a version of the object; NULL means the current version. */
 int s3_client_take_tags(struct s3_client *c, const char *bucket,
                         const char *key, const char *version,
                         struct s3_about *out, struct err *err);

@@ -32,8 +32,8 @@ struct s3_client;
 #define S3_CLIENT_KEY_MAX 1024
 #define S3_CLIENT_DELETE_MAX 1000 /* keys of one DeleteObjects */
 #define S3_CLIENT_PARTS_MAX 10000
-#define S3_CLIENT_PART_MIN \
-    ((uint64_t)5 << 20) /* the last part may be smaller */
+/* The minimum size of each part of a multipart upload, except the last part. */
+#define S3_CLIENT_PART_MIN ((uint64_t)5 << 20)
 #define S3_CLIENT_PART_MAX ((uint64_t)5 << 30)
 
 struct s3_client_options {
@@ -110,9 +110,12 @@ struct s3_list {
     const char *bucket;
     const char *prefix;    /* or NULL */
     const char *delimiter; /* or NULL */
-    const char *token;     /* NULL for the first page */
-    unsigned max_keys;     /* 0: the server's 1,000 */
-    const char *after; /* NULL, or the key after which the first page begins */
+    /* The continuation token that came with the previous page, or NULL to
+     * request the first page. */
+    const char *token;
+    unsigned max_keys; /* 0: the server's 1,000 */
+    /* If not NULL, the listing starts after this key. */
+    const char *after;
 };
 
 int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
@@ -124,7 +127,8 @@ void s3_page_free(struct s3_page *p);
 struct s3_version {
     char *key;
     char *version; /* the version id */
-    char *etag;    /* with its quotes; NULL for a delete marker */
+    /* The ETag, including its quotes, or NULL for a delete marker. */
+    char *etag;
     uint64_t size;
     uint64_t time_ms;
     bool is_marker;
@@ -143,10 +147,14 @@ struct s3_versions {
 };
 struct s3_list_versions {
     const char *bucket;
-    const char *prefix;        /* or NULL */
-    const char *after_key;     /* NULL for the first page */
+    const char *prefix; /* or NULL */
+    /* The key at which to continue the listing: pass next_key of the previous
+     * page, or NULL to request the first page. */
+    const char *after_key;
     const char *after_version; /* or NULL */
-    bool with_metadata;        /* MinIO's extension; other stores ignore it */
+    /* If true, the request asks MinIO to include each version's metadata in the
+     * listing. Other stores ignore this option. */
+    bool with_metadata;
 };
 
 int s3_client_list_versions(struct s3_client *c,
@@ -235,9 +243,10 @@ struct s3_get {
     const char *if_match; /* or NULL */
     uint64_t offset;      /* first byte */
     uint64_t length;      /* 0: to the end */
-    /* Called once before the first byte; may be NULL. */
+    /* An optional callback that is called once, before @sink receives the first
+     * byte of the object. */
     int (*begin)(void *arg, const struct s3_info *info, struct err *err);
-    /* Receives the bytes in order. */
+    /* This callback receives the downloaded bytes, in order. */
     int (*sink)(void *arg, const void *p, size_t len, struct err *err);
     void *arg;
 };
@@ -283,8 +292,10 @@ int s3_client_delete_document(struct s3_client *c, const char *bucket,
 struct s3_part {
     unsigned number; /* 1..S3_CLIENT_PARTS_MAX */
     uint64_t size;
-    char *etag;         /* with its quotes */
-    char crc64nvme[16]; /* in base64; "" if the listing does not give it */
+    char *etag; /* with its quotes */
+    /* The part's CRC64NVME checksum in base64, or "" if the ListParts response
+     * does not include it. */
+    char crc64nvme[16];
 };
 struct s3_parts {
     struct s3_part *items;
@@ -338,10 +349,12 @@ int s3_client_ask(struct s3_client *c, const char *method, const char *path,
  * of @p. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
-/* Sends a request without a body, using @method and the bucket, key and headers
- * of @p. If @p->key is NULL, the request addresses the bucket. @pairs holds
- * query parameters as for s3_client_ask, except that a parameter whose value is
- * NULL is sent with an empty value. After a success the caller frees @out. */
+/* Sends a request that has the HTTP method @method and no body. The bucket, key
+ * and headers are taken from @p. If @p->key is NULL, the request addresses the
+ * bucket itself. @pairs holds the query parameters as alternating names and
+ * values, ending with a NULL name. Unlike s3_client_ask, this function sends a
+ * parameter whose value is NULL, giving it an empty value. After a success the
+ * caller frees @out. */
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);
