@@ -46,7 +46,8 @@ void digest_update(struct digest *d, const void *p, size_t len);
 uint64_t digest_update_crc64(struct digest *d, const void *p, size_t len);
 /* Writes digest_size() bytes to @out, releases @d and returns the size. */
 size_t digest_final(struct digest *d, uint8_t *out);
-/* Releases @d without a result. Does nothing if @d is finalized or zeroed. */
+/* Releases @d without computing its digest. Does nothing if digest_final has
+ * already released @d, or if @d is all zeros. */
 void digest_free(struct digest *d);
 
 size_t digest_size(enum digest_kind kind);

@@ -42,8 +42,8 @@ struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    /* @queued and the fields above it belong to the thread that called
-     * md5_begin. The fields below are guarded by the queue's lock. */
+    /* Only the thread that called md5_begin uses this field and the fields
+     * above it. The fields below it are guarded by the queue's lock. */
     bool queued;
     bool done, unwanted, asleep;
     struct list_node node;

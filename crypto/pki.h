@@ -72,8 +72,9 @@ struct err;
 /* Creates a CA key and certificate. @now_s is in seconds since 1970. */
 int pki_ca_new(const uint8_t cluster[PKI_CLUSTER_ID], uint64_t now_s,
                struct buf *key, struct buf *cert, struct err *err);
-/* Issues a new certificate for the existing CA key, so certificates issued
- * earlier stay valid. Returns ERR_BAD_INPUT if @key is invalid. */
+/* Renews the CA's own certificate. The CA keeps its key, so the certificates
+ * that it issued earlier stay valid. Returns ERR_BAD_INPUT if @key is
+ * invalid. */
 int pki_ca_again(const struct buf *key, const uint8_t cluster[PKI_CLUSTER_ID],
                  uint64_t now_s, struct buf *cert, struct err *err);
 /* Creates a server's key and certificate request. The issuer ignores the names
@@ -96,8 +97,9 @@ int pki_issue(const struct buf *ca_key, const struct buf *ca_cert,
 int pki_issue_device(const struct buf *ca_key, const struct buf *ca_cert,
                      const void *request, size_t request_len, uint64_t number,
                      uint64_t now_s, struct buf *cert, struct err *err);
-/* Like pki_issue, for an HTTPS port. @names are addresses ("::1") or host names
- * ("*.s3.example.org"); anything else gives ERR_BAD_INPUT. */
+/* Like pki_issue, but issues the certificate for an HTTPS port. Each entry of
+ * @names must be an IP address ("::1") or a host name ("*.s3.example.org").
+ * Otherwise the function returns ERR_BAD_INPUT. */
 int pki_issue_https(const struct buf *ca_key, const struct buf *ca_cert,
                     const void *request, size_t request_len,
                     const char *const *names, size_t count, uint64_t now_s,
@@ -134,7 +136,8 @@ struct pki_cert {
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
     /* The device number, or 0 if this is not a device's certificate. */
     uint64_t device;
-    bool ca, https; /* whether it is a CA certificate, or one for HTTPS */
+    /* @ca is true for a CA certificate, and @https for an HTTPS certificate. */
+    bool ca, https;
     uint8_t key[PKI_FINGERPRINT]; /* the result of pki_key_fingerprint */
 };
 /* Parses a certificate. Returns ERR_BAD_INPUT unless it is a Godwit certificate

@@ -43,7 +43,8 @@ void prim_hash_init(struct prim_hash *h, enum prim_hash_kind kind);
 void prim_hash_update(struct prim_hash *h, const void *p, size_t len);
 /* Writes PRIM_SHA256 or PRIM_MD5 bytes, releases @h, and returns the size. */
 size_t prim_hash_final(struct prim_hash *h, uint8_t out[PRIM_HASH_MAX]);
-/* Releases @h without a result. It is safe on a finished or zeroed hash. */
+/* Releases @h without computing its hash. Does nothing if prim_hash_final has
+ * already released @h, or if @h is all zeros. */
 void prim_hash_free(struct prim_hash *h);
 
 void prim_sha256(const void *p, size_t len, uint8_t out[PRIM_SHA256]);
@@ -76,7 +77,8 @@ int prim_x25519_shared(const uint8_t private_key[PRIM_X25519],
 
 /* ---- authenticated encryption ---- */
 
-/* The values are HPKE's AEAD identifiers (RFC 9180, section 7.3). */
+/* The supported authenticated encryption (AEAD) algorithms. Their numbers are
+ * the ones that HPKE assigns (RFC 9180, section 7.3). */
 enum prim_algorithm { PRIM_AES_256_GCM = 2, PRIM_CHACHA20_POLY1305 = 3 };
 
 /* Encrypts @len bytes into @len + PRIM_TAG bytes. Never reuse a nonce with the

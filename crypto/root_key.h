@@ -1,7 +1,7 @@
-/* root_key.h: loads and saves root keys, which encrypt the master keys.
+/* root_key.h: loads and saves root keys, the top level of the key hierarchy.
  *
- * The master keys, which protect encrypted objects, are stored in the
- * catalogue, encrypted with a root key.
+ * Master keys protect the encrypted objects. The master keys are in turn
+ * encrypted with a root key, and are stored in the catalogue in that form.
  *
  * Up to ROOT_KEYS_MAX root keys are read from text that has one key per line;
  * empty lines are skipped. A line is 64 hex digits, or a passphrase from which

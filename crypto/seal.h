@@ -21,8 +21,12 @@
  *              8  4  link number
  *     body     16 bytes salt, then each chunk followed by its 16-byte tag
  *
- *     key (32), prefix (7) = HKDF(key i, salt, "godwit seal 1 body" || flags)
- *     nonce = prefix, u32 big-endian chunk number, 1 byte: 1 for the last
+ * The 32-byte key that encrypts the chunks, and a 7-byte prefix for their
+ * nonces, are derived from key i:
+ *
+ *     key || prefix = HKDF(key i, salt, "godwit seal 1 body" || flags)
+ *     nonce = prefix || chunk number (u32, big-endian) || last
+ *     last  = one byte, which is 1 for the last chunk and 0 for the others
  *
  * All chunks but the last have SEAL_CHUNK bytes, and the last is empty only if
  * the whole plaintext is empty. So an envelope for one recipient is 124 bytes

@@ -14,15 +14,20 @@
  *     link 0  = HKDF-Extract(salt = SHA-256(segment header), root)
  *     link i+1 = HMAC(link i, "next"),  key i = HMAC(link i, "object")
  *
- * Segment header, little-endian, SEAL_HEADER(n) bytes for n recipients:
+ * The segment header is little-endian, and has SEAL_HEADER(n) bytes for n
+ * recipients. The columns below are the offset, size and content of each field:
  *
  *     0  4  "GWSK"
  *     4  1  version, 1
  *     5  1  algorithm: 2 AES-256-GCM, 3 ChaCha20-Poly1305
  *     6  1  n, 1 to SEAL_RECIPIENTS_MAX
  *     7  1  0
- *     8  n times: 8 bytes of SHA-256(public key), 32 HPKE enc,
- *        48 root sealed with info "godwit seal 1 segment", ad = bytes 0-7
+ *     8     one entry for each recipient, which consists of:
+ *            8 bytes  the start of the SHA-256 of the recipient's public key
+ *           32 bytes  HPKE's encapsulated key ("enc")
+ *           48 bytes  the root, encrypted with HPKE; the info string is
+ *                     "godwit seal 1 segment", and the associated data is
+ *                     bytes 0-7 of this header
  *
  * docs/SEAL.md has the exact format and test vectors. Devices use
  * ChaCha20-Poly1305 by default, because in mbedtls it is faster than AES (346
@@ -134,13 +139,15 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 
-/* The decrypted secret of a segment, from which all its object keys are
- * derived. The caller must wipe it. */
+/* The decrypted root secret of a segment, which is a series of objects that
+ * share one hash chain. The keys of all those objects are derived from this
+ * secret. The caller must wipe it. */
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    /* The hash chain's most recently used link. It is cached so that deriving
-     * the next object's key takes only one step. */
+    /* The element of the hash chain from which the latest object key was
+     * derived. It is cached so that deriving the next object's key takes only
+     * one step along the chain. */
     uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };

@@ -37,8 +37,11 @@ struct sigv4_header {
 
 struct sigv4_request {
     const char *method;
-    const char *path;  /* raw, as sent, without the query */
-    const char *query; /* raw, without '?'; "" for none */
+    /* The URL's path exactly as it was sent, without the query string. */
+    const char *path;
+    /* The query string exactly as it was sent, without the leading '?'. It is
+     * "" if the URL has no query. */
+    const char *query;
     const struct sigv4_header *headers;
     size_t header_count;
     /* The service that the credential scope must name; NULL means "s3". */
@@ -53,7 +56,9 @@ struct sigv4_request {
 };
 
 enum sigv4_payload {
-    SIGV4_PAYLOAD_SHA256,           /* payload_sha256 must match the body */
+    /* The request states the SHA-256 of its body, and the body must match that
+     * hash (the field payload_sha256). */
+    SIGV4_PAYLOAD_SHA256,
     SIGV4_PAYLOAD_UNSIGNED,         /* UNSIGNED-PAYLOAD */
     SIGV4_PAYLOAD_CHUNKED,          /* STREAMING-AWS4-HMAC-SHA256-PAYLOAD */
     SIGV4_PAYLOAD_CHUNKED_TRAILER,  /* ...-PAYLOAD-TRAILER */
