@@ -27,8 +27,9 @@
 #include "base/err.h"
 #include "meta/command/command_link.h"
 
-/* The counters that a move keeps while it compares a bucket with the old store.
- * docs/openapi.yaml explains each of them. */
+/* The counters of a move, which migrates a bucket from another S3 store. They
+ * are updated while the bucket is compared with that store. docs/openapi.yaml
+ * explains each counter. */
 #define MOVE_COUNTS(X)         \
     X(VERSIONS, "versions")    \
     X(BYTES, "bytes")          \
@@ -75,7 +76,8 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t);
  * pass, which brings this store up to date with the old store, or a proof,
  * which only compares the two stores. */
 struct move_walk {
-    /* How many times the scan was started; 0 if it never ran. */
+    /* Counts how many times this scan over the bucket has been started. It is 0
+     * if the scan has never run. */
     uint64_t number;
     uint64_t began_ms, done_ms; /* 0: not yet */
     /* The scan pauses until this time. */
@@ -87,10 +89,10 @@ struct move_walk {
     struct move_tally tally;
 };
 
-/* An operator's pending request for a move: either to mark the clients as
- * switched to this store, or to end the move. The request takes effect when the
- * next full pass has finished. MOVE_ENDING means that a request to end has
- * taken effect. */
+/* What the operator has asked a move (a bucket migration) to do. MOVE_SWITCH
+ * asks to record that the clients now use this store. MOVE_END asks to end the
+ * move. Either request takes effect only after the next full pass over the old
+ * store. When MOVE_END takes effect, it changes to MOVE_ENDING. */
 enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
 
 struct move_state {
@@ -113,7 +115,8 @@ struct move_state {
     /* True if the comparison with the old store (the "proof") also reads and
      * compares the bytes of every version. */
     bool proof_bytes;
-    /* The URL of the old store that the proof compares this bucket with. */
+    /* The old store's URL at the time when the proof was started. A proof is a
+     * scan that compares this bucket with the old store. */
     char proof_url[META_REMOTE_URL_MAX + 1];
     /* The results of the last finished attempt to fetch the objects' bytes from
      * the old store. */

@@ -44,10 +44,11 @@ struct meta_bucket;
 #define REPLICA_UNKNOWN "unknown\n"
 #define REPLICA_NAME_MAX 64
 
-/* Returns the site id, which identifies @bucket of this cluster in replication.
- * The id is at least 2. A bucket that is deleted and created again gets a new
- * id. Other sites therefore treat the new bucket as a new site, and replicate
- * the deleted bucket's versions to the new bucket. */
+/* Returns the site id, the number that identifies this cluster's @bucket in
+ * replication. The id is at least 2. If a bucket is deleted and created again,
+ * it gets a new id. Its replication partners then treat it as a different site,
+ * so they also send it the versions that were first written to the deleted
+ * bucket. */
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket);
 
@@ -60,9 +61,10 @@ bool replica_name_parse(const char *text, struct command_replica *out);
  * so it must stay valid while @out is in use. Returns false if @id is not a
  * valid version id. */
 bool replica_keep_id(const char *id, struct command_replica *out);
-/* Fills @out to describe a version that comes from a store such as MinIO, and
- * not from a linked Godwit bucket. @here is the site id of the receiving
- * bucket. Returns false if @id or @modified_ms is invalid. */
+/* Fills @out with the identity of a replicated version whose sender is not a
+ * Godwit bucket but another kind of store, such as MinIO. @here is the site id
+ * (see replica_site) of the receiving bucket. Returns false if @id or
+ * @modified_ms is invalid. */
 bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
                      struct command_replica *out);
 

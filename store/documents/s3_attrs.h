@@ -25,7 +25,8 @@
 struct acl;
 struct buf;
 
-#define S3_ATTRS_HIDDEN "godwit-" /* prefix of attrs that clients never see */
+/* Attributes whose names have this prefix are never returned to clients. */
+#define S3_ATTRS_HIDDEN "godwit-"
 /* The buffer size for a checksum as text. It holds a SHA-512 in base64, a part
  * count of up to "-10000", and the NUL. */
 #define S3_CHECKSUM_TEXT 96
@@ -53,8 +54,9 @@ bool s3_attrs_acl(const void *attrs, size_t len, struct acl *out);
 /* Copies the ACL, if @attrs has one, to the attribute list @out. Call it
  * directly after s3_attrs_begin. */
 void s3_attrs_copy_acl(const void *attrs, size_t len, struct buf *out);
-/* Copies all attributes except the ACL to the list @out, which s3_attrs_begin
- * has started. Checksums are copied only if @with_checksum is true. */
+/* Appends all attributes of @attrs except the ACL to the list @out. Start that
+ * list with s3_attrs_begin first. Checksums are copied only if @with_checksum
+ * is true. */
 void s3_attrs_copy(const void *attrs, size_t len, bool with_checksum,
                    struct buf *out);
 

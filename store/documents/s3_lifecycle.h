@@ -87,23 +87,24 @@ struct s3_lifecycle_object {
  * is to be removed, or S3_LIFECYCLE_NEVER. If @rule is not NULL, *@rule is set
  * to the rule that determines this time. */
 
-/* Returns when the current version of a key expires. */
+/* Returns the time at which the current version of a key expires. */
 uint64_t s3_lifecycle_current(const struct s3_lifecycle *l,
                               const struct s3_lifecycle_object *o,
                               const struct s3_lifecycle_rule **rule);
-/* Returns when a noncurrent version expires. @since_ms is when it became
- * noncurrent, and @newer is how many noncurrent versions of its key are
- * newer. */
+/* Returns the time at which a noncurrent version expires. @since_ms is the time
+ * at which it became noncurrent. @newer is the number of newer noncurrent
+ * versions of the same key. */
 uint64_t s3_lifecycle_noncurrent(const struct s3_lifecycle *l,
                                  const struct s3_lifecycle_object *o,
                                  uint64_t since_ms, size_t newer,
                                  const struct s3_lifecycle_rule **rule);
-/* Returns when a delete marker expires, given that its key has no other
- * version. */
+/* Returns the time at which a delete marker expires. Call it only for a marker
+ * that is the only remaining version of its key. */
 uint64_t s3_lifecycle_marker(const struct s3_lifecycle *l, const char *key,
                              uint64_t modified_ms,
                              const struct s3_lifecycle_rule **rule);
-/* Returns when the rules abort a multipart upload that began at @begun_ms. */
+/* Returns the time at which the rules abort a multipart upload that began at
+ * @begun_ms. */
 uint64_t s3_lifecycle_upload(const struct s3_lifecycle *l, const char *key,
                              uint64_t begun_ms,
                              const struct s3_lifecycle_rule **rule);

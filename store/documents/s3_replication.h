@@ -35,8 +35,9 @@
 
 struct s3_replication_rule {
     bool enabled;
-    bool markers;  /* also replicate delete markers */
-    bool removals; /* also replicate deletes by version id */
+    bool markers; /* also replicate delete markers */
+    /* If true, deleting a specific version also deletes its replica. */
+    bool removals;
     /* Also replicate the objects that existed before replication was set up. */
     bool existing;
     uint64_t priority;
@@ -53,17 +54,22 @@ struct s3_replication_rule {
 #define S3_REPLICATION_FORMAT 8
 
 struct s3_link_options {
-    /* The link is two-way. The remote accepts changes only while it also
-     * replicates back to this bucket. */
+    /* True if replication is two-way. The remote store then accepts this
+     * bucket's changes only as long as it is configured to replicate its own
+     * changes back to this bucket. */
     bool both;
-    bool group; /* a site group manages this link (store/sites/site_state.h) */
-    /* The sites of a three-site group replicate to each other in a ring. If the
-     * replication link belongs to such a group, this field names the remote
-     * that connects to the previous site in the ring. The changes in the
-     * bucket's second replication queue are sent to that remote. For any other
-     * link, the field is "". */
+    /* True if this replication link is managed by a site group, which is a set
+     * of clusters that replicate all their buckets to each other
+     * (store/sites/site_state.h). */
+    bool group;
+    /* In a site group of three clusters, the clusters replicate to each other
+     * in a ring, and a bucket has a second replication queue for the previous
+     * cluster in the ring. This field names the remote (the registered store)
+     * to which that queue is sent. It is "" if the replication link is not part
+     * of such a ring. */
     char previous[META_REMOTE_NAME_MAX + 1];
-    uint64_t rate; /* bytes a second; 0: no limit */
+    /* The replication rate limit in bytes per second. 0 means no limit. */
+    uint64_t rate;
     /* The replication link sends changes only from the start of @from_hour to
      * the start of @to_hour, in UTC. If the two hours are equal, the link sends
      * at all times. */
@@ -85,8 +91,9 @@ struct s3_replication {
     size_t count;
 };
 
-/* Validates the document (config_judge.h) and produces the value stored as
- * META_CONFIG_REPLICATION. */
+/* Validates a <ReplicationConfiguration>, and converts it to the form that is
+ * stored in the bucket's setting META_CONFIG_REPLICATION. config_judge.h
+ * describes the arguments. */
 s3_config_judge s3_replication_judge;
 
 /* Decodes a stored replication configuration into @out. Returns false if it is
@@ -95,8 +102,9 @@ bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
 
-/* Returns the id of the scan that adds already existing objects to the
- * replication queue @queue, or 0 if that queue needs no scan. */
+/* Objects that are older than the replication rules are added to the
+ * replication queue @queue by a scan of the bucket. This function returns the
+ * id of that scan, or 0 if the queue needs no scan. */
 uint64_t s3_replication_walk(const struct s3_replication *r,
                              enum meta_queue_kind queue);
 
@@ -120,8 +128,9 @@ bool s3_link_hours_parse(const char *text, struct s3_link_options *out);
 /* Returns true if @now_ms is within the hours in which the link may send. */
 bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 
-/* Returns the rule for an object with these stored tags, or NULL if the object
- * is not replicated. */
+/* Returns the replication rule that applies to the object @key, or NULL if the
+ * object is not replicated. @tags holds the object's tags as they are
+ * stored. */
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);

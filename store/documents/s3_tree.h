@@ -52,9 +52,11 @@ const struct s3_node *s3_node_again(const struct s3_node *n);
  * most once. */
 int s3_node_check(const struct s3_node *n, const char *const *names,
                   struct err *err);
-/* Returns the trimmed text of the leaf @n in *@out, which the caller frees. */
+/* Sets *@out to a copy of the text of the leaf element @n, without leading and
+ * trailing whitespace. The caller frees the copy. */
 int s3_node_word(const struct s3_node *n, char **out, struct err *err);
-/* Returns the untrimmed text of the leaf @n. It belongs to the tree. */
+/* Sets *@out to the text of the leaf element @n, including any surrounding
+ * whitespace. The tree owns the text. */
 int s3_node_text(const struct s3_node *n, const char **out, struct err *err);
 int s3_node_u64(const struct s3_node *n, uint64_t *out, struct err *err);
 int s3_node_bool(const struct s3_node *n, bool *out, struct err *err);

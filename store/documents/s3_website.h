@@ -32,10 +32,12 @@ struct s3_website_rule {
     unsigned status; /* HTTP status of the redirect */
     /* The protocol and host to redirect to. NULL keeps those of the request. */
     char *protocol, *host;
-    /* The text that replaces @prefix in the key. NULL leaves the key
-     * unchanged. */
+    /* The redirect replaces the matched @prefix of the key with this text. If
+     * this field is NULL, the key stays unchanged. */
     char *with;
-    bool whole; /* @with replaces the whole key, not only the prefix */
+    /* If true, the redirect replaces the whole key with the text in the field
+     * `with`. If false, it replaces only the matched prefix. */
+    bool whole;
 };
 
 struct s3_website {
@@ -62,8 +64,9 @@ const struct s3_website_rule *s3_website_match(const struct s3_website *w,
  * the raw @query are empty if the request has none. */
 void s3_website_location(const struct s3_website_rule *rule, const char *host,
                          const char *key, const char *query, struct buf *out);
-/* Appends the path of the folder @key, for redirecting a request that lacks the
- * final slash. */
+/* Appends the redirect location for a request that names the folder @key
+ * without a final slash. The location is the same path with the slash added,
+ * followed by the request's @query. */
 void s3_website_folder(const char *key, const char *query, struct buf *out);
 /* Appends a URL or part of one, escaping all characters that a URL must not
  * contain. */

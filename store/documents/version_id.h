@@ -1,6 +1,7 @@
-/* version_id.h: parses and formats S3's version ids. The catalogue identifies a
- * version by a 64-bit integer, called its *name*, which corresponds to its id
- * (meta/command/version_name.h).
+/* version_id.h: parses and formats S3's version ids. Clients identify a version
+ * by its id, which is a string. The catalogue identifies it by a 64-bit
+ * integer, called the version's *name*. meta/command/version_name.h explains
+ * how ids map to names.
  *
  * Threads: any.
  */
@@ -19,13 +20,15 @@
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
 bool version_id_valid(const char *text);
 /* Formats @version, the 64-bit number by which the catalogue identifies a
- * version, as an S3 version id. The bit META_VERSION_MARKER is ignored. A
- * version that came from another store may have kept its original id. The
- * function does not return that original id, but an id computed from @version.
- * Requests can name the version by either id. */
+ * version, as an S3 version id. The bit META_VERSION_MARKER is ignored. The id
+ * is always computed from @version, even for a version that came from another
+ * store and kept its original id. Requests can use either id for such a
+ * version. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
-/* Returns the version id that clients see. Pass as @id the field "id" of the
- * version's struct meta_object or struct meta_list_entry. */
+/* Returns the version id that clients see. @id is the id stored with the
+ * version, in its struct meta_object or struct meta_list_entry. If @id is NULL
+ * or empty, the function computes an id from @version. Otherwise it returns
+ * @id. */
 const char *version_id_shown(uint64_t version, const char *id,
                              char out[VERSION_ID_TEXT]);
 
