@@ -83,8 +83,9 @@ struct cluster_options {
     unsigned partitions;
     /* The erasure code that the cluster gets if this server founds it. */
     struct ec_policy policy;
-    /* The file in which to store the root key that this server receives when it
-     * joins, or NULL. */
+    /* The path of the file in which this server stores the root key that it
+     * receives when it joins a cluster. If the path is NULL, the key is not
+     * stored. */
     const char *master_key_path;
     uint64_t repair_after_ms; /* a drive absent for this long counts as lost */
     /* This callback stores the root credentials that the server receives when
@@ -146,8 +147,9 @@ struct cluster_root_keys {
     /* Appends all root keys of this server to @out, so that they can be sent to
      * a joining server. */
     void (*give)(void *arg, struct buf *out);
-    /* Durably stores the two root keys in @keys, unless this server has them
-     * already. The new key comes first, then the current one. */
+    /* This callback durably stores the two root keys in @keys, unless this
+     * server has them already. @keys holds the new key followed by the current
+     * key. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
 /* Installs the callbacks. Call it before cluster_start. */

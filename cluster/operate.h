@@ -27,11 +27,13 @@ struct err;
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
                         struct err *err);
 
-/* The next two functions start draining a server or drive, or cancel the
- * draining if @on is false. If the cluster will survive fewer failures once the
+/* The size of the buffer for the warning that cluster_drain_server and
+ * cluster_drain_drive may write. */
+#define CLUSTER_WARNING_MAX 512
+/* These two functions start draining a server or a drive. If @on is false, they
+ * cancel the draining. If the cluster will survive fewer failures once the
  * draining is done, the functions write an explanation to @warning. Otherwise
  * @warning is empty. */
-#define CLUSTER_WARNING_MAX 512
 int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
                          const struct command_actor *by,
                          char warning[CLUSTER_WARNING_MAX], struct err *err);
@@ -52,8 +54,8 @@ enum cluster_remove {
     CLUSTER_REMOVE_LOSING,
 };
 
-/* These remove a server or a drive permanently. If they return
- * ERR_PRECONDITION, nothing has changed. */
+/* These two functions remove a server or a drive from the cluster permanently.
+ * If they return ERR_PRECONDITION, nothing has changed. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
                           enum cluster_remove how,
                           const struct command_actor *by, struct err *err);
@@ -90,17 +92,15 @@ int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
 int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
                         bool look_only, struct err *err);
 
-/* This struct holds the current state of a drive, for display.
- * cluster_drive_look fills in the struct for drive @i of the registry @r. The
- * function's argument @maps is the layout decoded from @r, or is empty if there
- * is no layout yet. */
+/* The current state of a drive, as it is shown to operators. */
 struct cluster_drive {
     const struct meta_drive *row;
     /* The number of placement group slots that are assigned to the drive. */
     uint32_t slots;
     bool reached;
-    /* True if the drive has not answered yet because a server has just
-     * started. */
+    /* True if the drive has not answered, but it is too early to count it as
+     * down. That is the case if this server has only just started, or has only
+     * just learned that the drive's server exists. */
     bool awaited;
     bool up, failed;
     char reason[160]; /* why the drive is not up */
@@ -109,6 +109,9 @@ struct cluster_drive {
     char holds[96];
     uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
 };
+/* Fills @out with the current state of the @i-th drive in the registry @r.
+ * @maps must be the layout decoded from @r, or be empty if there is no layout
+ * yet. */
 void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);

@@ -38,7 +38,9 @@ struct durability_input {
     unsigned zones, nodes, drives;
     uint64_t drive_bytes;         /* bytes stored on each drive */
     double drive_rate, node_rate; /* annual failure rates, such as 0.015 */
-    double rebuild_bytes_s;       /* write speed of one drive */
+    /* The speed at which rebuilt shards are written to one drive, in bytes per
+     * second. */
+    double rebuild_bytes_s;
     double repair_after_s; /* a drive absent for this long counts as lost */
     double replace_after_s;
     double years;
@@ -58,10 +60,11 @@ struct durability {
     /* The expected number of data losses per placement group per year. It is 0
      * if there were too few failures to estimate it. */
     double loss_rate;
-    /* Says how far @loss_rate had to be extrapolated, as a number of failures.
-     * It is 0 if some group got within one failure of losing data during the
-     * simulation. Otherwise it is the number of further failures that the
-     * worst-hit group would have needed to get that close. */
+    /* The number of failures over which @loss_rate was extrapolated rather than
+     * simulated. The simulation looks for placement groups that are one failure
+     * away from losing data. If any group reached that state, this field is 0.
+     * Otherwise it is the number of additional failures that the worst-hit
+     * group would have needed to reach that state. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* The mean and the longest time until a lost slot was rebuilt. */

@@ -72,8 +72,10 @@ struct chunk_shape {
 /* Parses a code such as "4+2" or "6+2+2". Returns ERR_BAD_INPUT, with the
  * reason, if it is invalid. */
 int ec_policy_parse(const char *text, struct ec_policy *out, struct err *err);
-/* Formats a code as text. @out needs EC_POLICY_TEXT_MAX bytes. */
+/* The size of the buffer that ec_policy_text needs. */
 #define EC_POLICY_TEXT_MAX 12
+/* Writes an erasure code as text, such as "4+2", to @out, and returns @out.
+ * @out must have room for EC_POLICY_TEXT_MAX bytes. */
 char *ec_policy_text(struct ec_policy policy, char *out);
 
 bool ec_policy_same(struct ec_policy a, struct ec_policy b);

@@ -53,7 +53,8 @@ struct lrc_plan {
      * the wanted shards. */
     uint32_t read;
     unsigned reads;
-    /* True if each wanted shard is the XOR of the other shards of its group. */
+    /* True if each wanted shard can be rebuilt from its local group alone, as
+     * the XOR of the other shards in that group. */
     bool local;
 };
 

@@ -97,9 +97,9 @@ struct map_zones {
     /* The label that the drives must have, or "" if they are selected by
      * zone. */
     char label[MAP_LABEL_MAX + 1];
-    /* True if the map reserves the drives that are labelled @label, and uses
-     * only those drives. If this field is false, @label is ignored and does not
-     * restrict the map. */
+    /* True if the map has reserved the drives with the label @label, in which
+     * case it uses only those drives. If this field is false, @label does not
+     * restrict which drives the map may use. */
     bool reserves;
 };
 
@@ -126,8 +126,10 @@ struct map_move {
  * groups. Shards on lost or unknown drives count as already lost. */
 struct map_survival {
     unsigned zones, nodes, drives;
-    uint32_t groups_degraded; /* readable, but missing a slot */
-    uint32_t groups_lost;     /* unreadable */
+    /* The number of placement groups that have lost at least one slot but are
+     * still readable. */
+    uint32_t groups_degraded;
+    uint32_t groups_lost; /* unreadable */
 };
 
 void map_free(struct placement_map *map); /* make it empty */
@@ -176,10 +178,12 @@ int map_apply(struct placement_map *map, const struct map_move *move,
 struct map_survival map_survives(const struct placement_map *map,
                                  const struct map_drive *drives, size_t count);
 
-/* map_survives_text describes @s in words, such as "survives the loss of any 2
- * drives, or any 1 node, or any 1 zone". If placement groups are already lost,
- * the text gives their number instead. @out needs MAP_SURVIVES_MAX bytes. */
+/* The size of the buffer that map_survives_text needs. */
 #define MAP_SURVIVES_MAX 160
+/* Describes @s in words, such as "survives the loss of any 2 drives, or any 1
+ * node, or any 1 zone". If some placement groups are already lost, the text
+ * says how many are lost instead. @out must have room for MAP_SURVIVES_MAX
+ * bytes. */
 char *map_survives_text(const struct map_survival *s, char *out);
 
 /* Measures how evenly @map spreads its slots. A drive's load is its number of

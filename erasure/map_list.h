@@ -61,8 +61,9 @@ struct map_list {
 typedef int map_list_edit(void *arg, struct map_list *l,
                           const struct map_drive *drives, size_t count,
                           struct err *err);
-/* Calls @edit. If that succeeds and has changed @l, encodes the new list into
- * the empty @out. */
+/* Calls @edit to modify the layout @l. If @edit succeeds and the layout has
+ * changed, this function encodes the new layout into @out. The caller must pass
+ * an empty @out, which stays empty if nothing has changed. */
 int map_list_change(struct map_list *l, map_list_edit *edit, void *arg,
                     const struct map_drive *drives, size_t count,
                     struct buf *out, struct err *err);

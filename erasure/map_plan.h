@@ -50,11 +50,12 @@ struct map_plan {
     /* The number of moves that take a slot off a draining, lost or unknown
      * drive. */
     size_t evacuated;
-    /* These two fields count the problems that the plan could not fix.
-     * @homeless is the number of slots that must move but cannot, because all
-     * other drives are full. @uneven adds up the differences between each
-     * drive's number of slots and that drive's fair share. The sum leaves out
-     * drives whose difference is within the tolerance (MAP_SLACK_PERCENT). */
+    /* These two fields measure the problems that the plan could not fix.
+     * @homeless is the number of slots that must move but cannot, because no
+     * other drive can take them. @uneven measures the remaining imbalance. It
+     * is the total number of slots by which drives are above or below their
+     * fair share. Drives that are within the tolerance (MAP_SLACK_PERCENT) do
+     * not count towards @uneven. */
     size_t homeless, uneven;
 };
 

@@ -42,7 +42,8 @@ struct placement_group {
     /* A hash that identifies the zones or labelled drives to which the group is
      * restricted (struct map_zones in map.h), or 0 for no restriction. */
     uint32_t realm;
-    uint16_t slots[GEOMETRY_SLOTS_MAX]; /* drive ids; k+m of them */
+    /* The id of the drive that holds each of the group's k + m slots. */
+    uint16_t slots[GEOMETRY_SLOTS_MAX];
 };
 
 /* Chooses the drives of a placement group, based on @group->id and
