@@ -117,8 +117,8 @@ void net_forbid(struct net *n, uint32_t server);
 /* ---- calls ---- */
 
 struct net_call {
-    /* The fields from here to @done describe the request, and the caller sets
-     * them. The request's buffers must stay valid until done() is called. */
+    /* The caller describes the request by setting the fields from here down to
+     * @done. The request's buffers must stay valid until done() is called. */
     uint8_t service, type;
     const void *head; /* the service's own header */
     size_t head_len;
@@ -149,8 +149,8 @@ struct net_call {
     int status;
     struct err err;        /* the error message, which names the server */
     struct buf reply_head; /* the caller frees */
-    /* The reply's body, or empty if it was stored in @into. The caller frees
-     * it. */
+    /* The reply's body, which the caller frees. This buffer is empty if the
+     * body was stored in the caller's buffer @into instead. */
     struct buf reply_body;
     size_t body_got;
     /* The CRC32C of the reply's body, computed on arrival. */
@@ -209,8 +209,8 @@ void net_reply(struct net *n, struct net_request *r, int status,
 void net_reply_body_crc(struct net_request *r, uint32_t crc);
 
 struct net_stats {
-    /* @links counts open connections, and @strangers the unauthenticated
-     * ones. */
+    /* @links is the number of open connections. @strangers is the number of
+     * open connections whose peer is not authenticated. */
     uint64_t links, strangers;
     uint64_t calls, calls_failed, served, refused;
     uint64_t bytes_in, bytes_out; /* plaintext bytes, without TLS overhead */

@@ -120,10 +120,12 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
 
-/* Looks up a shard on @drive. This function, peers_verify and peers_list block
- * on a remote drive until the drive's server answers. These functions return
- * ERR_NOT_FOUND for a missing shard, and ERR_IO for an unknown or failed
- * drive. */
+/* Looks up a shard on @drive.
+ *
+ * The following applies to peers_stat, peers_verify and peers_list. If the
+ * drive is remote, the call blocks until the drive's server answers. The call
+ * returns ERR_NOT_FOUND if the shard is missing, and ERR_IO if the drive is
+ * unknown or has failed. */
 int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
 /* Reads a whole shard, checks every block, and describes the shard in *@out.

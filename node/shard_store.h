@@ -73,9 +73,10 @@ struct shard_store_options {
     uint64_t scrub_interval_ms;
     /* The rate limit of compaction. 0 means 64 MiB/s. */
     uint64_t compact_bytes_per_s;
-    /* Batches of writes count as large while the moving average of their sizes
-     * is at least this many bytes; 0 means 32 KiB. While batches are large, new
-     * segment files are not pre-filled with zeros. */
+    /* The threshold, in bytes, at which batches of writes count as large; 0
+     * means 32 KiB. While the moving average of the batch size is at or above
+     * this threshold, the store does not pre-fill new segment files with
+     * zeros. */
     uint64_t bulk_bytes;
     /* The file operations to use, which must stay valid. NULL means the
      * system's own. */
@@ -179,8 +180,11 @@ struct shard_store_stats {
     char reason[ERR_TEXT_SIZE]; /* why the drive is FULL or FAILED */
     uint16_t drive;
     uint64_t shards;
-    uint64_t live_bytes; /* bytes of shards that can be read */
-    uint64_t used_bytes; /* bytes of segments that hold records */
+    /* The total size of the shards that the drive currently stores, in
+     * bytes. */
+    uint64_t live_bytes;
+    /* The disk space, in bytes, of the segment files that contain records. */
+    uint64_t used_bytes;
     uint64_t free_bytes; /* of the file system */
     uint64_t size_bytes;
     uint64_t segments;

@@ -98,7 +98,8 @@ void shard_got_encode(const struct shard_got *g, uint8_t out[SHARD_GOT_BYTES]);
 int shard_got_decode(const void *p, size_t len, struct shard_got *out,
                      struct err *err);
 
-/* These encode and decode the reply to STAT and VERIFY. */
+/* These two functions encode and decode the reply to a STAT or VERIFY
+ * request. */
 void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
                        uint8_t out[SHARD_INFO_BYTES]);
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,

@@ -42,7 +42,9 @@ struct object_store;
 
 struct object_copied {
     uint64_t shards, bytes;
-    uint64_t missed; /* shards that the source drive could not read */
+    /* The number of shards that were not copied because they could not be read
+     * from the source drive. */
+    uint64_t missed;
 };
 
 /* Copies every shard of @slot in placement group @group from drive @from to

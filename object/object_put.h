@@ -70,9 +70,9 @@ struct object_put *object_put_open_as(struct object_store *s,
  * - ERR_NOMEM if there is no memory. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
                      uint32_t bytes, struct err *err);
-/* Like object_put_write, for a caller that may already have the CRC64NVME of
- * the bytes. The function computes the CRC itself if @crc64 is NULL or the
- * chunk gets compressed. */
+/* Like object_put_write, but the caller may pass the CRC64NVME of the chunk in
+ * *@crc64, so that the CRC need not be computed again. The function still
+ * computes the CRC if @crc64 is NULL, or if it compresses the chunk. */
 int object_put_write_summed(struct object_put *p, void *buffer,
                             uint32_t buffer_for, uint32_t bytes,
                             const uint64_t *crc64, struct err *err);
