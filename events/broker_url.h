@@ -22,7 +22,9 @@ struct err;
 /* The maximum number of hosts in a URL. The sender tries them in turn, and one
  * timeout covers all attempts. */
 #define BROKER_HOSTS_MAX 8
-#define BROKER_PASSWORD_MAX 1024 /* bytes; enough for a token */
+/* The maximum length of a password, in bytes. It is large enough that an access
+ * token can be used as the password. */
+#define BROKER_PASSWORD_MAX 1024
 
 enum broker_kind {
     BROKER_KAFKA,
@@ -53,7 +55,8 @@ struct broker_host {
     int port;
 };
 
-/* All text is percent-decoded UTF-8 without control characters. */
+/* A parsed broker URL. Its strings have been percent-decoded, except for
+ * @login. They are valid UTF-8 and contain no control characters. */
 struct broker_url {
     enum broker_kind kind;
     bool tls;
@@ -77,10 +80,10 @@ bool broker_url_is_broker(const char *url);
 int broker_url_parse(const char *text, struct broker_url *out, struct err *err);
 void broker_url_free(struct broker_url *u);
 
-/* Checks that the login details are complete. Returns ERR_BAD_INPUT if the URL
- * names a user but there is no password, unless the broker is MQTT or
- * PostgreSQL. Also returns ERR_BAD_INPUT if there is a password but the URL
- * names no user, unless the broker is NATS or Redis. */
+/* Checks that the login details are complete, and returns ERR_BAD_INPUT if they
+ * are not. For most brokers, a user and a password must be given together or
+ * not at all. MQTT and PostgreSQL also accept a user without a password. NATS
+ * and Redis also accept a password without a user. */
 int broker_url_check_login(const struct broker_url *u, bool has_password,
                            struct err *err);
 

@@ -55,7 +55,8 @@ struct err;
 #define BATCH_VERSION 1
 #define BATCH_HEAD 28
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
-/* This limit ensures that a batch fits in one Raft log entry. */
+/* The maximum number of objects in a batch. This limit ensures that a batch
+ * fits in one Raft log entry. */
 #define BATCH_OBJECTS_MAX 1000
 #define BATCH_SEGMENTS_MAX 64
 #define BATCH_SEGMENT_MAX 1024 /* crypto/seal_key.h needs 712 */
@@ -91,7 +92,9 @@ struct batch_object {
      * segment header, and puts that header in @segment. */
     const void *data;
     size_t len;
-    const void *segment; /* set by the reader; NULL unless sealed */
+    /* The segment header of a sealed (encrypted) object, as set by batch_next.
+     * It is NULL if the object is not sealed. */
+    const void *segment;
     size_t segment_len;
 };
 
@@ -133,8 +136,9 @@ struct batch_reader {
  * checksum, and ERR_VERSION for an unknown version. */
 int batch_open(struct batch_reader *r, const void *p, size_t len,
                struct err *err);
-/* Reads the next object into @out, whose pointers then point into the request
- * body. At the end of the body, the function sets *@more to false instead. */
+/* Reads the next object of the batch into @out. The pointers in @out point into
+ * the request body. If no objects are left, the function sets *@more to false
+ * and leaves @out unchanged. */
 int batch_next(struct batch_reader *r, struct batch_object *out, bool *more,
                struct err *err);
 /* Appends to @out the bytes that the cluster must store for @o. For a sealed

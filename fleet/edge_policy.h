@@ -68,8 +68,12 @@ enum edge_unreadable {
 };
 
 struct edge_policy_class {
-    uint8_t priority; /* delivery priority; by default the class number */
-    uint8_t reserved; /* percent of the spool reserved for this class */
+    /* The priority with which objects of this class are delivered. The default
+     * priority is the number of the class. */
+    uint8_t priority;
+    /* The percentage of the spool (the device's queue on disk) that is reserved
+     * for objects of this class. */
+    uint8_t reserved;
     enum edge_order order;
     uint64_t deadline_ms; /* 0: none */
 };
@@ -92,10 +96,11 @@ struct edge_data_budget {
 #define EDGE_GATHER_MAX 8 /* rules */
 #define EDGE_GATHER_PREFIX_MAX 128
 
-/* A rule that combines small objects and MQTT messages into one object. The
- * rule applies to a key if the key begins with the device's own prefix followed
- * by @prefix. The combined object is complete as soon as it is @wait_ms old,
- * holds @count items or has @size bytes. */
+/* A rule by which a device combines small objects and MQTT messages into one
+ * larger object. The rule covers the keys that begin with the device's own
+ * prefix followed by @prefix. The device finishes the combined object as soon
+ * as that object is @wait_ms old, holds @count items, or has reached @size
+ * bytes. */
 struct edge_gather {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t wait_ms, count, size;
@@ -126,8 +131,8 @@ struct edge_policy {
     /* The path of a file that says whether the network connection is
      * metered. */
     char *metered_file;
-    /* On a metered connection, only objects of at least this priority are
-     * sent. */
+    /* On a metered connection, the device sends only objects whose priority is
+     * at least this value. */
     uint8_t metered_class;
     struct config_list drop_metadata, drop_json;
     enum edge_unreadable unreadable;

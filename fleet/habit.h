@@ -42,7 +42,8 @@ void habit_put(const struct habit *h, const char *report, size_t len,
 /* Extracts the habit from the report @stored, where habit_put inserted it as a
  * JSON member. If @stored is NULL or has no such member, @out is zeroed. */
 void habit_read(const char *stored, struct habit *out);
-/* Appends a stored report to @out, without the member that habit_put added. */
+/* Appends the report @stored to @out, but leaves out the JSON member in which
+ * habit_put saved the device's habit (struct habit). */
 void habit_strip(const char *stored, struct buf *out);
 
 #endif

@@ -38,8 +38,9 @@ struct err;
 extern const char *const release_archs[];
 
 struct release {
-    char version[RELEASE_VERSION_MAX + 1]; /* "" if there is no release */
-    const char *arch;                      /* one of release_archs */
+    /* The version of the release, or "" if there is no release. */
+    char version[RELEASE_VERSION_MAX + 1];
+    const char *arch; /* one of release_archs */
     uint64_t size;
     uint8_t sha256[PRIM_SHA256];
     uint8_t signature[PKI_SIGNATURE_MAX];

@@ -38,10 +38,15 @@ enum tar_type { TAR_FILE, TAR_FOLDER, TAR_OTHER };
 
 struct tar_member {
     enum tar_type type;
-    char path[TAR_PATH_MAX + 1]; /* unchecked; the caller must validate it */
-    uint64_t size;               /* 0 unless it is a file */
-    uint64_t offset;  /* where the member's contents begin in the archive */
-    uint64_t mtime_s; /* 0 if missing or before 1970 */
+    /* The member's path. The reader does not validate the path, so the caller
+     * must. */
+    char path[TAR_PATH_MAX + 1];
+    /* The size of the member's contents, or 0 if the member is not a file. */
+    uint64_t size;
+    uint64_t offset; /* where the member's contents begin in the archive */
+    /* The member's modification time, in seconds since 1970. It is 0 if the
+     * archive gives no time, or a time before 1970. */
+    uint64_t mtime_s;
 };
 
 /* The callback through which the reader gets bytes of the archive. It sets *@p

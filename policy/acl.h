@@ -87,8 +87,9 @@ bool acl_is_private(const struct acl *a);
 /* Returns true if anything is granted to somebody other than @user. */
 bool acl_grants_others(const struct acl *a, const char *user);
 
-/* These convert one permission to its name, such as "READ", and back. An
- * unknown name gives 0. */
+/* acl_permission_name returns the name of a permission, such as "READ".
+ * acl_permission_of returns the permission with a given name, or 0 if the name
+ * is unknown. */
 const char *acl_permission_name(unsigned permission);
 unsigned acl_permission_of(const char *name);
 /* These functions convert a group of grantees, such as AllUsers, to its URI and

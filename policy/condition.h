@@ -47,10 +47,11 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Lets conditions match the root user under either of its two ARNs. @value is a
- * value from the request's context. If it is the principal's ARN, the function
- * returns @q->root_as_user, and the caller must test the condition against that
- * ARN too. Otherwise the function returns NULL. */
+/* Returns the root user's second ARN (@q->root_as_user) if the request comes
+ * from root and @value is the requester's ARN (@q->principal). Otherwise it
+ * returns NULL. @value is a value from the request's context. If the result is
+ * not NULL, the caller must test the condition against both ARNs, so that a
+ * policy can name root by either one. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as

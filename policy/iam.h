@@ -104,11 +104,11 @@ struct iam_text {
 int iam_read_all(enum iam_kind kind, const char *bucket,
                  const struct iam_text *texts, size_t count,
                  struct iam_policy **out, struct err *err);
-/* Compiles @text as the new policy of @bucket. The bucket's current policy is
- * passed in the parameter @there. Unlike iam_read, this function refuses
- * misspelt actions and unknown kinds of principal, because they would never
- * match a request. It skips that check if @text is identical to the current
- * policy. */
+/* Compiles @text as the new policy of @bucket. Unlike iam_read, this function
+ * refuses misspelt actions and unknown kinds of principal, because they would
+ * never match a request. The argument @there holds the bucket's current policy.
+ * If @text is identical to the current policy, the function skips these extra
+ * checks. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

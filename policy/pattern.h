@@ -60,10 +60,11 @@ struct pattern_part pattern_head(const struct pattern *p);
 /* Returns the literal text at the end of the pattern, as a hash and a length.
  * The result is empty if the whole pattern is literal. */
 struct pattern_part pattern_tail(const struct pattern *p);
-/* Finds the literal text that follows a variable. If a variable comes directly
- * after the pattern's literal prefix, the function returns the hash and length
- * of the literal text after that variable, and sets *@key to the variable's
- * name. Otherwise it returns an empty result and sets *@key to NULL. */
+/* Returns the hash and length of the literal text that follows the pattern's
+ * first variable, and sets *@key to that variable's name. For example, in
+ * "home/${aws:username}/docs/" that text is "/docs/". If the pattern has no
+ * variable, or has a wildcard before its first variable, the result is empty
+ * and *@key is NULL. */
 struct pattern_part pattern_behind(const struct pattern *p, const char **key);
 
 /* The base of the polynomial hash that pattern_hash_step computes. The hash

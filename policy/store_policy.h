@@ -70,9 +70,9 @@ enum store_sealing {
     STORE_SEALING_END_TO_END, /* encrypted by the client, before upload */
 };
 
-/* The audit level that a rule demands: which requests are written to the audit
- * log, even if the store's own audit level is lower. The values match those in
- * meta/command/audit_entry.h. */
+/* The audit level that a rule demands. The level determines which requests are
+ * written to the audit log, and it applies even if the store's own audit level
+ * is lower. The values match those in meta/command/audit_entry.h. */
 enum store_telling {
     STORE_TELLING_UNSAID,
     STORE_TELLING_DENIED,
@@ -136,10 +136,10 @@ struct store_policy {
     struct store_zones data;
     uint32_t realm;
     /* The zones in which the cluster's servers are allowed to run. An empty
-     * list allows any zone. A zone is listed here only if the policy's lists
-     * "catalogue", "keys" and "repair" all allow it. Each of those lists
-     * restricts every server, because every server has the whole catalogue and
-     * may take part in repairs. */
+     * list allows any zone. The policy has three lists of zones, named
+     * "catalogue", "keys" and "repair", and this field holds the zones that all
+     * three allow. All three lists apply to every server, because every server
+     * has the whole catalogue and may take part in repairs. */
     struct store_zones servers;
     /* The name of the metadata field that identifies the person whose data an
      * object contains (the data subject), or NULL. */
@@ -209,8 +209,9 @@ struct store_verdict {
     /* The retention mode. If both a rule and the version's own Object Lock set
      * a retention, the mode comes from the retention that ends later. */
     enum store_mode mode;
-    /* The rule that prevents the version's deletion, or NULL if the version's
-     * own Object Lock settings prevent it. */
+    /* The rule that prevents the version's deletion. It is NULL if the deletion
+     * is prevented by the version's own Object Lock settings, or is not
+     * prevented at all. */
     const struct store_rule *kept_by;
     uint64_t ends_ms; /* when the version expires; 0: never */
     enum store_end at_end;
@@ -263,12 +264,14 @@ const struct store_rule *store_policy_closed(const struct store_policy *p,
  * client did not ask for encryption. *@master is then the master key to use, or
  * NULL for the default key.
  *
- * If any rule requires "at-rest" or "cluster" encryption, all uploads to the
- * bucket are encrypted, whatever their prefix, because that costs nothing. All
- * uploads are also encrypted if the policy restricts data to certain zones.
- * Otherwise small objects would leave those zones, because a small unencrypted
- * object is stored in the catalogue, which is on every server. An encrypted
- * object is never stored there. */
+ * The server must encrypt every upload to the bucket, whatever its prefix, in
+ * two cases:
+ * - A rule requires "at-rest" or "cluster" encryption. Encrypting the objects
+ *   outside that rule's prefix as well costs nothing.
+ * - The policy restricts data to certain zones. A small unencrypted object
+ *   would leave those zones, because such an object is stored in the catalogue,
+ *   which is on every server. Encrypted objects are never stored in the
+ *   catalogue. */
 bool store_policy_seals(const struct store_policy *p, const char *key,
                         const char **master);
 /* Returns the audit level that the rules demand for requests on the object
