@@ -380,8 +380,9 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (c.lost > 0) {
         printf(
-            "the servers dropped the entries of %llu requests; the log records "
-            "only their number\n",
+            "%llu requests are missing from the log, because the servers "
+            "dropped their entries; the log records only how many were "
+            "dropped\n",
             (unsigned long long)c.lost);
     }
     return 0;

@@ -52,9 +52,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
     CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-            "Number of objects to read, replace or delete. By default the "
-            "number depends on --size, and a put test of small objects writes "
-            "a new key with every request."),
+            "Number of objects to read, replace or delete. The default depends "
+            "on --size. If you omit this option, a put test of small objects "
+            "replaces none: every request writes a new key."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
             "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,

@@ -236,9 +236,9 @@ static int recover(const struct options *o, struct err *err)
     const struct server_options server = of_server(o);
     struct meta_rebuild r = {0};
     int rc = sure(o,
-                  "this makes the server the only voter; writes that only "
-                  "other voters had are lost, and those servers must never run "
-                  "again with their old catalogues.",
+                  "recover makes this server the only voter. Writes that never "
+                  "reached this server will be lost. The other voters must "
+                  "never run again with their old catalogues.",
                   err);
 
     if (rc == 0) {
@@ -261,10 +261,11 @@ static int recover(const struct options *o, struct err *err)
 static int rejoin(const struct options *o, struct err *err)
 {
     char *aside = NULL;
-    int rc = sure(o,
-                  "this moves the server's copy of the catalogue aside; the "
-                  "server then needs a copy from another server.",
-                  err);
+    int rc = sure(
+        o,
+        "rejoin moves this server's copy of the catalogue aside. At its next "
+        "start, the server must fetch a new copy from another server.",
+        err);
 
     if (rc == 0) {
         rc = store_catalogue_rejoin(o->data, &aside, err);

@@ -24,17 +24,18 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "ec", STRING, ec, NULL, 0, 0, "CODE",
             "add: the erasure code, K+M or K+L+G."),
     CLI_ROW(struct options, "drives", STRING, drives, NULL, 0, 0, "LABEL",
-            "add: reserve the drives with this label (godwit drive label) for "
-            "the class. Instead of a label you can list zones, separated by "
-            "commas. The class then uses the drives in these zones without "
-            "reserving them."),
+            "add: store the class on the drives that have this label (see "
+            "godwit drive label), and reserve them for it. If you give a "
+            "comma-separated list of zones instead of a label, the class uses "
+            "the drives in these zones but does not reserve them."),
     CLI_ROW(struct options, "remote", STRING, remote, NULL, 0, 0, "NAME",
             "add: store the objects at this remote (godwit remote)."),
     CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
             "add: the remote's bucket, which must exist."),
     CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
-            "add, empty: how long deleted data stays at the remote, so that a "
-            "restored catalogue backup can still read it. Default: 7d."),
+            "add, empty: how long deleted data stays at the remote. During "
+            "that time, the data is still readable if you restore a backup of "
+            "the catalogue. Default: 7d."),
     CLI_ROW(struct options, "read-max", STRING, read_max, NULL, 0, 0, "BYTES",
             "add: once a server has read this much from the remote in a day "
             "(UTC), it refuses new reads. Default: 0, no limit."),
@@ -190,9 +191,9 @@ const struct cli_command cli_class = {
     "header x-amz-storage-class refer to a class by its name. Repeat add to "
     "reopen a closed class, or to change a class's settings; its erasure code "
     "and location cannot be changed.\n\n"
-    "check compares a remote's bucket with the catalogue now. It deletes the "
-    "class's remote data if that data is missing from the catalogue and older "
-    "than --keep. Do not run check on a copy of a store.\n\n"
+    "check compares a remote's bucket with the catalogue now. It deletes any "
+    "of the class's data at the remote that the catalogue does not refer to "
+    "and that is older than --keep. Do not run check on a copy of a store.\n\n"
     "empty closes a class to new objects, and moves its objects out in the "
     "background. rm removes a class that is empty.",
     table,

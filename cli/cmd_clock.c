@@ -59,7 +59,7 @@ static int run(int argc, char **argv)
 const struct cli_command cli_clock = {
     "clock",
     "[set-back] [options]",
-    "compare the store's time with this clock, or set it back",
+    "show the store's time, or correct it after clocks ran ahead",
     "Retention and lifecycle rules follow the store's time: the time that a "
     "majority of the servers' clocks have reached. New objects and new "
     "retention periods are dated with the latest time that the store has ever "

@@ -39,8 +39,9 @@ static const struct config_row table[] = {
         "standard age files. With \"cluster\", the servers decrypt the objects "
         "for any user with read permission."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
-        "enroll: encrypt the names of objects, too. The holder of the identity "
-        "in FILE can list them (ls --names)."),
+        "enroll: also encrypt the names of objects. To list the names in plain "
+        "text, you need the identity (private key) in FILE; see godwit ls "
+        "--names."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,
         "enroll, group: let a device read the objects below its prefix."),
     ROW("expires", DURATION, expires_ms, "1h", 1000,
@@ -50,25 +51,26 @@ static const struct config_row table[] = {
         "With enroll or move, put the device in this group. With ls, policy, "
         "remove or update, act on this group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
-        "enroll --group, without a device: make one code for up to N devices. "
-        "The new code replaces the group's previous one. With 0, the previous "
-        "code is cancelled and no new one is made."),
+        "enroll: create one enrolment code that up to N devices can use. Give "
+        "--group and no device name. The new code replaces the group's "
+        "previous one. With 0, the previous code is cancelled and no new one "
+        "is made."),
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
         "policy: read the new policy from FILE ('-' is standard input)."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
         "sign: the file with the signing key, made by keygen."),
     ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
-        "sign: the release's version. Devices install a release only if it is "
-        "newer than their version."),
+        "sign: the release's version. A device installs a release only if it "
+        "is newer than the version that the device runs."),
     ROW("output", STRING, output, NULL, 0, 0, "FILE",
         "sign: the release file to create."),
     ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
         "update: the object that holds the release file."),
     ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
         "update: offer the release to this percentage of the group's devices. "
-        "0 withdraws the offer; without --release, 0 withdraws all of the "
-        "group's offers."),
+        "0 withdraws the offer of this release. If you give 0 and omit "
+        "--release, all offers to the group are withdrawn."),
     CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct edge_options),
@@ -182,7 +184,8 @@ static int enroll(const struct edge_options *o, const char *name,
     if (o->names != NULL && o->json) {
         return err_set(err, ERR_BAD_INPUT,
                        "--names cannot be used with --json, because the "
-                       "server's answer has only a part of the enrolment code");
+                       "server's JSON lacks the part of the enrolment code "
+                       "that holds the key for sealing names");
     }
     rc = read_prefix(o, name, &prefix, err);
     if (rc != 0) {
@@ -343,8 +346,11 @@ static void print_device(const char *d, uint64_t now_ms)
     char *budget = json_text(d, "report.data_budget");
 
     (void)now_ms;
-    printf("device        %s\nstate         %s\nputs below    s3://%s/%s\n",
-           name, state, bucket, prefix);
+    printf(
+        "device        %s\n"
+        "state         %s\n"
+        "writes to     s3://%s/%s\n",
+        name, state, bucket, prefix);
     if (*group != '\0') {
         printf("group         %s\n", group);
     }
@@ -500,7 +506,7 @@ static void print_changed(const struct edge_options *o, const char *json)
         count++;
     }
     if (!o->all) {
-        printf("%s: devices with a new policy: %zu\n", o->group, count);
+        printf("%s: the policy was updated for %zu devices\n", o->group, count);
     }
 }
 

@@ -38,9 +38,9 @@ static const struct config_row table[] = {
             "erase everything in the bucket."),
     CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
             "[FIELD=]VALUE",
-            "Erase all objects of the bucket that have this value in "
-            "x-amz-meta-FIELD. By default, FIELD is the value of \"subject\" "
-            "in the bucket's policy."),
+            "Erase all objects of the bucket whose metadata header "
+            "x-amz-meta-FIELD equals VALUE. If you omit FIELD, it is taken "
+            "from the setting \"subject\" in the bucket's policy."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "Erase every object that this device delivered to the bucket."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
@@ -136,8 +136,9 @@ static void print_dry_run(const char *json)
     char bytes[24];
 
     printf(
-        "would erase %llu versions (%s), destroy %llu encryption keys unless "
-        "copies share them, and remove %llu unfinished uploads\n",
+        "would erase %llu versions (%s), destroy %llu encryption keys (except "
+        "those that a copy of an object still uses), and remove %llu "
+        "unfinished uploads\n",
         (unsigned long long)json_u64(json, "versions"),
         cli_size(json_u64(json, "bytes"), true, bytes),
         (unsigned long long)json_u64(json, "keys_destroyed"),
@@ -203,7 +204,8 @@ static void print_clean(const char *e)
     printf(", no traces remain on any server");
     if (shared > 0) {
         printf(
-            ", but %llu versions share their bytes with a copy, which remains",
+            ", but the data of %llu versions was kept, because copies of these "
+            "objects still use it",
             (unsigned long long)shared);
     }
     printf(json_true(e, "in_backups")
@@ -546,14 +548,14 @@ static void print_receipt(const char *json, const char *key)
            (unsigned long long)json_u64(json, "id"), by, requested, done);
     if (shared > 0) {
         printf(
-            "Versions whose encryption key and bytes remain, because a copy "
-            "shares them: %zu\n",
+            "Versions whose data and encryption key were kept, because a copy "
+            "of the object still uses them: %zu\n",
             shared);
     }
     if (json_is(json, "old_store", "not erased")) {
         printf(
-            "The bucket was moved in from another store, whose copies were not "
-            "erased.\n");
+            "The bucket was moved here from another store. The objects were "
+            "not erased in that store.\n");
     }
     if (reason[0] != '\0') {
         printf("Reason: %s\n", reason);

@@ -90,7 +90,9 @@ static void print_away(const char *a)
     }
     printf("%llu bytes in bucket %s of remote %s, %s%s\n",
            (unsigned long long)json_u64(a, "bytes"), bucket, remote,
-           class[0] != '\0' ? "encrypted, class " : "not moved in yet", class);
+           class[0] != '\0' ? "encrypted, class "
+                            : "not yet fetched by godwit move",
+           class);
     free(remote);
     free(bucket);
     free(class);

@@ -74,7 +74,7 @@ static int show_root(const struct cli_admin_options *o, struct err *err)
                mark[0] != '\0' ? mark : "none", from,
                changed_ms != 0 ? cli_time(changed_ms, when) : "never");
         if (changed_ms != 0) {
-            printf("Traces   of the previous key: %s%s\n",
+            printf("Traces of the previous root key on disk: %s%s\n",
                    json_true(all, "root.clean") ? "none"
                    : aside[0] != '\0'           ? "remain until you remove "
                                                 : "being overwritten",

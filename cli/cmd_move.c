@@ -38,13 +38,14 @@ static const struct config_row table[] = {
             "0 for no limit. The limit also applies to prove --bytes, but not "
             "to clients' reads. Run start again to change the limit."),
     CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
-            "start: add the remote's access key to the root user of this "
-            "store. Use this option to keep the access key of MinIO's root "
-            "user, because MinIO does not export that key."),
+            "start: make the remote's access key also a root access key of "
+            "this store. Use this option if clients sign with MinIO's root "
+            "key, which MinIO's export of users does not include."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "switch: proceed even if some versions failed. end: skip the final "
-            "check of the old store, and give up any Expires headers and "
-            "checksums that have not been copied yet."),
+            "With switch, proceed even if some versions could not be copied. "
+            "With end, skip the final check of the old store, and do not wait "
+            "for Expires headers and checksums that have not been copied yet; "
+            "they are lost."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
@@ -58,8 +59,8 @@ static const struct config_row table[] = {
             "Create MinIO's users, groups and access keys here. DIR is the "
             "unzipped output of `mc admin cluster iam export`."),
     CLI_ROW(struct options, "check", BOOL, check, NULL, 0, 0, NULL,
-            "With --users: only list what is missing in this store, and exit "
-            "with 1 if anything is."),
+            "With --users: create nothing, but list what this store still "
+            "lacks. Exits with 1 if anything is missing."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -163,7 +164,8 @@ static int show_status(struct run *r, const char *bucket, struct err *err)
     size_t len;
 
     if (move == NULL) {
-        return err_set(err, ERR_NOT_FOUND, "the bucket is not being moved in");
+        return err_set(err, ERR_NOT_FOUND,
+                       "the bucket is not being moved from another store");
     }
     if (!r->o->json) {
         move_report_row(move);
@@ -274,8 +276,9 @@ static int finish_end(const struct run *r, const char *bucket, const char *move,
     return json_u64(move, "last.failed") > 0 && !r->o->force
                ? refuse_failures(move, err)
                : err_set(err, ERR_IO,
-                         "the old store had new versions; stop its clients, "
-                         "and try again once these versions have been fetched");
+                         "new versions were found in the old store; stop the "
+                         "clients that write to it, and try again once these "
+                         "versions have been fetched");
 }
 
 static const struct action {
@@ -368,7 +371,7 @@ static int find_names(const struct run *r, bool starts, struct buf *out,
     if (rc == 0 && out->len == 0 && r->remote != NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
                      starts ? "the remote has no buckets"
-                            : "no bucket is being moved in from this remote");
+                            : "no bucket is being moved from this remote");
     }
     return rc;
 }

@@ -258,9 +258,9 @@ const struct cli_command cli_drive = {
     "--drive.\n\n"
     "label gives drives a label such as hdd, and unlabel removes it. Both work "
     "on a single server too, and godwit status shows the labels. A storage "
-    "class can reserve the drives of a label (godwit class add --drives). Once "
-    "a label is reserved, adding it to a drive or removing it moves that "
-    "drive's data.",
+    "class can reserve the drives of a label (godwit class add --drives). "
+    "After that, a drive's data is moved whenever the drive gains or loses the "
+    "label.",
     table,
     run_drive,
 };

@@ -157,8 +157,8 @@ static void print_dry_run(const char *json)
            (unsigned long long)json_u64(json, "due"),
            cli_size(json_u64(json, "due_bytes"), true, bytes));
     printf(
-        "%llu versions are not sealed as required, and would stay "
-        "unchanged\n",
+        "%llu versions are not sealed (encrypted) as the policy requires; "
+        "applying the policy would not seal them\n",
         (unsigned long long)json_u64(json, "unsealed"));
     if (json_u64(json, "recoded") > 0) {
         printf(
@@ -176,8 +176,8 @@ static void print_dry_run(const char *json)
         const char *s = json_item(json, "outside", i);
         char *name = json_text(s, "name"), *zone = json_text(s, "zone");
         printf(
-            "the policy would be refused: server %llu (%s) is in zone %s, "
-            "which the policy does not allow for the catalogue\n",
+            "the policy would be refused: server %llu (%s) is in zone %s, and "
+            "the policy does not allow the catalogue to be stored there\n",
             (unsigned long long)json_u64(s, "server"), name, zone);
         free(name);
         free(zone);

@@ -32,14 +32,16 @@ static const struct config_row table[] = {
             "add: the access key for the other store."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
-            "add: its secret key. By default the command prompts for it."),
+            "add: the file with the secret key for --access-key. By default "
+            "the command prompts for it."),
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
             "add: the users whose buckets may be replicated to this remote, "
             "separated by commas, or *. Default: root."),
-    CLI_ROW(struct options, "accept", STRING, accept, "", 0, 0, "LIST",
-            "add: accept that replicas lose these properties, as they do in "
-            "stores other than Godwit and MinIO. Run add without this option "
-            "to see which would be lost."),
+    CLI_ROW(
+        struct options, "accept", STRING, accept, "", 0, 0, "LIST",
+        "add: the object properties that replicas are allowed to lose. Stores "
+        "other than Godwit and MinIO cannot preserve all properties. Run add "
+        "without this option to see which ones would be lost."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
@@ -100,8 +102,10 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (rc == 0) {
         char *store = json_text((const char *)json.data, "store");
         if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
-            printf("%s is %s: replicas keep their ids, times and ETags.\n",
-                   name, store);
+            printf(
+                "The remote %s runs %s, so replicas keep their version ids, "
+                "times and ETags.\n",
+                name, store);
         }
         printf(
             "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",

@@ -100,7 +100,9 @@ static double nines(const struct durability *d)
 static void print_durability(const struct durability *d)
 {
     if (!(d->loss_rate > 0)) {
-        printf("Durability  nothing failed: simulate more years\n");
+        printf(
+            "Durability  cannot be estimated, because nothing failed; simulate "
+            "more years\n");
         return;
     }
     printf("Durability  %.1f nines per year for each placement group",

@@ -27,7 +27,8 @@ static const struct config_row table[] = {
             "join: root's access key at the other cluster."),
     CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
-            "join: its secret key. By default the command prompts for it."),
+            "join: the file with the secret key for --access-key. By default "
+            "the command prompts for it."),
     CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
             "NAME", "join: the region of the other cluster."),
     CLI_ROW(struct options, "own-url", STRING, own_url, NULL, 0, 0, "URL",

@@ -100,8 +100,10 @@ static void print_labels(const char *json)
 static bool print_moves(uint64_t moves, uint64_t eta_s)
 {
     if (moves > 0) {
-        printf("Moving     %llu placement group slots are left to move",
-               (unsigned long long)moves);
+        printf(
+            "Moving     %llu slots are left to move (a slot is one drive's "
+            "share of a placement group)",
+            (unsigned long long)moves);
         if (eta_s > 0) {
             printf(", about %llu s left", (unsigned long long)eta_s);
         }
@@ -248,7 +250,8 @@ static bool print_layout(const char *json)
            survives);
     if (degraded > 0 || lost > 0) {
         printf(
-            "           %llu groups are missing shards, %llu CANNOT BE READ\n",
+            "           %llu placement groups are missing shards, %llu CANNOT "
+            "BE READ\n",
             (unsigned long long)degraded, (unsigned long long)lost);
     }
     free(survives);
@@ -394,12 +397,14 @@ static bool print_status(const char *endpoint, const char *json)
         (unsigned long long)json_u64(json, "catalogue.objects"),
         (unsigned long long)json_u64(json, "catalogue.uploads"),
         (unsigned long long)json_u64(json, "catalogue.garbage"));
-    printf("           index %llu, log %s, database %s, of which %s free%s\n",
-           (unsigned long long)json_u64(json, "catalogue.applied_index"),
-           human(json, "catalogue.log_bytes", log_size),
-           human(json, "catalogue.database_bytes", db_size),
-           human(json, "catalogue.database_free_bytes", free_size),
-           json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
+    printf(
+        "           Raft index %llu, log size %s, database size %s (%s of it "
+        "is free)%s\n",
+        (unsigned long long)json_u64(json, "catalogue.applied_index"),
+        human(json, "catalogue.log_bytes", log_size),
+        human(json, "catalogue.database_bytes", db_size),
+        human(json, "catalogue.database_free_bytes", free_size),
+        json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
     printf("Memory     %s of %s for object data in transit\n",
            human(json, "memory.pool_used", used),
            human(json, "memory.pool_budget", budget));
@@ -411,8 +416,8 @@ static bool print_status(const char *endpoint, const char *json)
         (unsigned long long)json_u64(json, "object.repairs_waiting"));
     if (json_u64(json, "object.chunks_lost") > 0) {
         printf(
-            "           %llu chunks CANNOT BE READ: godwit explain --lost "
-            "s3://BUCKET names the objects\n",
+            "           %llu chunks CANNOT BE READ; to list the affected "
+            "objects, run godwit explain --lost s3://BUCKET\n",
             (unsigned long long)json_u64(json, "object.chunks_lost"));
         well = false;
     }

@@ -22,7 +22,7 @@ static const struct config_row table[] = {
             (uint64_t)365 * 86400 * 1000, "TIME",
             "create: how long the token is valid."),
     CLI_ROW(struct options, "uses", UINT, uses, "1", 1, 1000, "N",
-            "create: how many servers may join with it."),
+            "create: how many servers may join with the token."),
     CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
             "create: a note, shown by godwit token list."),
     CLI_ROW_DATA(struct options),

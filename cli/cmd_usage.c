@@ -45,7 +45,8 @@ static const struct config_row limit_table[] = {
         "Maximum number of current objects and unfinished uploads; K, M and G "
         "are powers of 1000."),
     ROW("warn-at", 2, "PERCENT",
-        "Warn when this much of --bytes or --objects is used."),
+        "Warn when usage reaches this percentage of the --bytes or --objects "
+        "limit."),
     ROW("requests", 3, "N/s",
         "Maximum requests per second, over the whole cluster."),
     ROW("upload", 4, "SIZE/s",

@@ -79,8 +79,9 @@ static const struct config_row key_table[] = {
     CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
             "rotate: how long the old key stays valid. Default: 7d."),
     CLI_ROW(struct options, "own", BOOL, own, NULL, 0, 0, NULL,
-            "Instead of USER, act on the signed-in person whose temporary "
-            "credentials are in use."),
+            "Manage your own access keys instead of those of USER. Use this "
+            "option if you signed in through an identity provider and have "
+            "temporary credentials."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),

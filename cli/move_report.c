@@ -85,12 +85,16 @@ static void print_proof(const char *json, const char *key)
     printf("%llu versions equal, %llu missing, %llu different, %llu failed\n",
            number(json, "equal"), number(json, "missing"),
            number(json, "different"), number(json, "failed"));
-    printf("%llu changed here, %llu deleted here, %llu only here\n",
-           number(json, "changed_here"), number(json, "deleted_here"),
-           number(json, "only_here"));
+    printf(
+        "%llu versions were changed in this store, %llu were deleted in it, "
+        "and %llu exist only in it\n",
+        number(json, "changed_here"), number(json, "deleted_here"),
+        number(json, "only_here"));
     if (json_u64(json, "away") > 0) {
-        printf("The bytes of %llu versions were still in the old store.\n",
-               number(json, "away"));
+        printf(
+            "The data of %llu versions had not yet been fetched from the old "
+            "store.\n",
+            number(json, "away"));
     }
     move_report_lines(json, "problems");
     printf("Signed by: %s\n", key);

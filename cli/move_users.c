@@ -234,10 +234,10 @@ static int move_user(struct mover *m, const struct json_node *user,
     int rc = has_key(m, user->name, user->name, &o->was_here, &o->err);
 
     if (rc == 0 && !o->was_here) {
-        return err_set(
-            &o->err, ERR_EXISTS,
-            "a user with this name already exists here, with different keys; "
-            "remove it if an interrupted move left it behind");
+        return err_set(&o->err, ERR_EXISTS,
+                       "a user with this name already exists here, with "
+                       "different keys; if an interrupted move created that "
+                       "user, remove the user and try again");
     }
     if (rc != ERR_NOT_FOUND) {
         return rc;

@@ -257,10 +257,10 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
                            ("b", "key destroyed", 1)):
         assert s3.get_object(Bucket=bucket, Key="b")["Body"].read() == \
             blob(9000, 1)
-        assert "unless copies share them" in erase(
+        assert "a copy of an object still uses" in erase(
             store, f"s3://{bucket}/{key}", "--dry-run").stdout
         number = number_of(erase(store, f"s3://{bucket}/{key}", "--wait"))
-        assert ("but 1 versions share their bytes with a copy" in
+        assert ("but the data of 1 versions was kept, because copies" in
                 erase(store, "show", str(number)).stdout) == (keys == 0)
         token = receipt(store, number)
         said, _ = verified(token)
@@ -270,7 +270,7 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
         path.write_text(token)
         good = run_godwit("receipt", "verify", str(path))
         assert good.returncode == 0, good
-        assert ("a copy shares them" in good.stdout) == (keys == 0)
+        assert ("still uses them" in good.stdout) == (keys == 0)
 
 
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(

@@ -314,7 +314,7 @@ def test_a_flood_of_strangers_is_counted_not_told(make_server):
         assert reply.status == 403
     lost = told(s, kind="lost")
     assert sum(e["count"] for e in lost) > 0
-    assert b"records only their number" in s.cli("audit", "verify").stdout
+    assert b"records only how many" in s.cli("audit", "verify").stdout
 
 
 # ---- PutBucketLogging: AWS's access logs ----

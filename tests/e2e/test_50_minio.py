@@ -60,7 +60,7 @@ def test_a_minio_gets_the_same_ids_times_and_etags(store, tmp_path):
     assert store.raw().request("PUT", "out", "k", {"versionId": foreign}, FROM_MINIO,
                                b"foreign").status == 200
     with StandIn() as minio:
-        assert b"is MinIO" in add_remote(store, "minio", minio, tmp_path).stdout
+        assert b"runs MinIO" in add_remote(store, "minio", minio, tmp_path).stdout
         store.cli("link", "add", "out", "minio", "--removals")
         s3.delete_object(**where)
         upload = s3.create_multipart_upload(**where)["UploadId"]

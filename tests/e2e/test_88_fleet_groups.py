@@ -118,9 +118,9 @@ def test_devices_follow_their_group_unless_they_have_a_policy(store, tmp_path):
         return [policy_of(found[name]) for name in ("anna", "berta", "loner")]
 
     set_policy(store, tmp_path, own, "berta")
-    assert "new policy: 1" in set_policy(store, tmp_path, slow, "--group", "ships")
+    assert "for 1 devices" in set_policy(store, tmp_path, slow, "--group", "ships")
     assert policies() == [(1, slow), (1, own), None]
-    assert "new policy: 0" in set_policy(store, tmp_path, slow, "--group", "ships")
+    assert "for 0 devices" in set_policy(store, tmp_path, slow, "--group", "ships")
     edge(store, "policy", "berta", "clear")
     edge(store, "move", "loner", "--group", "ships")
     assert policies() == [(1, slow), (2, slow), (1, slow)]
