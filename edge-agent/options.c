@@ -67,8 +67,9 @@ const struct config_row agent_table[] = {
      "objects, or drop the oldest objects of the class with the lowest "
      "priority."},
     {"commit-delay", CONFIG_DURATION, AT(commit_delay), NULL, 0, 30000, "TIME",
-     "Wait up to this long for more small objects before writing and "
-     "acknowledging them. Each write takes at least 4 KiB of flash."},
+     "How long the agent may wait to collect small objects, so that it can "
+     "write and acknowledge them together. This reduces flash wear, because "
+     "each write uses at least 4 KiB."},
     {"local-read", CONFIG_BOOL, AT(local_read), NULL, 0, 0, NULL,
      "Keep a decryption key in memory, so that objects accepted since the "
      "agent started can be read back on this device."},
@@ -133,9 +134,10 @@ const struct config_row agent_table[] = {
      "enroll: the device's name, if the code is for a group. By default the "
      "cluster chooses one."},
     {"backlog", CONFIG_STRING, AT(backlog), NULL, 0, 0, "move|drop",
-     "enroll: what to do with buffered objects that are outside the new bucket "
-     "and prefix: move them there, or drop them. Without this option, enroll "
-     "fails if such objects exist."},
+     "enroll: what to do with buffered objects that are not addressed to the "
+     "device's new bucket and prefix. \"move\" delivers them to the new "
+     "prefix, and \"drop\" discards them. Without this option, enroll fails if "
+     "such objects exist."},
     {"insecure", CONFIG_BOOL, AT(insecure), NULL, 0, 0, NULL,
      "Allow a gateway, S3 endpoint or MQTT broker on another machine without "
      "TLS. For tests only."},

@@ -428,15 +428,17 @@ int batch_answer_open(struct batch_answer *a, const void *p, size_t len,
     count = load_u32(bytes + 4);
     if (count > BATCH_OBJECTS_MAX ||
         len != ANSWER_HEAD + ANSWER_ROW * count + CRC) {
-        return err_set(err, ERR_BAD_INPUT, "answer to a batch: bad length");
+        return err_set(err, ERR_BAD_INPUT,
+                       "the answer to a batch has the wrong length");
     }
     if (load_u32(bytes + len - CRC) != crc32c(0, bytes, len - CRC)) {
-        return err_set(err, ERR_MISMATCH, "answer to a batch: wrong checksum");
+        return err_set(err, ERR_MISMATCH,
+                       "the answer to a batch has a wrong checksum");
     }
     for (size_t i = 0; i < count; i++) {
         if (bytes[ANSWER_HEAD + ANSWER_ROW * i + 8] >= BATCH_STATUS_END) {
             return err_set(err, ERR_BAD_INPUT,
-                           "answer to a batch: unknown status");
+                           "the answer to a batch contains an unknown status");
         }
     }
     *a = (struct batch_answer){.count = count, .p = bytes + ANSWER_HEAD};

@@ -168,11 +168,11 @@ int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
         return 0;
     }
     in->budget.refused++;
-    return err_set(
-        err, ERR_BUSY,
-        "today's flash budget (%llu bytes of disk writes) is used up: only "
-        "objects whose class has reserved space are accepted",
-        (unsigned long long)in->budget.per_day);
+    return err_set(err, ERR_BUSY,
+                   "today's flash budget (%llu bytes of disk writes) is used "
+                   "up; the agent now accepts only objects of priority classes "
+                   "that have space reserved in the spool",
+                   (unsigned long long)in->budget.per_day);
 }
 
 int intake_put_open(struct intake *in, const struct intake_what *what,

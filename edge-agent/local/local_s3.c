@@ -470,7 +470,7 @@ static bool may_change(struct request *r)
     }
     local_error(r, 403, "AccessDenied",
                 "this device may only write and delete below its own prefix "
-                "(see `below` in godwit-edge status)");
+                "(godwit-edge status shows the prefix in the field `below`)");
     return false;
 }
 

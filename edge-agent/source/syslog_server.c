@@ -90,7 +90,8 @@ static bool receive(struct syslog_server *s)
         if (lines_room(s->lines, line.len)) {
             take_message(s->lines, &line);
         } else {
-            lines_reject(s->lines, "dropped a syslog message for lack of room");
+            lines_reject(s->lines,
+                         "dropped a syslog message because the buffer is full");
         }
     }
     mem_wipe(bytes, used);

@@ -497,10 +497,10 @@ int spool_begin(struct spool *s, size_t key_len, size_t meta_len,
     need = spool_record_size(key_len, meta_len, payload_len);
     while (!spool_may_take(s, class_id, need)) {
         if (!spool_shed_segment(s, class_id)) {
-            return err_set(
-                err, ERR_FULL,
-                "the rest of the spool is reserved for classes other than %u",
-                class_id);
+            return err_set(err, ERR_FULL,
+                           "the spool is full for priority class %u; its "
+                           "remaining space is reserved for other classes",
+                           class_id);
         }
     }
     code = make_room(s, need, class_id, err);

@@ -230,8 +230,8 @@ static int read_answer(struct enrolment *e, struct err *err)
     code = edge_tls_cert_read(&e->id.ca, &ca, err);
     if (code == 0 && memcmp(ca.fingerprint, e->pin, sizeof e->pin) != 0) {
         code = err_set(err, ERR_DENIED,
-                       "the CA in the answer is not the one that the enrolment "
-                       "code names: the server may be an impostor");
+                       "the CA certificate that the server sent does not match "
+                       "the enrolment code: the server may be an impostor");
     }
     if (code == 0) {
         code = edge_tls_cert_check(&e->id.cert, &e->id.key, &e->id.ca, err);
@@ -241,8 +241,9 @@ static int read_answer(struct enrolment *e, struct err *err)
     }
     if (code == 0 && settings.names && e->id.names.len == 0) {
         code = err_set(err, ERR_BAD_INPUT,
-                       "this device must seal names, but the enrolment code "
-                       "lacks the key for that: copy the whole code");
+                       "this device must encrypt object names, but the "
+                       "enrolment code lacks the encryption key; make sure "
+                       "that you copied the whole code");
     }
     device_id_settings_free(&settings);
     return code;

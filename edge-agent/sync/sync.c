@@ -307,9 +307,9 @@ void sync_copied(struct sync *s, uint64_t id)
 {
     s->copied = true;
     sync_failed(s,
-                "the cluster already has another object with this device's "
-                "sequence number %llu: the data folder was copied or restored; "
-                "enrol the device again",
+                "this device's sequence number %llu was already used for "
+                "another object in the cluster, so the data folder was copied "
+                "or restored; enrol the device again",
                 (unsigned long long)id);
     s->memory.sequence = INT64_MAX; /* check_spool refuses it */
     sync_remember(s, true);
@@ -742,8 +742,9 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     sync_plan_init(&s->plan, o->newest_first);
     s->refusals = (struct tally){.level = LOG_ERROR,
                                  .message = "the cluster refused an object"};
-    s->damages = (struct tally){.level = LOG_ERROR,
-                                .message = "an object cannot be read any more"};
+    s->damages = (struct tally){
+        .level = LOG_ERROR,
+        .message = "dropped a damaged object that can no longer be read"};
     list_init(&s->waiters);
     loop_timer_init(&s->wake, on_wake);
     make_flights(s, o);

@@ -161,8 +161,8 @@ void sync_update_prove(struct sync *s)
     }
     u->state = kept;
     s->reports.sent = false;
-    log_line(LOG_INFO, "the update has passed its trial", "version", u->version,
-             NULL);
+    log_line(LOG_INFO, "the update has passed its trial run and will be kept",
+             "version", u->version, NULL);
 }
 
 /* ---- the download ---- */

@@ -86,7 +86,9 @@ static const struct release *choose(struct launcher *l)
         return NULL;
     }
     if (check(l, current, &err) != 0) {
-        log_line(LOG_ERROR, "running the installed agent instead of its update",
+        log_line(LOG_ERROR,
+                 "the downloaded update failed verification; running the "
+                 "originally installed agent instead",
                  "version", current->version, "err", err.text, NULL);
         return NULL;
     }
