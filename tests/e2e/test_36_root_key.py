@@ -147,7 +147,7 @@ def test_another_takes_its_place(store):
     with open(path, encoding="ascii") as file:
         assert len(file.read()) == 65
     assert opens(s)
-    eventually(lambda: b"previous key: none" in s.cli("kms", "root").stdout)
+    eventually(lambda: b"on disk: none" in s.cli("kms", "root").stdout)
     assert files_with(s.data, before) == set()
     check_audit(s, signer)
     s.restart(kill=True)
