@@ -43,9 +43,9 @@ const struct config_row server_table[] = {
         "A drive: a folder on its own disk. Always list drives in the same "
         "order."),
     ROW("ec", STRING, ec, NULL, 0, 0, "K+M",
-        "Erasure code, set at the first start; default 4+2. K data shards "
-        "(1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, such as "
-        "6+2+2, has L local and G (1-2) global parity shards."),
+        "Erasure code, fixed at the first start; default 4+2. K+M means K data "
+        "shards (1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, "
+        "such as 6+2+2, means L local and G (1-2) global parity shards."),
     ROW("partitions", UINT, partitions, "0", 0, 256, "N",
         "Number of Raft groups for the catalogue; 0 means one. Fixed at the "
         "first start."),
@@ -66,10 +66,10 @@ const struct config_row server_table[] = {
         "The server's failure domain, such as a rack. Shards are spread over "
         "zones."),
     ROW("name", STRING, name, NULL, 0, 0, "NAME",
-        "The server's name; by default the host name and four digits."),
+        "The server's name; by default the host name plus four digits."),
     ROW("roles", STRING, roles, "gateway,node,meta", 0, 0, "LIST",
-        "Serve requests (gateway), store shards (node), vote on the catalogue "
-        "(meta)."),
+        "The server's roles: gateway serves requests, node stores shards, and "
+        "meta can be a Raft voter."),
     ROW("repair-after", DURATION, repair_after_ms, "10m", 1000, 365 * DAY,
         "TIME",
         "How long a drive may be absent before its shards are rebuilt "
@@ -84,20 +84,21 @@ const struct config_row server_table[] = {
         "MiB per second for rewriting objects after their erasure code or "
         "compression changes."),
     ROW("bundle", SIZE, bundle_bytes, "128KiB", 0, 256 * KIB, "BYTES",
-        "Concurrent uploads up to this size share a chunk, which saves space; "
-        "0 means off."),
+        "Pack concurrent uploads up to this size into shared chunks to save "
+        "space; 0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",
         "Region that signatures must name; by default any is accepted."),
     ROW("domain", STRING, domain, "", 0, 0, "NAME",
         "Also serve virtual-host style requests at BUCKET.NAME."),
     ROW("website-domain", LIST, website_domain, NULL, 0, 0, "NAME",
-        "Serve each bucket as a website at BUCKET.NAME, and a bucket called "
-        "NAME at NAME itself."),
+        "Serve each bucket as a website at BUCKET.NAME. A bucket that is "
+        "called NAME is served at NAME itself."),
     ROW("tls", STRING, tls, "off", 0, 0, "off|auto",
         "With auto, serve only HTTPS, using a certificate from the cluster's "
         "CA."),
     ROW("tls-name", LIST, tls_name, NULL, 0, 0, "NAME",
-        "Another name or address for the --tls auto certificate."),
+        "Extra host name or IP address to include in the --tls auto "
+        "certificate."),
     ROW("tls-cert", STRING, tls_cert, NULL, 0, 0, "FILE",
         "Serve only HTTPS, with this certificate chain (PEM). Reloaded on "
         "change and on SIGHUP."),
@@ -108,12 +109,12 @@ const struct config_row server_table[] = {
         "X-Forwarded-Proto are trusted."),
     ROW("master-key", STRING, master_key, NULL, 0, 0, "FILE|none",
         "File with the root key (64 hex digits); default DIR/master.key. "
-        "Encrypted objects are lost without it. With none, only unencrypted "
-        "objects are served."),
+        "If the key is lost, so are all encrypted objects. With `none`, only "
+        "unencrypted objects are served."),
     ROW("master-key-passphrase", STRING, master_key_passphrase, NULL, 0, 0,
         "FILE",
-        "Derive the root key from FILE's passphrase, which all servers must "
-        "share."),
+        "Derive the root key from the passphrase in FILE. All servers need the "
+        "same passphrase."),
     ROW("master-key-command", STRING, master_key_command, NULL, 0, 0, "CMD",
         "Read the root key from this shell command's output."),
     ROW("log-level", STRING, log_level, "info", 0, 0, "LEVEL",
@@ -136,7 +137,8 @@ const struct config_row server_table[] = {
     ROW("header-timeout", DURATION, header_timeout_ms, "30s", 100, DAY, "TIME",
         "Timeout for a client's headers, and for idle connections."),
     ROW("body-timeout", DURATION, body_timeout_ms, "30s", 100, DAY, "TIME",
-        "Period over which --body-rate is measured."),
+        "Period over which a body's transfer rate is measured for "
+        "--body-rate."),
     ROW("body-rate", SIZE, body_rate_bytes, "1KiB", 0, GIB, "BYTES",
         "Minimum transfer rate of a body, in bytes per second."),
     ROW("stop-delay", DURATION, stop_delay_ms, "0", 0, DAY, "TIME",
@@ -159,7 +161,8 @@ const struct config_row server_table[] = {
         "TIME",
         "Period in which every shard is read and checked; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
-        "Minimum wait for a drive before a read tries another."),
+        "Minimum time a read waits for a slow drive before trying another "
+        "drive."),
     ROW("put-timeout", DURATION, put_timeout_ms, "30s", 100, DAY, "TIME",
         "Time limit for drives to make a chunk durable."),
     ROW("part-min", SIZE, part_min_bytes, "5MiB", 1, 5 * GIB, "BYTES",
@@ -206,7 +209,7 @@ static int check_addresses(const struct server_options *o, struct err *err)
     }
     if (o->token != NULL && o->token_file != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "token: give one of token and token-file");
+                       "token: use either --token or --token-file, not both");
     }
     if (o->cluster == NULL &&
         (o->join != NULL || o->token != NULL || o->token_file != NULL)) {
@@ -262,8 +265,9 @@ int options_check(const struct server_options *o, struct err *err)
         return ERR_BAD_INPUT;
     }
     if ((o->tls_cert != NULL) != (o->tls_key != NULL)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "tls-cert and tls-key: give both or none");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "tls-cert and tls-key: these options must be used together");
     }
     if (!is_auto(o) && o->tls != NULL && strcmp(o->tls, "off") != 0) {
         return err_set(err, ERR_BAD_INPUT, "tls: %s is not off or auto",

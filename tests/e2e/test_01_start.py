@@ -69,7 +69,7 @@ def test_bad_flags_are_refused_with_the_flag_and_the_reason(tmp):
         (["--data", tmp, "--cluster", "127.0.0.1:65536"], "1 to 65535"),
         (["--data", tmp, "--token-file", tmp + "/none"], "--cluster"),
         (["--data", tmp, "--token-file", tmp + "/none", "--token", "x"],
-         "one of token and token-file"),
+         "either --token or --token-file"),
         (["--data", tmp, "--cluster", "127.0.0.1:0", "--join", "127.0.0.1:1",
           "--token-file", tmp + "/none"], tmp + "/none"),
         (["--data", tmp, "--tls-cert", tmp + "/no.pem"], "tls"),
