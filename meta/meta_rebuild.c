@@ -219,7 +219,8 @@ static int no_entry(void *arg, const struct raft_log_entry *e, struct err *err)
 {
     (void)arg;
     (void)e;
-    return err_set(err, ERR_CORRUPT, "the new log is not empty");
+    return err_set(err, ERR_CORRUPT,
+                   "the newly created Raft log is unexpectedly not empty");
 }
 
 /* An empty log that goes on after the snapshot, in its term. */

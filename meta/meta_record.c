@@ -94,8 +94,8 @@ static int change_once(struct meta *m, const struct meta_record_change *c,
     }
     if (rc == 0 && value.len > META_CONFIG_MAX) {
         rc = err_set(err, ERR_LIMIT,
-                     "a bucket's settings of this kind may have at most %d "
-                     "bytes together",
+                     "a bucket's configurations of one type may have at most "
+                     "%d bytes in total",
                      META_CONFIG_MAX);
     }
     if (rc == 0) {

@@ -35,7 +35,8 @@ int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
     meta_db_done(s->db, STMT_RUN_GET);
     if (r->there && !is_sound(r)) {
         rc = err_set(s->err, ERR_CORRUPT,
-                     "run %016llx%016llx: has %llu references, but is %s",
+                     "run %016llx%016llx: has %llu references, which "
+                     "contradicts its state (%s)",
                      (unsigned long long)r->hi, (unsigned long long)r->lo,
                      (unsigned long long)r->refs,
                      r->garbage != 0 ? "garbage" : "not garbage");

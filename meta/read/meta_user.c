@@ -226,7 +226,8 @@ int meta_root_account_local(struct meta *m, char name[META_USER_MAX + 1],
     if (step == 1) {
         column_text(s, 0, name, META_USER_MAX);
     } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "root's account has no name yet");
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "the root user's account has no name yet");
     }
     meta_db_done(db, STMT_ACCOUNT_GET);
     meta_read_end(m, db);
@@ -287,7 +288,8 @@ int meta_root_key(struct meta *m, struct meta_root_key *out, struct err *err)
         out->changed_ms = column_u64(s, 1);
         out->entry = column_u64(s, 2);
     } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "the root key was never changed");
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "no change of the root key has been recorded");
     }
     meta_db_done(db, STMT_ROOT_KEY_GET);
     meta_read_end(m, db);

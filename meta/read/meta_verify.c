@@ -503,7 +503,8 @@ static const struct {
     {"older version in a bucket that never had versioning:",
      "SELECT bucket, hex(key) AS key FROM history WHERE bucket IN"
      " (SELECT id FROM bucket WHERE (flags & 3) = 0)"},
-    {"current version that is a delete marker, or not the newest:",
+    {"the version recorded as current is a delete marker, or is not the key's "
+     "newest version:",
      "SELECT v.bucket, hex(v.key) AS key FROM version v"
      " WHERE (v.flags & 2) <> 0 OR EXISTS (SELECT 1 FROM history h"
      "  WHERE h.bucket = v.bucket AND h.key = v.key AND h.seq >= v.seq)"},
@@ -528,14 +529,15 @@ static const struct {
     {"upload without a bucket:",
      "SELECT bucket, hex(id) AS upload FROM upload"
      " WHERE bucket NOT IN (SELECT id FROM bucket)"},
-    {"key scheduled for expiry, but without a version or without expiry rules:",
+    {"a key is scheduled for expiry, but it has no versions or its bucket has "
+     "no expiry rules:",
      "SELECT bucket, hex(key) AS key FROM due d WHERE bucket > 0 AND ("
      " ifnull((SELECT due FROM bucket WHERE id = d.bucket), 0) = 0"
      " OR NOT EXISTS (SELECT 1 FROM version v"
      "  WHERE v.bucket = d.bucket AND v.key = d.key)"
      " AND NOT EXISTS (SELECT 1 FROM history h"
      "  WHERE h.bucket = d.bucket AND h.key = d.key))"},
-    {"key queued for expiry in a bucket without rules:",
+    {"a key is queued for an expiry check, but its bucket has no expiry rules:",
      "SELECT bucket, number FROM changed c WHERE"
      " ifnull((SELECT due FROM bucket WHERE id = c.bucket), 0) = 0"
      " AND NOT EXISTS (SELECT 1 FROM due d"
@@ -552,7 +554,7 @@ static const struct {
      "SELECT DISTINCT body FROM part WHERE"
      " body NOT IN (SELECT id FROM body WHERE kind = 3)"
      " AND body NOT IN (SELECT body FROM upload)"},
-    {"data record (body) whose parts do not add up:",
+    {"multipart object whose parts are miscounted or misnumbered:",
      "SELECT b.id AS body, b.parts, count(p.number) AS found,"
      " ifnull(sum(p.size), 0) AS bytes FROM body b"
      " LEFT JOIN part p ON p.body = b.id WHERE b.kind = 3 GROUP BY b.id"
@@ -593,13 +595,13 @@ static const struct {
      " (SELECT ifnull(sum(size), 0) FROM owed o WHERE o.bucket = l.bucket)"
      " UNION SELECT bucket, 0, 0 FROM owed WHERE bucket NOT IN"
      " (SELECT bucket FROM link)"},
-    {"key whose changes are not queued for replication oldest first:",
+    {"a key's oldest waiting change is not the only one scheduled for "
+     "replication:",
      "SELECT bucket, key FROM owed GROUP BY bucket, key"
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"small object whose entry in its shared chunk's list of objects is "
-     "missing or wrong:",
+    {"a small object and the index of its shared chunk do not agree:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -610,12 +612,13 @@ static const struct {
     {"deleted bytes recorded for a shared chunk that does not exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
-    {"record of an object's former shared chunk, but the chunk or the data "
-     "record (body) does not exist:",
+    {"an object is recorded as moved out of a shared chunk, but the chunk or "
+     "the object's data record does not exist:",
      "SELECT hi, lo, body FROM bundle_left l WHERE NOT EXISTS"
      " (SELECT 1 FROM run r WHERE r.hi = l.hi AND r.lo = l.lo)"
      " OR body <> 0 AND body NOT IN (SELECT id FROM body)"},
-    {"garbage entry that does not match its run of chunks:",
+    {"a garbage entry refers to chunks that are unknown, are still in use, or "
+     "belong to another entry:",
      "SELECT g.id AS garbage FROM garbage g LEFT JOIN run r"
      " ON r.hi = run_hi(g.manifest) AND r.lo = run_lo(g.manifest)"
      " WHERE r.garbage IS NOT g.id OR r.refs <> 0"},
@@ -628,7 +631,8 @@ static const struct {
     {"drive without a server:",
      "SELECT id AS drive, server FROM drive"
      " WHERE server NOT IN (SELECT id FROM server)"},
-    {"drive of a server that was removed or lacks the role node:",
+    {"a drive belongs to a server that was removed or does not have the "
+     "\"node\" role:",
      "SELECT d.id AS drive, d.server, s.state, s.roles FROM drive d"
      " JOIN server s ON s.id = d.server"
      " WHERE d.state <> 2 AND (s.state = 2 OR (s.roles & 2) = 0)"},
@@ -644,17 +648,18 @@ static const struct {
     {"token with an invalid field:",
      "SELECT hex(hash) AS token, uses FROM token WHERE length(hash) <> 32"
      " OR uses < 0 OR expires <= created"},
-    {"id counter that is not above the highest id in use:",
+    {"the next id for a server, drive or zone is not higher than all existing "
+     "ids:",
      "SELECT next_server, next_drive, next_zone FROM cluster WHERE"
      " next_server <= ifnull((SELECT max(id) FROM server), 0)"
      " OR next_drive <= ifnull((SELECT max(id) FROM drive), -1)"
      " OR next_zone <= ifnull((SELECT max(id) FROM zone), 0)"},
-    {"server records without a cluster record:",
+    {"servers or tokens are recorded, but the cluster's own record is missing:",
      "SELECT (SELECT count(*) FROM server) AS servers,"
      " (SELECT count(*) FROM token) AS tokens"
      " WHERE NOT EXISTS (SELECT 1 FROM cluster)"
      " AND (EXISTS (SELECT 1 FROM server) OR EXISTS (SELECT 1 FROM token))"},
-    {"no server keeps the catalogue:",
+    {"the cluster has no server with the meta role:",
      "SELECT hex(id) AS cluster FROM cluster WHERE NOT EXISTS"
      " (SELECT 1 FROM server WHERE state <> 2 AND (roles & 4) <> 0)"},
     {"wrong count of queued events:",

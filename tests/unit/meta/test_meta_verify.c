@@ -85,11 +85,11 @@ static void broken_registry(struct meta_db *db)
     broken(db,
            "UPDATE server SET state = 2 WHERE id ="
            " (SELECT server FROM drive WHERE state <> 2 LIMIT 1)",
-           "drive of a server that was removed or lacks the role node");
+           "was removed or does not have the \"node\" role");
     broken(db,
            "UPDATE server SET roles = 4 WHERE id ="
            " (SELECT server FROM drive WHERE state <> 2 LIMIT 1)",
-           "drive of a server that was removed or lacks the role node");
+           "was removed or does not have the \"node\" role");
     broken(db, "UPDATE server SET state = 3",
            "with an invalid field: what=server");
     broken(db, "UPDATE drive SET weight = 0",
@@ -98,13 +98,13 @@ static void broken_registry(struct meta_db *db)
            "with an invalid field: what=zone");
     broken(db, "UPDATE token SET uses = -1", "token with an invalid field");
     broken(db, "UPDATE cluster SET next_server = 1",
-           "id counter that is not above the highest id in use");
+           "is not higher than all existing ids");
     broken(db, "UPDATE cluster SET next_drive = 0",
-           "id counter that is not above the highest id in use");
+           "is not higher than all existing ids");
     broken(db, "UPDATE cluster SET next_zone = 1",
-           "id counter that is not above the highest id in use");
-    broken(db, "DELETE FROM cluster", "without a cluster record");
-    broken(db, "UPDATE server SET state = 2", "no server keeps the catalogue");
+           "is not higher than all existing ids");
+    broken(db, "DELETE FROM cluster", "the cluster's own record is missing");
+    broken(db, "UPDATE server SET state = 2", "no server with the meta role");
 }
 
 static void broken_versions(struct meta_db *db)
@@ -117,11 +117,11 @@ static void broken_versions(struct meta_db *db)
     broken(db, "UPDATE bucket SET flags = 4",
            "bucket with Object Lock but without versioning");
     broken(db, "UPDATE version SET flags = flags | 2",
-           "current version that is a delete marker");
+           "recorded as current is a delete marker");
     broken(db,
            "UPDATE version SET seq = 0 WHERE (bucket, key) IN"
            " (SELECT bucket, key FROM history)",
-           "current version that is a delete marker, or not the newest");
+           "is a delete marker, or is not the key's newest version");
     broken(db,
            "DELETE FROM version WHERE (bucket, key) IN"
            " (SELECT bucket, key FROM history WHERE flags <> 2)",
@@ -166,7 +166,7 @@ static void every_broken_reference_is_reported(void **state)
            " (SELECT body FROM part LIMIT 1)",
            "part without an object or upload");
     broken(&db, "UPDATE body SET parts = parts + 1 WHERE kind = 3",
-           "whose parts do not add up");
+           "whose parts are miscounted or misnumbered");
     broken(&db,
            "UPDATE version SET size = size + 1 WHERE body IN"
            " (SELECT id FROM body WHERE kind = 3)",
@@ -184,12 +184,13 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
            "wrong count of changes that await replication");
     broken(&db, "DELETE FROM bundled",
-           "small object whose entry in its shared chunk's list");
+           "a small object and the index of its shared chunk");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "small object whose entry in its shared chunk's list");
+           "a small object and the index of its shared chunk");
     broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
            "deleted bytes recorded for a shared chunk that does not exist");
-    broken(&db, "DELETE FROM run WHERE refs = 0", "does not match its run");
+    broken(&db, "DELETE FROM run WHERE refs = 0",
+           "a garbage entry refers to chunks");
     broken(&db, "DELETE FROM garbage", "not marked as garbage");
     broken(&db, "UPDATE state SET objects = objects + 1", "wrong row count");
     broken_versions(&db);
