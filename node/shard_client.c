@@ -261,8 +261,8 @@ int shard_client_list(const struct shard_route *r, uint32_t group,
     if (rc == 0 && !out->end && after != NULL &&
         shard_key_compare(&out->last, after) <= 0) {
         rc = err_set(err, ERR_IO,
-                     "shard list: the listing makes no progress beyond the "
-                     "requested key");
+                     "shard list: the returned page does not advance past the "
+                     "requested start key");
     }
     buf_free(&c.reply_head);
     return rc;

@@ -216,8 +216,8 @@ int object_store_set_groups(struct object_store *s,
     }
     if (!follows(old, now)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "the new layout of %u placement groups is not an "
-                     "extension of the current layout of %u groups",
+                     "the new layout (%u placement groups) removes or "
+                     "redefines some of the %u current placement groups",
                      count, old->count);
         free(now);
         return rc;

@@ -277,15 +277,20 @@ static int read_privacy(void *out, const struct json_node *n,
     int rc = json_take_members(r, n, at, members, err);
 
     if (rc == 0 && r->key != NULL && r->sealing != STORE_SEALING_CLUSTER) {
-        rc = json_refuse(err, at, "\"key\" requires sealing \"cluster\"");
+        rc = json_refuse(
+            err, at, "\"key\" is allowed only if \"sealing\" is \"cluster\"");
     }
     if (rc == 0 && r->openers.count > 0 &&
         r->sealing != STORE_SEALING_CLUSTER) {
-        rc = json_refuse(err, at, "may_open requires sealing \"cluster\"");
+        rc = json_refuse(
+            err, at,
+            "\"may_open\" is allowed only if \"sealing\" is \"cluster\"");
     }
     if (rc == 0 && r->recipient_count > 0 &&
         r->sealing != STORE_SEALING_END_TO_END) {
-        rc = json_refuse(err, at, "recipients require sealing \"end-to-end\"");
+        rc = json_refuse(
+            err, at,
+            "\"recipients\" is allowed only if \"sealing\" is \"end-to-end\"");
     }
     return rc;
 }
@@ -377,8 +382,8 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     }
     if (r->names_sealed && r->prefix[0] != '\0' &&
         r->prefix[strlen(r->prefix) - 1] != '/') {
-        return json_refuse(err, at,
-                           "sealed names require a prefix that ends in /");
+        return json_refuse(
+            err, at, "the prefix must end in / if \"names\" is \"sealed\"");
     }
     for (size_t i = 0; i + 1 < p->count; i++) {
         if (strcmp(p->rules[i].name, r->name) == 0) {
@@ -510,9 +515,10 @@ static int read_redact(void *out, const struct json_node *n,
     }
     buf_char(&b, '}');
     if (rc == 0 && b.len > STORE_POLICY_REDACT_BYTES) {
-        rc =
-            json_refuse(err, at, "the names may have at most %d bytes together",
-                        STORE_POLICY_REDACT_BYTES);
+        rc = json_refuse(
+            err, at,
+            "the list of names to redact may have at most %d bytes in total",
+            STORE_POLICY_REDACT_BYTES);
     }
     if (rc == 0) {
         p->redact = mem_strndup((const char *)b.data, b.len);
@@ -645,10 +651,11 @@ static int read_server_zones(void *out, const struct json_node *n,
     if (rc == 0) {
         keep_common(&p->servers, &zones);
         if (p->servers.count == 0) {
-            rc = json_refuse(err, at,
-                             "\"catalogue\", \"keys\" and \"repair\" have no "
-                             "zone in common, but every server's zone must be "
-                             "in each of these lists");
+            rc = json_refuse(
+                err, at,
+                "the lists \"catalogue\", \"keys\" and \"repair\" must have at "
+                "least one zone in common, because servers may run only in "
+                "zones that are in all of these lists");
         }
     }
     free_zones(&zones);

@@ -248,7 +248,8 @@ int away_compare(struct store *store, struct job *job,
     if (unknown > 0) {
         log_errf(LOG_WARN,
                  "a remote store has data that is not in the catalogue",
-                 "class %s: %llu pieces; godwit class check deletes them",
+                 "class %s: %llu unknown objects; run godwit class check to "
+                 "delete them",
                  c->name, (unsigned long long)unknown);
     }
     if (lost > 0) {

@@ -229,8 +229,8 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
     }
     if (order == MOVE_SWITCH && s->last.done_ms == 0) {
         return err_set(err, ERR_PRECONDITION,
-                       "not all objects of the old store are listed here yet; "
-                       "see godwit move status");
+                       "the move has not finished its first pass over the old "
+                       "store's objects; see godwit move status");
     }
     if (order == MOVE_END && away > 0) {
         return err_set(err, ERR_PRECONDITION,

@@ -26,7 +26,9 @@ static int check_key_format(const struct s3_node *format, struct err *err)
     int rc = s3_node_check(format, forms, err);
 
     if (rc == 0 && format->children != 1) {
-        rc = err_set(err, ERR_BAD_INPUT, "exactly one key format is required");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "TargetObjectKeyFormat must contain exactly one of "
+                     "SimplePrefix and PartitionedPrefix");
     }
     if (rc != 0) {
         return rc;

@@ -145,10 +145,11 @@ static int read_all(const char *data, struct root_credentials *out,
     }
     if (rc == 0 && out->count == 2 &&
         strcmp(out->keys[0].access_key, out->keys[1].access_key) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "the root user's new and previous access keys are both "
-                     "%s: a new secret needs a new access key",
-                     out->keys[0].access_key);
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "the root user's new and previous credentials have the same access "
+            "key, %s; to change the secret, change the access key too",
+            out->keys[0].access_key);
     }
     return rc;
 }
@@ -192,7 +193,8 @@ void credentials_reload(struct store *store)
     } else {
         access_set_root(store->access, c.keys, c.count);
         log_line(LOG_INFO, "loaded the root user's access keys", "valid",
-                 c.count > 1 ? "the new and the previous" : "one", NULL);
+                 c.count > 1 ? "both the new key and the previous key" : "one",
+                 NULL);
     }
     drop(&c);
 }

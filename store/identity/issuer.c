@@ -494,7 +494,8 @@ static int consult(struct issuers *s, const struct record_row *p,
     }
     if (i == NULL) {
         return err_set(err, ERR_BUSY,
-                       "too many providers' keys are being fetched");
+                       "signing keys are being fetched from too many identity "
+                       "providers at once");
     }
     *out = i->set;
     return rc == 0 ? 0 : refuse(i, rc, err);

@@ -182,7 +182,8 @@ static int put_statement(struct rewriting *w, const struct json_node *s,
     if (actions == NULL || effect == NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s",
                        json_tree_member(s, "NotAction") != NULL
-                           ? "NotAction would cover different actions in Godwit"
+                           ? "the policy uses NotAction, which would match "
+                             "different actions in Godwit than in MinIO"
                            : "a statement has no Action or no Effect");
     }
     kept = mem_calloc((actions->count + 1) * (COVERS + 1), sizeof *kept);
@@ -220,7 +221,8 @@ static int put_statements(struct rewriting *w, const struct json_node *policy,
     for (size_t i = 0; i < 2 && rc == 0; i++) {
         if (strcasestr((char *)w->text.data + from, foreign[i]) != NULL) {
             rc = err_set(err, ERR_BAD_INPUT,
-                         "%s would have a different value in Godwit",
+                         "the policy uses %s, which has a different value in "
+                         "Godwit than in MinIO",
                          foreign[i]);
         }
     }

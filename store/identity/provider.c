@@ -131,7 +131,8 @@ int provider_seal_secret(struct store *store, struct record_row *p,
     text_base64(sealed, SECRET_HEAD + len + AEAD_TAG, text);
     return record_row_set(p, PROVIDER_SECRET, text)
                ? 0
-               : err_set(err, ERR_BAD_INPUT, "it has too many settings");
+               : err_set(err, ERR_BAD_INPUT,
+                         "the provider has too many settings");
 }
 
 int provider_open_secret(struct store *store, const struct record_row *p,

@@ -178,8 +178,9 @@ static void *eraser_open(void *arg, struct job *job)
 
     e->store = arg;
     e->job = job;
-    e->erased = metric_counter("godwit_erased_versions_total", NULL,
-                               "Object versions submitted for erasure.");
+    e->erased =
+        metric_counter("godwit_erased_versions_total", NULL,
+                       "Object versions selected for permanent erasure.");
     e->store->eraser = e;
     return e;
 }

@@ -111,8 +111,9 @@ static void collect_garbage(struct janitor *j)
     }
     if (early > 0) {
         log_errf(LOG_WARN, "garbage",
-                 "a drive is short of space, so %zu shared chunks were deleted "
-                 "early. Catalogue backups may need them: make a new backup",
+                 "a drive is short of space, so %zu unused shared chunks were "
+                 "deleted early. Existing catalogue backups may still refer to "
+                 "them, so make a new backup",
                  early);
     }
 }
@@ -220,9 +221,10 @@ static void *janitor_open(void *arg, struct job *job)
 
     j->store = arg;
     j->job = job;
-    j->garbage_runs = metric_counter("godwit_garbage_runs_total", NULL,
-                                     "Deleted or replaced uploads whose chunks "
-                                     "were removed from the drives.");
+    j->garbage_runs =
+        metric_counter("godwit_garbage_runs_total", NULL,
+                       "Deleted or overwritten objects and parts whose chunks "
+                       "were removed from the drives.");
     j->uploads_aborted = metric_counter(
         "godwit_uploads_expired_total", NULL,
         "Unfinished multipart uploads aborted because of their age.");

@@ -52,9 +52,9 @@ struct lifecycle *lifecycle_new(struct store *store)
     CHECK(pthread_mutex_init(&l->mutex, NULL) == 0);
     l->looked = metric_counter("godwit_lifecycle_looked_total", NULL,
                                "Versions checked against expiry rules.");
-    l->expired =
-        metric_counter("godwit_lifecycle_due_total", NULL,
-                       "Object versions submitted for expiry by rules.");
+    l->expired = metric_counter(
+        "godwit_lifecycle_due_total", NULL,
+        "Object versions that lifecycle rules selected for deletion.");
     l->aborted = metric_counter("godwit_lifecycle_uploads_total", NULL,
                                 "Unfinished uploads aborted by rules.");
     return l;

@@ -46,13 +46,13 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
     text_iso8601(f->latest_ms, latest);
     switch (time_judge(f)) {
         case TIME_WAS_AHEAD:
-            snprintf(
-                says, TIME_SAYS_MAX,
-                "the store's time has gone back: it is %s, but was once %s",
-                agreed, latest);
-            return "new objects are dated with the later time. If the clocks "
-                   "are correct now, run godwit clock set-back; otherwise "
-                   "correct the clocks";
+            snprintf(says, TIME_SAYS_MAX,
+                     "the store's time has jumped backwards: it is now %s, but "
+                     "it had already reached %s",
+                     agreed, latest);
+            return "new objects still get the later of these times as their "
+                   "timestamp. If the clocks are correct now, run godwit clock "
+                   "set-back; otherwise correct the clocks";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, but the store's time is %s",

@@ -25,8 +25,8 @@ static const struct {
      "Bytes still to be fetched from the stores that buckets are being moved "
      "from."},
     {"godwit_move_failed",
-     "Number of object versions that a move could not import or fetch, plus "
-     "the number of moves that cannot list their source bucket."},
+     "Number of problems in bucket moves: object versions that could not be "
+     "imported or fetched, and source buckets that cannot be listed."},
 };
 
 struct names {

@@ -269,8 +269,8 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
 
     s3_replication_free(&rules);
     return circle ? err_set(err, ERR_BUCKET_STATE,
-                            "the bucket replicates to the bucket that it is "
-                            "being moved from; remove that link")
+                            "this bucket has a replication link to the source "
+                            "bucket of its move; remove the link")
                   : 0;
 }
 

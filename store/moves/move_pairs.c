@@ -145,10 +145,11 @@ int move_is_erased(const struct move_key *k, const struct move_pair *pair,
                                      pair->there->time_ms, f);
 
     if (id != 0 && f != NULL && (f->hold || f->retain_ms > clock_real_ms())) {
-        return err_set(err, ERR_DENIED,
-                       "erasure %llu applies to this version, but it is under "
-                       "retention or legal hold in the old store",
-                       (unsigned long long)id);
+        return err_set(
+            err, ERR_DENIED,
+            "erasure request %llu covers this version, but the version is "
+            "under retention or legal hold in the old store",
+            (unsigned long long)id);
     }
     *erased = id != 0 &&
               (f != NULL || pair->there->is_marker || !k->page->source.locked);

@@ -175,7 +175,7 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
     } else if (rc == 0 && !same) {
         out->why = "its bytes differ";
     } else if (rc == 0 && there.facts.encrypted && !is_encrypted(&o)) {
-        out->why = "it is not encrypted here";
+        out->why = "it is encrypted in the old store, but not in this one";
     }
     t->count[MOVE_AWAY] += away;
     move_facts_free(&there.facts);
@@ -363,7 +363,8 @@ int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
 
     if (rc == 0 && s.proof.done_ms == 0) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "the bucket has no finished proof; run godwit move prove");
+                     "the bucket has not been fully compared with the old "
+                     "store yet; run godwit move prove");
     }
     if (rc == 0) {
         put_proof(store, bucket, &s, &payload);

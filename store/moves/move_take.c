@@ -239,9 +239,9 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
         rc = propose(k, &command, &t.more, err);
     }
     if (rc == ERR_PRECONDITION) {
-        return err_set(
-            err, rc,
-            "an erasure was requested while the version was being imported");
+        return err_set(err, rc,
+                       "permanent erasure of data was requested while this "
+                       "version was being imported");
     }
     return rc == ERR_BUCKET_STATE
                ? err_set(err, rc,

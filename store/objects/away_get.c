@@ -356,10 +356,9 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
 
     *out = (struct object_bytes){0};
     if (is_over_limit(g)) {
-        return err_set(
-            err, ERR_LIMIT,
-            "the daily limit on reads from the storage class %s is reached",
-            g->a.place);
+        return err_set(err, ERR_LIMIT,
+                       "the storage class %s has reached its daily read limit",
+                       g->a.place);
     }
     if (g->window_at == g->window.len && g->left > 0) {
         int rc = fill(g, &why);

@@ -310,10 +310,10 @@ int away_delete_key(struct s3_client *client, const char *bucket,
         rc = s3_client_delete_version(client, bucket, key, version, err);
         s3_info_free(&info);
     }
-    return rc == 0 && more
-               ? err_set(err, ERR_IO,
-                         "the remote still has the object after deleting it")
-               : rc;
+    return rc == 0 && more ? err_set(err, ERR_IO,
+                                     "the object was deleted from the remote "
+                                     "store, but still exists there")
+                           : rc;
 }
 
 static int gather(void *arg, const void *p, size_t len, struct err *err)

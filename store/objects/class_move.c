@@ -247,9 +247,8 @@ int class_move(const struct class_move *m, struct err *err)
 
     class_marks_read(m->object->attrs, m->object->attrs_len, &between);
     if (m->plan->action == CLASS_RESTORE && !may_restore(m, between.placed)) {
-        return err_set(
-            err, ERR_LOCKED,
-            "the daily limit on reads from the storage class is reached");
+        return err_set(err, ERR_LOCKED,
+                       "the storage class has reached its daily read limit");
     }
     if (m->plan->action == CLASS_MOVE) {
         memcpy(between.placed, CLASS_MIXED, sizeof CLASS_MIXED);

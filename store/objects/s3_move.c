@@ -93,7 +93,8 @@ int s3_move_bytes(struct s3_move *m, struct err *err)
     rc = move_all(m, err);
     if (rc != 0) {
         return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT
-                   ? err_wrap(err, ERR_UNAVAILABLE, "the source of the copy")
+                   ? err_wrap(err, ERR_UNAVAILABLE,
+                              "cannot read the source object of the copy")
                    : rc;
     }
     end_digests(m);

@@ -95,11 +95,11 @@ static int choose_root(const struct stopped *s, struct root_keys *roots,
     int rc = read_roots(s, roots, err);
 
     if (rc == 0 && roots->count != 1 && !root_source_is_none(s->store)) {
-        rc = err_set(
-            err, ERR_PRECONDITION,
-            "%s: has %s root key that could encrypt the backup; name the key's "
-            "file with --master-key, or use --master-key none",
-            source, roots->count == 0 ? "no" : "more than one");
+        rc = err_set(err, ERR_PRECONDITION,
+                     "%s: found %s root key, but encrypting the backup needs "
+                     "exactly one; pass the key's file with --master-key, or "
+                     "use --master-key none",
+                     source, roots->count == 0 ? "no" : "more than one");
     }
     free(source);
     return rc;

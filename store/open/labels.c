@@ -22,9 +22,9 @@ static void warn(const struct map_survival *before,
     out[0] = '\0';
     if (unit != NULL) {
         snprintf(out, LABELS_WARNING_MAX,
-                 "some data will no longer survive the loss of a %s; spread "
-                 "both the drives reserved for storage classes and the "
-                 "unreserved drives over more %ss",
+                 "some data will no longer survive the loss of a %s. Spread "
+                 "the drives reserved for storage classes over more %ss, and "
+                 "do the same with the unreserved drives",
                  unit, unit);
     }
 }

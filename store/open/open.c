@@ -104,8 +104,8 @@ int store_read_cluster(struct store *store, struct err *err)
                          "%s: not a store of this version of godwit", path);
         } else if (parse_cluster(store, s) != 0) {
             rc = err_set(err, ERR_CORRUPT,
-                         "%s: the id is not 32 hex digits, or the number of "
-                         "partitions is invalid",
+                         "%s: the cluster id in this file is not 32 hex "
+                         "digits, or the number of partitions is invalid",
                          path);
         }
     }

@@ -293,11 +293,11 @@ static int judge_deleted(const struct joining *j, const struct site_item *item,
     if (site_kind_of(item->name) <= SITE_KEY &&
         site_find(&j->here.present, item->name) != NULL) {
         site_split_name(item->name, &name);
-        rc =
-            err_set(err, ERR_PRECONDITION,
-                    "the group has removed the %.*s %s%s%s; remove it here too",
-                    (int)strcspn(item->name, "\n"), item->name, name.at[1],
-                    name.at[1][0] != '\0' ? " of " : "", name.at[0]);
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the site group has deleted the %.*s %s%s%s; delete it "
+                     "from this cluster too before joining",
+                     (int)strcspn(item->name, "\n"), item->name, name.at[1],
+                     name.at[1][0] != '\0' ? " of " : "", name.at[0]);
         site_fields_free(&name);
     }
     return rc;

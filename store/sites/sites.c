@@ -324,7 +324,8 @@ static void look(struct sites *s)
         rc = dissolve(s, &state, &err);
     }
     if (rc != 0 && state.stored.count > 0) {
-        log_errf(LOG_WARN, "the site group is not up to date", "%s", err.text);
+        log_errf(LOG_WARN, "could not sync with the site group", "%s",
+                 err.text);
     }
     left += rc != 0;
     metric_set(s->unsettled, state.stored.count > 0 ? (int64_t)left : 0);
@@ -369,9 +370,9 @@ static void *sites_open(void *store, struct job *job)
     s->job = job;
     s->unsettled = metric_gauge(
         "godwit_site_unsettled", NULL,
-        "Number of users and settings that this site has received but could "
-        "not apply, plus the number of other sites that do not accept this "
-        "site's changes; reported by the leader.");
+        "Number of site sync problems: users and settings that this site "
+        "received but could not apply, and other sites that do not accept this "
+        "site's changes. Reported by the leader.");
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     return s;
 }

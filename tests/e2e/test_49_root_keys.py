@@ -135,7 +135,7 @@ def test_keys_of_the_environment(make_server):
 
 @pytest.mark.parametrize("text, why", [
     ("[default]\naws_access_key_id = A\n", "no aws_secret_access_key"),
-    (credentials_file(NEW, (NEW[0], "another-secret-key")), "are both"),
+    (credentials_file(NEW, (NEW[0], "another-secret-key")), "have the same access key"),
     ("[default]\nnonsense\n", "line 2"),
 ])
 def test_keys_that_cannot_be_read_change_nothing(make_server, text, why):

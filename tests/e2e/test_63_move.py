@@ -411,8 +411,8 @@ def test_an_erasure_drops_no_locked_version_of_the_old_store(from_fake):
     move.new.cli("erase", "s3://photos/ann/", "--recursive")
     last = move.look()
     assert last["problems"] == (
-        "ann/held there: erasure 2 applies to this version, but it is under retention or "
-        "legal hold in the old store\n")
+        "ann/held there: erasure request 2 covers this version, but the version is under "
+        "retention or legal hold in the old store\n")
     assert keys(move.s3) == ["ann/held", "bob"]
     move.new.cli("erase", "cancel", "2")
     move("switch")
@@ -472,7 +472,7 @@ def test_a_kill_costs_one_page(from_fake):
     old.before = before
     move("start")
     eventually(lambda: "Uploads" in move.s3.list_multipart_uploads(**PHOTOS), timeout=300)
-    assert move.state()["state"] == "listing" and "not all objects" in move("switch", ok=False)
+    assert move.state()["state"] == "listing" and "its first pass" in move("switch", ok=False)
     move.new.kill9()
     old.before = lambda *_: None
     del old.asked[:]
@@ -776,7 +776,7 @@ def test_bad_requests_change_nothing(from_godwit):
     assert move.s3.list_buckets()["Buckets"] == []
     move.look()
     move.new.cli("link", "add", "photos", "old")
-    assert "remove that link" in move("switch", ok=False)
+    assert "remove the link" in move("switch", ok=False)
     move.new.cli("link", "rm", "photos")
     assert "from old" in refusal("prove", "other", "photos")
     assert move.new.cli("remote", "rm", "old", check=False).returncode == 1

@@ -325,7 +325,7 @@ def test_a_loss_at_the_remote_is_noticed(store, vault):
     stored = vault.objects.pop(piece)
     store.add("--check-every", "1s")
     wait(lambda: store.state()["missing"] == 1 and
-         "2 pieces; godwit class check" in store.server.log(1000))
+         "2 unknown objects; run godwit class check" in store.server.log(1000))
     assert strays <= set(vault.objects)
     assert [v["key"] for v in store.admin("lost", bucket="photos")["lost"]] == ["lost"]
     wait(lambda: store.server.metrics()["godwit_away_missing"] == 1)

@@ -94,7 +94,8 @@ static void what_is_wrong_is_named_by_its_path(void **state)
         "\"retention\":{\"minimum\":\"2d\",\"maximum\":\"1d\"}",
         "rules[1].retention: the maximum is shorter than the minimum");
     a_rule_is_refused("\"privacy\":{\"key\":\"k\"}",
-                      "rules[1].privacy: \"key\" requires sealing \"cluster\"");
+                      "rules[1].privacy: \"key\" is allowed only if "
+                      "\"sealing\" is \"cluster\"");
     a_rule_is_refused(
         "\"privacy\":{\"recipients\":[\"" RECIPIENT "\",\"age1x\"]}",
         "rules[1].privacy.recipients[1]: must be a public key, age1...");
@@ -150,8 +151,9 @@ static void a_name_is_sealed_behind_the_prefix(void **state)
     store_policy_free(p);
     a_rule_is_refused("\"privacy\":{\"names\":\"plain\"}",
                       "rules[1].privacy.names: one of: sealed");
-    a_rule_is_refused("\"prefix\":\"b\",\"privacy\":{\"names\":\"sealed\"}",
-                      "rules[1]: sealed names require a prefix that ends in /");
+    a_rule_is_refused(
+        "\"prefix\":\"b\",\"privacy\":{\"names\":\"sealed\"}",
+        "rules[1]: the prefix must end in / if \"names\" is \"sealed\"");
 }
 
 static const char *code_at(const struct store_policy *p, const char *key,
@@ -368,10 +370,10 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
     store_policy_free(free_one);
     is_refused(RESIDENCY("\"parity\":[\"a\"]"),
                "residency.parity: must name the same zones as residency.data");
-    is_refused(
-        RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
-        "residency.keys: \"catalogue\", \"keys\" and \"repair\" have no zone "
-        "in common, but every server's zone must be in each of these lists");
+    is_refused(RESIDENCY("\"repair\":[\"a\"],\"keys\":[\"b\"]"),
+               "residency.keys: the lists \"catalogue\", \"keys\" and "
+               "\"repair\" must have at least one zone in common, because "
+               "servers may run only in zones that are in all of these lists");
 }
 
 int main(void)
