@@ -277,7 +277,7 @@ int credentials_of_variables(const char *access_name, const char *secret_name,
         return ERR_NOT_FOUND;
     }
     if (access == NULL || secret == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "%s is set, but not %s",
+        return err_set(err, ERR_BAD_INPUT, "%s is set, but %s is not",
                        access != NULL ? access_name : secret_name,
                        access != NULL ? secret_name : access_name);
     }

@@ -223,7 +223,8 @@ static int ask(struct cluster *c, const struct cluster_options *o,
     } else {
         err_set(err, rc, "join through %s: %s%s", o->join, call.err.text,
                 was_heard(rc) ? ""
-                              : "; is that the --cluster address of a member?");
+                              : "; check that this is the --cluster address of "
+                                "a server in the cluster");
     }
     buf_wipe(&call.reply_head);
     buf_free(&call.reply_body);
@@ -395,7 +396,7 @@ static int let_in(struct cluster *c, const struct net_request *r,
     if (rc == 0 && c->identity.ca_key.len == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
                      "this server lacks the private key of the cluster's CA; "
-                     "give --join the address of a server with the role meta");
+                     "join through a server that has the role \"meta\"");
     }
     if (rc == 0) {
         rc = propose(c, &q, hash, &a.server, err);

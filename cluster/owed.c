@@ -154,12 +154,13 @@ void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
         rc = ask(c, s->id, &said, &err);
         rc = rc == 0 ? take_out_said(&said, maps, out, &idle, &err) : rc;
         if (idle) {
-            err_set(&out->why, 0, "the job \"mender\" of server %u is paused",
-                    s->id);
+            err_set(&out->why, 0,
+                    "the repair job \"mender\" is paused on server %u", s->id);
         } else if (rc != 0 && rc != ERR_UNSUPPORTED && /* an older program */
                    take_out_server(r, s->id, maps)) {
             err_set(&out->why, 0,
-                    "server %u does not report its missing shards", s->id);
+                    "server %u did not report which shards it is missing",
+                    s->id);
         }
         buf_free(&said);
     }

@@ -129,9 +129,8 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     if (homeless > 0) {
         at = (size_t)snprintf(
             out, CLUSTER_WARNING_MAX,
-            "no other drive can take over %zu placement group slots from %s, "
-            "which therefore cannot be drained completely: add a drive or a "
-            "server",
+            "%zu placement group slots have no other drive to move to, so %s "
+            "cannot be drained completely: add a drive or a server",
             homeless, name);
     } else if ((after.nodes == 0 && before.nodes > 0) ||
                (after.drives == 0 && before.drives > 0)) {
@@ -144,8 +143,8 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     }
     if (l->server != 0 && weakens_catalogue(v, l->server)) {
         snprintf(out + at, CLUSTER_WARNING_MAX - at,
-                 "%swithout %s, only two servers keep the catalogue, so losing "
-                 "one more can stop all writes",
+                 "%swithout %s, only two servers hold the catalogue, so losing "
+                 "either of them can stop all writes",
                  at > 0 ? "; " : "", name);
     }
 }
@@ -246,21 +245,21 @@ static int check_rebuilt(struct cluster *c, struct view *v,
     cluster_take_out_owed(c, &v->r, l->server, &v->maps, &owed);
     lost = lost_without(c, v, l);
     if (lost > 0) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "lost shards are still being found or rebuilt, so this removal "
-            "would make %u of %u placement groups unreadable%s%.80s: wait, "
-            "bring the server or drive back, or use --accept-loss",
-            lost, map_list_groups(&v->maps),
-            owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
+        return err_set(err, ERR_PRECONDITION,
+                       "this removal would make %u of %u placement groups "
+                       "unreadable, because lost shards are still being found "
+                       "or rebuilt%s%.80s. Wait for the repair, bring the "
+                       "server or drive back, or use --accept-loss",
+                       lost, map_list_groups(&v->maps),
+                       owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
     if (owed.chunks_lost > 0) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "%llu chunks cannot be read now, and this server or drive may have "
-            "the shards that they need: bring it back, delete the objects that "
-            "godwit explain --lost lists, or use --accept-loss",
-            (unsigned long long)owed.chunks_lost);
+        return err_set(err, ERR_PRECONDITION,
+                       "%llu chunks are unreadable, and their missing shards "
+                       "may be on the server or drive to be removed. Bring "
+                       "that server or drive back, delete the objects listed "
+                       "by `godwit explain --lost`, or use --accept-loss",
+                       (unsigned long long)owed.chunks_lost);
     }
     return 0;
 }

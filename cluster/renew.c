@@ -197,9 +197,10 @@ static int take(struct cluster *c, const struct buf *cert, struct err *err)
 
     if (rc == 0 && pki_renewal_due(info.not_before_s, info.not_after_s,
                                    clock_real_ms() / 1000)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "the new certificate is not valid at this server's time; "
-                     "is a clock wrong?");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "according to this server's clock, the new certificate is not "
+            "valid or is already due for renewal; check the clocks");
     }
     if (rc == 0) {
         rc = identity_renew(&c->identity, cert, err);

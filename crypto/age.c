@@ -369,8 +369,11 @@ static int open_stanzas(const struct age_reader *r, struct lines *l,
     if (stanzas == 0) {
         return err_set(err, ERR_CORRUPT, "age header: no recipient");
     }
-    return rc == 0 ? 0
-                   : err_set(err, rc, "age file: not sealed to this identity");
+    return rc == 0
+               ? 0
+               : err_set(
+                     err, rc,
+                     "age file: not encrypted for this identity (private key)");
 }
 
 static int check_mac(const struct lines *l, const uint8_t *header,

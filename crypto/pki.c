@@ -258,7 +258,7 @@ static EVP_PKEY *request_key(const void *pem, size_t len, struct err *err)
     key = X509_REQ_get_pubkey(req);
     if (!is_p256(key)) {
         err_set(err, ERR_BAD_INPUT,
-                "certificate request: its key is not of " CURVE);
+                "certificate request: its key does not use the curve " CURVE);
         EVP_PKEY_free(key);
         key = NULL;
     } else if (X509_REQ_verify(req, key) != 1) {
@@ -317,7 +317,8 @@ static EVP_PKEY *read_own_key(const struct buf *pem, struct err *err)
     EVP_PKEY *k = read_key(pem, err);
 
     if (k != NULL && !is_p256(k)) {
-        err_set(err, ERR_BAD_INPUT, "private key: not of " CURVE);
+        err_set(err, ERR_BAD_INPUT,
+                "private key: it does not use the curve " CURVE);
         EVP_PKEY_free(k);
         k = NULL;
     }
@@ -593,7 +594,7 @@ static int read_all(X509 *x, struct pki_cert *out, struct err *err)
             "certificate: it was not issued for a Godwit server, device or CA");
     } else if (!is_p256(X509_get0_pubkey(x))) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "certificate: its key is not of " CURVE);
+                     "certificate: its key does not use the curve " CURVE);
     } else if (!read_time(X509_get0_notBefore(x), &out->not_before_s) ||
                !read_time(X509_get0_notAfter(x), &out->not_after_s) ||
                X509_digest(x, EVP_sha256(), out->fingerprint, &n) != 1 ||

@@ -234,10 +234,10 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
     }
     if (p[6] < 1 || p[6] > SEAL_RECIPIENTS_MAX || p[7] != 0 ||
         len != SEAL_HEADER(p[6])) {
-        return err_set(
-            err, ERR_CORRUPT,
-            "seal header: %u recipients do not match its length of %zu bytes",
-            p[6], len);
+        return err_set(err, ERR_CORRUPT,
+                       "seal header: it declares %u recipients, which does not "
+                       "match its length of %zu bytes",
+                       p[6], len);
     }
     h.algorithm = p[5];
     h.count = p[6];
@@ -292,8 +292,11 @@ static int open_stanzas(const struct seal_identity *identity,
         ours = true;
     }
     return ours ? err_set(err, ERR_MISMATCH,
-                          "seal header: it was altered, or is for another key")
-                : err_set(err, ERR_DENIED, "not sealed to this identity");
+                          "seal header: it was altered, or was encrypted for a "
+                          "different key")
+                : err_set(err, ERR_DENIED,
+                          "the data is not encrypted for this identity "
+                          "(private key)");
 }
 
 int seal_open_root(const struct seal_identity *identity, const void *header,

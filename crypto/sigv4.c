@@ -471,7 +471,8 @@ static enum sigv4_status parse(const struct sigv4_request *r,
     }
     if (f.twice >= 0) {
         err_set(err, 0,
-                "Authorization, a date or x-amz-content-sha256 appears twice");
+                "the Authorization, date or x-amz-content-sha256 header "
+                "appears twice");
         return status_twice[f.twice];
     }
     if (q.is_signed) {

@@ -36,8 +36,8 @@ static unsigned split(const char *text, uint64_t *numbers, unsigned max)
 static const char *judge_local(uint64_t k, uint64_t l, uint64_t g)
 {
     if (l < 2 || l > GEOMETRY_M_MAX || k % l != 0 || k / l < 2) {
-        return "L must divide K into 2 or more equal groups of at least 2 "
-               "shards";
+        return "L must be at least 2, and must divide the K data shards into "
+               "equal groups of at least 2 shards";
     }
     if (k / l > GEOMETRY_LOCAL_MAX) {
         return "a local group is too large";

@@ -190,7 +190,7 @@ static const char *decode_groups(struct wire_reader *r, unsigned drives,
             return "the groups are not in order";
         }
         if (g->epoch == 0) {
-            return "the epoch of a group is 0";
+            return "a placement group has the invalid epoch 0";
         }
         for (unsigned s = 0; s < n; s++) {
             g->slots[s] = get_u16(r);
@@ -457,7 +457,8 @@ char *map_survives_text(const struct map_survival *s, char *out)
 
     if (s->groups_lost > 0) {
         snprintf(out, MAP_SURVIVES_MAX,
-                 "cannot be read now: %u placement groups miss too many shards",
+                 "cannot be read now: %u placement groups are missing too many "
+                 "shards",
                  s->groups_lost);
         return out;
     }

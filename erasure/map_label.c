@@ -129,14 +129,14 @@ static int too_few(struct ec_policy policy, const struct map_zones *z,
     if (z->label[0] != '\0') {
         return err_set(err, ERR_PRECONDITION,
                        "the erasure code %s needs %u drives with the label %s, "
-                       "but would have %zu",
+                       "but only %zu would be available",
                        code, needed, z->label, usable);
     }
-    return err_set(
-        err, ERR_PRECONDITION,
-        "the erasure code %s, which other objects use, needs %u drives%s that "
-        "are not reserved for a storage class, but only %zu would be left",
-        code, needed, z->realm != 0 ? " in its zones" : "", usable);
+    return err_set(err, ERR_PRECONDITION,
+                   "existing objects use the erasure code %s, which needs %u "
+                   "drives%s; drives reserved for a storage class do not "
+                   "count, so only %zu would be left",
+                   code, needed, z->realm != 0 ? " in its zones" : "", usable);
 }
 
 /* A map that is short of drives already does not block a change that takes

@@ -338,9 +338,10 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
                        text);
     }
     if (zones->realm != 0 && is_taken(l, zones)) {
-        return err_set(err, ERR_PRECONDITION,
-                       "this set of zones has the same hash as another one; "
-                       "use a different set, or other zone names");
+        return err_set(
+            err, ERR_PRECONDITION,
+            "this set of zones has the same hash as a set that is already in "
+            "use; choose a different set, or different zone names");
     }
     if (l->count == MAP_LIST_MAX ||
         l->maps[0].count > PLACEMENT_GROUPS_MAX - map_list_groups(l)) {

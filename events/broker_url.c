@@ -155,7 +155,8 @@ static int read_authority(const char *p, const char *end, int default_port,
     while (rc == 0 && p <= end) {
         size_t len = strcspn(p, ",/?");
         if (u->host_count == BROKER_HOSTS_MAX) {
-            return err_set(err, ERR_BAD_INPUT, "it may have at most %d hosts",
+            return err_set(err, ERR_BAD_INPUT,
+                           "the URL may have at most %d hosts",
                            BROKER_HOSTS_MAX);
         }
         rc = read_host(p, len, default_port, &u->hosts[u->host_count++], err);
@@ -221,7 +222,8 @@ static int read_url(const char *text, struct broker_url *u, struct err *err)
     }
     for (p = text; *p != '\0'; p++) {
         if (*p <= ' ' || *p >= 127 || *p == '#') {
-            return refuse(err, "special characters must be percent-encoded");
+            return refuse(
+                err, "special characters in the URL must be percent-encoded");
         }
     }
     u->kind = scheme->kind;

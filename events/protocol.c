@@ -134,7 +134,8 @@ int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
     if (!wire_done(&r) || n > count ||
         (n == 0 && count > 0 && error[0] == '\0')) {
         free(error);
-        return err_set(err, ERR_CORRUPT, "its reply is malformed");
+        return err_set(err, ERR_CORRUPT,
+                       "the event sender's reply is malformed");
     }
     if (error[0] != '\0') {
         make_printable(error);

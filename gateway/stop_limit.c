@@ -28,11 +28,11 @@ static void *limit_main(void *arg)
     while (!l->done) {
         now_ms = clock_mono_ms();
         if (now_ms >= l->end_ms) {
-            log_line(
-                LOG_WARN, "shutdown timed out", "err",
-                "a disk, another server or a client does not answer; exiting "
-                "now, and the next start will recover from the log",
-                NULL);
+            log_line(LOG_WARN, "shutdown timed out", "err",
+                     "a disk, another server or a client is not responding. "
+                     "The server exits now, and will recover from its log at "
+                     "the next start",
+                     NULL);
             _exit(EXIT_SUCCESS);
         }
         latch_cond_wait(&l->cond, &l->mutex, l->end_ms - now_ms);

@@ -157,7 +157,9 @@ bool edge_judge(struct request *r)
 
     r->auth.payload = SIGV4_PAYLOAD_UNSIGNED;
     if (r->gateway->tls == NULL) {
-        edge_error(r, 403, "devices need a server with --tls auto");
+        edge_error(
+            r, 403,
+            "to serve devices, the server must be started with --tls auto");
         return false;
     }
     if (!atomic_load(&r->store->ready) || cluster_removed(r->store->cluster)) {
@@ -274,8 +276,8 @@ bool edge_reply_refused(struct request *r, int code)
         /* Not for ever: the floor rises. */
         reply_error(r, S3_SlowDown,
                     SEQUENCE
-                    " is %llu or more above x-godwit-floor; deliver older "
-                    "objects first",
+                    " is too far ahead of x-godwit-floor (by %llu or more); "
+                    "deliver older objects first",
                     (unsigned long long)META_DELIVERED_MAX);
     } else {
         reply_error(r, S3_InvalidAccessKeyId,

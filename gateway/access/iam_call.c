@@ -228,8 +228,7 @@ bool iam_call_row(struct iam_call *c, const struct iam_sort *kind,
     }
     if (strlen(prefix) + strlen(name) > META_USER_MAX) {
         return iam_call_refuse_value(
-            c, field,
-            "Member and the name of its account are too long together");
+            c, field, "Member is too long when combined with the account name");
     }
     strcpy(row, prefix);
     strcat(row, name);

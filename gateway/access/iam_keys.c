@@ -129,8 +129,8 @@ bool iam_update_key(struct iam_call *c)
     rc = read_key(c, &key, &err);
     if (rc == 0 && strchr(c->row, '/') == NULL) {
         rc = err_set(&err, ERR_DENIED,
-                     "%s: not allowed on the account's own keys, only on those "
-                     "of its users",
+                     "%s: this action applies only to the access keys of an "
+                     "account's users, not to those of the account itself",
                      c->action->name);
     }
     if (rc == 0 && active && key.terms.disabled) {

@@ -83,7 +83,9 @@ int identities_create(struct request *r, const struct iam_sort *kind,
         rc = identities_propose_name(r, err);
     }
     if (rc == ERR_EXISTS) {
-        err_set(err, rc, "%s: a %s already has this name, ignoring case",
+        err_set(err, rc,
+                "%s: a %s with this name already exists (names are not "
+                "case-sensitive)",
                 short_name(kind, row), kind->type);
     }
     buf_free(&text);
@@ -158,9 +160,8 @@ int identities_row(const struct iam_sort *kind, const char *account,
     }
     if (snprintf(row, META_USER_MAX + 1, "%s/%s%s", account, kind->row, name) >
         META_USER_MAX) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "name: the name and its account's name are too long together");
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: is too long when combined with the account name");
     }
     return 0;
 }

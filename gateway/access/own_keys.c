@@ -21,9 +21,9 @@ int own_keys_check(const struct request *r, struct err *err)
     return s != NULL && s->claims.kind == SESSION_PERSON && s->policy == NULL
                ? person_keys_check(r->store, &s->claims, err)
                : err_set(err, ERR_DENIED,
-                         "this request must be signed with the temporary "
-                         "credentials that the person got by signing in, and "
-                         "these credentials must have no session policy");
+                         "this request must be signed with temporary "
+                         "credentials that come from signing in through an "
+                         "identity provider and have no session policy");
 }
 
 bool own_keys_authorize(struct request *r, const char *action)

@@ -812,8 +812,8 @@ bool s3_authorize(struct request *r)
     if ((r->op == S3_OP_GetObject || r->op == S3_OP_Website) &&
         is_closed(r, r->target, r->key)) {
         reply_error(r, S3_AccessDenied,
-                    "the bucket's policy (may_open) does not let this user "
-                    "decrypt the object");
+                    "the may_open setting of the bucket's policy does not "
+                    "allow this user to decrypt the object");
         return false;
     }
     return true;

@@ -226,7 +226,8 @@ static bool take_headers(struct request *r)
         }
         if (request_header_bad(q->name, q->value) != NULL) {
             reply_error(r, S3_InvalidArgument,
-                        "the parameter %.64s is not valid as a header",
+                        "the query parameter %.64s is used in place of a "
+                        "header, but is not a valid header",
                         q->name);
             return false;
         }

@@ -197,7 +197,8 @@ static int choose_directory(struct request *r, const char *name,
         rc = err_set(err, ERR_DENIED, "this store has no LDAP directory");
     } else if (rc == 0 && !provider_list_has(all, name)) {
         rc = err_set(err, ERR_DENIED,
-                     "ConfigName: must name one of the directories %s", all);
+                     "ConfigName: must be one of these LDAP directories: %s",
+                     all);
     } else if (rc == 0) {
         rc = signin_provider(r->gateway->signin, name, out, err);
     }

@@ -81,9 +81,10 @@ int user_keys_check(struct request *r, const char *access_key,
             META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
     }
     if (session_key_is(access_key)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "access key: " SESSION_KEY_PREFIX
-                       "... are reserved for temporary credentials");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "access key: " SESSION_KEY_PREFIX
+            "... is a prefix that is reserved for temporary credentials");
     }
     if (check_secret(secret_key, err) != 0) {
         return ERR_BAD_INPUT;
@@ -134,9 +135,10 @@ static int check_terms(const struct request *r, const char *user,
     }
     if (own_ms != 0 && user_keys_is_caller(r, user) &&
         (terms->expires_ms == 0 || terms->expires_ms > own_ms)) {
-        return err_set(err, ERR_DENIED,
-                       "a request signed with an expiring access key cannot "
-                       "give the same user a key that expires later or never");
+        return err_set(
+            err, ERR_DENIED,
+            "the access key that signed this request has an expiry time, so it "
+            "cannot give its own user a key that would outlive it");
     }
     key_terms_write(terms, text);
     return text->len <= META_KEY_TERMS_MAX
@@ -202,13 +204,13 @@ int user_keys_get(struct request *r, const char *access_key,
     *out = (struct user_key){.inactive = false};
     rc = meta_key_get(r->store->meta, access_key, &out->row, err);
     if (rc == ERR_NOT_FOUND) {
-        return err_set(
-            err, rc,
-            is_configured(r, access_key)
-                ? "%.128s: this access key belongs to root and is configured "
-                  "on the server, in DATA/credentials or the environment"
-                : "%.128s: there is no such access key",
-            access_key);
+        return err_set(err, rc,
+                       is_configured(r, access_key)
+                           ? "%.128s: this access key belongs to root and is "
+                             "configured on the server, in the file "
+                             "DATA/credentials or in environment variables"
+                           : "%.128s: there is no such access key",
+                       access_key);
     }
     if (rc == 0) {
         rc = read_record(r, out->row.user, &record, err);
@@ -230,14 +232,16 @@ int user_keys_get_any(struct request *r, const char *access_key,
         return rc;
     }
     if (meta_format(r->store->meta) < KEY_CONFIGURED_FORMAT) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "this needs all servers of the cluster to be upgraded");
+        return err_set(
+            err, ERR_UNSUPPORTED,
+            "upgrade all servers of the cluster before using this feature");
     }
     if (strlen(access_key) < META_ACCESS_KEY_MIN) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: this access key is too short to be rotated; "
-                       "replace it in DATA/credentials or the environment",
-                       access_key);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s: this access key is too short to be rotated; replace it in the "
+            "file DATA/credentials or in the server's environment variables",
+            access_key);
     }
     credentials_draw(row->access_key, row->secret_key); /* nobody learns it */
     snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
@@ -299,8 +303,10 @@ int user_keys_check_room(struct request *r, const char *user, struct err *err)
 
     meta_keys_free(keys, count);
     return rc == 0 && count >= IAM_LIST_MAX
-               ? err_set(err, ERR_LIMIT, "a user can give itself only %d keys",
-                         IAM_LIST_MAX)
+               ? err_set(
+                     err, ERR_LIMIT,
+                     "a user can create at most %d access keys for themselves",
+                     IAM_LIST_MAX)
                : rc;
 }
 
@@ -424,11 +430,12 @@ int user_keys_remove(struct request *r, const struct user_key *key,
 
     if (rc == 0 && strcmp(key->row.user, META_ROOT_USER) == 0 &&
         is_configured(r, key->row.access_key)) {
-        rc =
-            err_set(err, ERR_PRECONDITION,
-                    "%s: first remove this access key from DATA/credentials or "
-                    "the environment of every server, or it would stay valid",
-                    key->row.access_key);
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "%s: this access key stays valid while it is configured on any "
+            "server; first remove it from the file DATA/credentials and the "
+            "environment variables of every server",
+            key->row.access_key);
     }
     if (rc == 0) {
         command_key_remove(&r->command, key->row.access_key);

@@ -251,7 +251,7 @@ static int prepare(struct store *store, const struct storage_class *c,
 
     if (meta_format(store->meta) < META_FORMAT_AWAY) {
         return err_set(err, ERR_BUCKET_STATE,
-                       "storage classes need all servers to be upgraded");
+                       "upgrade all servers before using storage classes");
     }
     if (class_is_remote(c)) {
         rc = away_try(store, c, err);
@@ -357,20 +357,20 @@ static int may_remove(struct request *r, struct storage_class *c,
         return rc;
     }
     if (c->state == CLASS_OPEN) {
-        return err_set(
-            err, ERR_BUCKET_STATE,
-            "the class %s may still hold objects; run godwit class empty first",
-            c->name);
+        return err_set(err, ERR_BUCKET_STATE,
+                       "the class %s may still hold objects; run `godwit class "
+                       "empty` first",
+                       c->name);
     }
     if (c->state != CLASS_EMPTY || count.runs > 0) {
         return err_set(err, ERR_BUCKET_STATE, "%s is not empty yet", c->name);
     }
     if (count.unused > 0) {
-        return err_set(
-            err, ERR_BUCKET_STATE,
-            "%llu objects or parts are still to be deleted from the "
-            "remote; godwit class empty %s --keep 0 deletes them now",
-            (unsigned long long)count.unused, c->name);
+        return err_set(err, ERR_BUCKET_STATE,
+                       "%llu objects or parts are still waiting to be deleted "
+                       "from the remote store; to delete them now, run `godwit "
+                       "class empty %s --keep 0`",
+                       (unsigned long long)count.unused, c->name);
     }
     /* Rules may name AWS's classes even if they are not defined. */
     return s3_lifecycle_is_aws_class(c->name)

@@ -471,15 +471,15 @@ static void remove_alone(struct request *r, uint64_t id)
         if (s.drive == id && s.state == DRIVE_FAILED) {
             reply_warning(
                 r, 0,
-                "a server outside a cluster cannot remove drives: replace the "
-                "disk, and the drive's data will be rebuilt",
+                "a standalone server cannot remove drives; replace the disk "
+                "instead, and the drive's data will be rebuilt",
                 &none);
             return;
         }
         if (s.drive == id) {
             reply_error(r, S3_PreconditionFailed,
-                        "drive %u is healthy, and a server outside a cluster "
-                        "cannot remove drives",
+                        "drive %u is healthy, and a standalone server cannot "
+                        "remove drives",
                         (unsigned)s.drive);
             return;
         }

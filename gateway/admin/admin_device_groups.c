@@ -47,14 +47,15 @@ static int read_group(struct store *store, const struct json_node *body,
     }
     if (rc == 0 && t->prefix[0] == '\0') {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "prefix: required for a group; otherwise a device could "
-                     "write to any folder of the bucket by choosing its name");
+                     "prefix: required for a device group; without a prefix, a "
+                     "device could write to any folder of the bucket by taking "
+                     "that folder's name");
     }
     if (rc == 0 && t->names) {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "names: a device group cannot use sealed (encrypted) object names, "
-            "because the server derives each device's prefix");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "names: a device group cannot use encrypted object names, "
+                     "because the server assigns each device its prefix and "
+                     "cannot encrypt that prefix");
     }
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }

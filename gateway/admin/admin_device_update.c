@@ -123,8 +123,8 @@ static int replace_defaults(struct request *r, const char *name,
 
     if (defaults->len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "the device group's prefix and the object keys of its "
-                       "releases are too long together");
+                       "the device group's settings would be too large; "
+                       "shorten its prefix or the object keys of its releases");
     }
     if (old != NULL && meta_knows_updates(r->store->meta)) {
         command_device_group_if(&r->command, &g, old, r->time_ms);

@@ -279,9 +279,10 @@ static bool parse_subject(struct request *r, struct command_erase *e,
     }
     store_policy_free(policy);
     return e->field == field ||
-           refuse(r,
-                  "subject: the bucket's policy does not say which metadata "
-                  "field identifies the data subject; use FIELD=VALUE");
+           refuse(
+               r,
+               "subject: the bucket's policy does not say which metadata field "
+               "identifies the data subject; give the subject as FIELD=VALUE");
 }
 
 /* What a dry run finds. */
@@ -540,8 +541,8 @@ static bool receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
 
     if (!master_keys_root(r->store, root)) {
         reply_error(r, S3_PreconditionFailed,
-                    "this server has no root key to sign receipts with; ask "
-                    "another server, or see --master-key");
+                    "this server has no root key (see --master-key), so it "
+                    "cannot sign erasure receipts; ask another server");
         return false;
     }
     prim_hkdf_extract(NULL, 0, root, ROOT_KEY, seed);
@@ -563,7 +564,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
 
     if (e->state != META_ERASE_DONE || !cleanness_all(c, e->entry, e->shares)) {
         reply_error(r, S3_PreconditionFailed,
-                    "id: erasure %llu is not done on every server yet",
+                    "id: erasure %llu has not yet finished on all servers",
                     (unsigned long long)e->id);
         return;
     }

@@ -265,7 +265,8 @@ static void take_fleet(struct store *store, struct sample *s)
       "Reads that had to reconstruct data from parity shards.",                \
       s->object.reads_degraded)                                                \
     X(reads_hedged_total, metric_counter_fn, object,                           \
-      "Reads that asked a further drive because one was slow.",                \
+      "Hedged reads: reads that were also sent to another drive because "      \
+      "one drive was slow.",                                                   \
       s->object.reads_hedged)                                                  \
     X(shards_repaired_total, metric_counter_fn, object, "Shards rebuilt.",     \
       s->object.shards_repaired)                                               \
@@ -311,11 +312,13 @@ static void take_fleet(struct store *store, struct sample *s)
       "Free space in the database, left by deleted rows.",                     \
       s->meta.database_free_bytes)                                             \
     X(catalogue_shrinking, metric_gauge_fn, meta,                              \
-      "1 while the database is shrinking, else 0.", s->meta.shrinking)         \
+      "1 while the catalogue's database file is being shrunk, else 0.",        \
+      s->meta.shrinking)                                                       \
     X(catalogue_waiting, metric_gauge_fn, meta,                                \
-      "Changes waiting to be written to the log.", s->meta.waiting)            \
+      "Catalogue changes waiting to be written to the Raft log.",              \
+      s->meta.waiting)                                                         \
     X(requests_waiting, metric_gauge_fn, workers,                              \
-      "Requests that wait for a worker.", s->workers)                          \
+      "Requests that are waiting for a worker thread.", s->workers)            \
     X(clock_wrong, metric_gauge_fn, clock,                                     \
       "1 when this machine's clock or the store's time is wrong, else 0.",     \
       time_judge(&s->clock) != TIME_GOOD)                                      \
@@ -324,18 +327,19 @@ static void take_fleet(struct store *store, struct sample *s)
     X(devices_silent, metric_gauge_fn, fleet,                                  \
       "Devices that have not reported for a day.", s->fleet.silent)            \
     X(devices_backlog_objects, metric_gauge_fn, fleet,                         \
-      "Undelivered objects, as reported by devices.",                          \
+      "Objects that devices report as not yet delivered.",                     \
       s->fleet.backlog_objects)                                                \
     X(devices_backlog_bytes, metric_gauge_fn, fleet,                           \
-      "Undelivered bytes, as reported by devices.", s->fleet.backlog_bytes)    \
+      "Bytes that devices report as not yet delivered.",                       \
+      s->fleet.backlog_bytes)                                                  \
     X(devices_shed_objects, metric_gauge_fn, fleet,                            \
-      "Objects that devices dropped before delivery, as reported by them.",    \
+      "Objects that devices report having dropped before delivery.",           \
       s->fleet.shed_objects)                                                   \
     X(devices_rejected_objects, metric_gauge_fn, fleet,                        \
-      "Objects that devices rejected, as reported by them.",                   \
+      "Objects that devices report having refused to accept.",                 \
       s->fleet.rejected_objects)                                               \
     X(devices_damaged_objects, metric_gauge_fn, fleet,                         \
-      "Objects that devices lost to damage, as reported by them.",             \
+      "Objects that devices report as lost to disk damage.",                   \
       s->fleet.damaged_objects)                                                \
     X(cluster_servers, metric_gauge_fn, cluster, "Other servers.", s->servers) \
     X(cluster_servers_silent, metric_gauge_fn, cluster,                        \

@@ -175,9 +175,9 @@ void admin_usage_metrics(struct store *store, struct buf *b)
     qsort(report.buckets, report.bucket_count, sizeof *report.buckets,
           largest_first);
     put_gauge(b, &report, named, META_COUNT_BYTES, "godwit_bucket_bytes",
-              "Bytes of all versions and of open uploads.");
+              "Bytes in all object versions and in unfinished uploads.");
     put_gauge(b, &report, named, META_COUNT_OBJECTS, "godwit_bucket_objects",
-              "Current objects and open uploads.");
+              "Number of current objects plus unfinished uploads.");
     put_gauge(b, &report, named, META_COUNT_VERSIONS, "godwit_bucket_versions",
               "Versions, without delete markers.");
     for (size_t i = 0; i < report.bucket_count; i++) {

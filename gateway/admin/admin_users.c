@@ -353,8 +353,8 @@ static int add_account(struct request *r, const struct asked *a,
 
     if (rc == 0 && a->attach[0] != '\0') {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "attach: applies only to a user within an account; name "
-                     "the account");
+                     "attach: applies only to a user within an account; "
+                     "specify the account");
     }
     if (rc != 0) {
         return rc;
@@ -363,9 +363,10 @@ static int add_account(struct request *r, const struct asked *a,
     command_user_put(&r->command, row, true, a->policy, strlen(a->policy),
                      r->time_ms);
     rc = unique ? identities_propose_name(r, err) : identities_propose(r, err);
-    return rc == ERR_EXISTS ? err_set(err, rc, "%s: already exists%s", row,
-                                      unique ? ", ignoring case" : "")
-                            : rc;
+    return rc == ERR_EXISTS
+               ? err_set(err, rc, "%s: already exists%s", row,
+                         unique ? " (names are not case-sensitive)" : "")
+               : rc;
 }
 
 /* Finds what the rows of the account @shown begin with. */

@@ -107,8 +107,8 @@ static void control_close(void *state)
 static const struct job_kind control_job = {
     JOB_NAME("control"),
     .purpose =
-        "writes the file that godwit commands use to find this server when "
-        "given --data",
+        "writes a file that lets `godwit` commands find this server through "
+        "their --data option",
     .place = JOB_EVERY_SERVER,
     .always = true,
     .open = control_open,

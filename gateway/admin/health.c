@@ -54,9 +54,9 @@ static enum health_state fail_if(bool bad)
 static void judge_service(struct judging *j, const struct health_facts *f)
 {
     add(j, "ready", fail_if(f->unready != NULL),
-        f->removed ? "it was removed from the cluster: stop it"
-                   : "the server's log says what it is waiting for",
-        "%s", f->unready != NULL ? f->unready : "serves");
+        f->removed ? "this server was removed from the cluster; stop it"
+                   : "see the server's log for what the server is waiting for",
+        "%s", f->unready != NULL ? f->unready : "serves requests");
     if (f->leader_known && f->no_room != NULL) {
         add(j, "catalogue", f->unwritten ? HEALTH_FAILING : HEALTH_WARNING,
             "free some space on that disk; writes then resume automatically",
@@ -66,12 +66,12 @@ static void judge_service(struct judging *j, const struct health_facts *f)
             "bring back a majority of the voters, or repair the network "
             "between them",
             "%s",
-            f->leader_known ? "is led"
+            f->leader_known ? "has a leader"
                             : "has no leader, so nothing can be written");
     }
     add(j, "servers", warn_if(f->servers_silent > 0),
-        "godwit status marks unreachable servers SILENT; remove permanently "
-        "lost servers with godwit node remove",
+        "`godwit status` shows unreachable servers as SILENT; if a server is "
+        "permanently lost, remove it with `godwit node remove`",
         "%llu of %llu other servers are unreachable",
         (unsigned long long)f->servers_silent, (unsigned long long)f->servers);
 }
@@ -79,8 +79,8 @@ static void judge_service(struct judging *j, const struct health_facts *f)
 static void judge_drives(struct judging *j, const struct health_facts *f)
 {
     add(j, "drives", warn_if(f->drives_failed > 0),
-        "godwit status shows the reason; replace the disk, and create an empty "
-        "folder at the drive's path",
+        "run `godwit status` to see the reason; then replace the disk, and "
+        "create an empty folder at the drive's path",
         "%llu of %llu local drives have failed; %llu bad blocks were rebuilt",
         (unsigned long long)f->drives_failed, (unsigned long long)f->drives,
         (unsigned long long)f->corrupt_blocks);
@@ -100,7 +100,8 @@ static void judge_data(struct judging *j, const struct health_facts *f)
             "%llu chunks cannot be read", (unsigned long long)f->chunks_lost);
     } else {
         add(j, "data", warn_if(f->slots_homeless > 0),
-            "the erasure code needs more zones, servers or drives: add one",
+            "add a zone, server or drive, because there are too few for the "
+            "erasure code",
             "all data is readable; %llu shards await repair, and %llu "
             "placement group slots have no drive to move to",
             (unsigned long long)f->repairs_waiting,
@@ -128,7 +129,7 @@ enum health_state health_judge(const struct health_facts *f,
         "uploads are waiting for memory: raise --memory, or add a server",
         "%llu%% of --memory is in use", (unsigned long long)f->pool_percent);
     add(&j, "events", warn_if(f->targets_failing > 0 || f->events_lost > 0),
-        "godwit event ls names the target and the reason",
+        "run `godwit event ls` to see which target is failing and why",
         "%llu targets are failing, %llu events were lost",
         (unsigned long long)f->targets_failing,
         (unsigned long long)f->events_lost);

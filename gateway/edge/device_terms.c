@@ -125,10 +125,11 @@ int device_terms_check(struct store *store, const struct device_terms *t,
     rc = meta_bucket_get(store->meta, t->bucket, &bucket, err);
     meta_bucket_free(&bucket);
     if (rc == 0 && !is_for_cluster(t) && !has_keys) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "recipients: give the public key to encrypt for with "
-                       "--recipient (godwit identity create makes a key pair), "
-                       "or set seal to \"cluster\", which needs no recipient");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "recipients: a public key is required; give one with --recipient "
+            "(`godwit identity create` makes a key pair), or set seal to "
+            "\"cluster\" to encrypt with the cluster's key");
     }
     return rc;
 }
@@ -215,8 +216,8 @@ int device_row_make(struct store *store, const struct device_terms *t,
     buf_str(b, "}");
     if (b->len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "recipients: too many; together with the device's "
-                       "policy they exceed the size limit");
+                       "recipients: the recipients and the device's policy "
+                       "together exceed the size limit; use fewer recipients");
     }
     return 0;
 }

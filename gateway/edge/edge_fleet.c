@@ -153,7 +153,8 @@ static int read_piece(struct request *r, const struct device_offer *o,
 
     if (strcmp(param_or_empty(r, "sha256"),
                text_hex(o->release.sha256, PRIM_SHA256, hex)) != 0) {
-        return err_set(err, ERR_NOT_FOUND, "this release is not offered");
+        return err_set(err, ERR_NOT_FOUND,
+                       "this release is not offered to the device");
     }
     if (!text_u64(param_or_empty(r, "offset"), &offset) ||
         !text_u64(param_or_empty(r, "bytes"), &bytes) || bytes == 0 ||

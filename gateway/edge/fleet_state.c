@@ -23,7 +23,8 @@ static const struct {
 } figures[FLEET_FIGURE_COUNT] = {
     {"devices", NULL, "Devices."},
     {"overdue", NULL, "Devices that have been silent for longer than usual."},
-    {"updating", NULL, "Devices that are downloading or trying an update."},
+    {"updating", NULL,
+     "Devices that are downloading an update or running one on trial."},
     {"update_failed", NULL, "Devices that refused or rolled back an update."},
 #define X(name, field, help) {#name, field, help},
     FLEET_FIGURES(X)

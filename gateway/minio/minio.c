@@ -116,7 +116,7 @@ static const struct {
     {"remote", "`godwit remote`"},
     {"tier", "`godwit link` and lifecycle rules"},
     {"job", "`godwit move` or `godwit job`"},
-    {"heal", "`godwit status`; repairs need no command"},
+    {"heal", "`godwit status` to watch repairs, which run automatically"},
     {"kms", "`godwit kms`"},
     {"pools", "`godwit node` and `godwit drive`"},
     {"rebalance", "`godwit cluster`"},
@@ -252,7 +252,9 @@ static const char *why_not(const struct request *r, bool here)
                ? "MinIO's admin API is not served at this address"
            : has_bucket(r)
                ? "MinIO's admin API is not served while there is a bucket "
-                 "called " S3_MINIO_BUCKET ", whose objects have the same paths"
+                 "called " S3_MINIO_BUCKET
+                 ", because that bucket's object paths would clash with the "
+                 "API's paths"
                : NULL;
 }
 

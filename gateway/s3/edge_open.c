@@ -77,8 +77,9 @@ int edge_open_identity(struct store *store, const void *header, size_t len,
         }
         mem_wipe(out, sizeof *out);
         if (--number == 0) {
-            return err_set(err, ERR_DENIED,
-                           "the object is not sealed to the cluster's key");
+            return err_set(
+                err, ERR_DENIED,
+                "the object is not encrypted with the cluster's key");
         }
     }
     return rc;

@@ -87,8 +87,8 @@ static bool judge_bucket(struct linking *l)
     if (l->rules.has_options &&
         meta_format(l->request->store->meta) < S3_REPLICATION_FORMAT) {
         return refuse(l,
-                      "the elements Both, Rate, Hours and ReplicaKmsKeyID need "
-                      "all servers of the cluster to be upgraded");
+                      "upgrade all servers of the cluster before using the "
+                      "elements Both, Rate, Hours and ReplicaKmsKeyID");
     }
     /* The way back would let any user of the remote read its buckets. */
     if (l->rules.options.both && l->back == 0 &&
@@ -150,9 +150,10 @@ static bool find_way_back(struct linking *l)
     }
     meta_remotes_free(list, count);
     if (!found) {
-        return refuse(l,
-                      "the destination store has no remote that leads back to "
-                      "this bucket; run godwit remote add there");
+        return refuse(
+            l,
+            "the destination store has no remote that points to this bucket's "
+            "store; run `godwit remote add` on the destination store");
     }
     return l->before.count == 0 || is_same_target(l) ||
            refuse(l,
@@ -175,7 +176,7 @@ static bool judge_remote(struct linking *l)
     } else if (!may_use(r->store, &l->remote, l->bucket.owner)) {
         reply_error(
             r, S3_AccessDenied,
-            "buckets of this owner may not be replicated to the remote %s",
+            "this bucket's owner is not allowed to replicate to the remote %s",
             rules->remote);
         rc = ERR_DENIED;
     } else {
@@ -184,8 +185,8 @@ static bool judge_remote(struct linking *l)
         if (rc == 0 && rules->options.both &&
             (there.kind != REMOTE_GODWIT || there.site == l->site)) {
             rc = err_set(&err, ERR_BAD_INPUT,
-                         "a link in both directions must lead to another "
-                         "bucket in a Godwit store");
+                         "the target of a two-way link must be a different "
+                         "bucket, and must be in a Godwit store");
         }
         if (rc != 0) {
             reply_error(r, S3_InvalidRequest, "%s/%s: %s", rules->remote,

@@ -62,9 +62,10 @@ void http_register_metrics(void)
         requests_server[op] = metric_counter(
             "godwit_requests_total",
             mem_printf("op=\"%s\",outcome=\"server_error\"", name), help);
-        seconds[op] = metric_histogram(
-            "godwit_request_seconds", mem_printf("op=\"%s\"", name),
-            "Time from the first header to the last byte.");
+        seconds[op] = metric_histogram("godwit_request_seconds",
+                                       mem_printf("op=\"%s\"", name),
+                                       "Time from a request's first header to "
+                                       "the last byte of its response.");
     }
     bytes_in = metric_counter("godwit_received_bytes_total", NULL,
                               "Bytes of bodies received.");

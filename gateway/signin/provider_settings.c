@@ -65,8 +65,8 @@ static int put(struct record_row *p, const char *key, const char *text,
     return record_row_set(p, key, text)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "a provider has at most %d settings, clients and "
-                         "rules together",
+                         "a provider may have a total of at most %d settings, "
+                         "clients and rules",
                          IAM_LIST_MAX);
 }
 
@@ -290,9 +290,9 @@ static int take_console(const struct json_node *body, struct record_row *p,
 
     if (n != NULL && wanted && !possible) {
         return err_set(err, ERR_BAD_INPUT,
-                       "console: requires a provider with a name and a client "
-                       "id; the provider must not have the jwks setting, and "
-                       "must not be GitHub or Google");
+                       "console: sign-in to the console requires a provider "
+                       "with a name and a client id. It is not available for "
+                       "GitHub, Google or a provider with the jwks setting");
     }
     if (wanted && possible) {
         return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);

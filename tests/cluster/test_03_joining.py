@@ -112,7 +112,7 @@ def test_who_was_refused_may_come_back_with_a_good_token(two):
 def test_a_join_by_the_port_of_s3_says_which_one_is_meant(two):
     said = refused(two, two.members[0].token(),
                    join=two.members[0].endpoint.removeprefix("http://"))
-    assert "is that the --cluster address of a member?" in said
+    assert "check that this is the --cluster address of a server" in said
 
 
 def test_a_token_of_another_cluster_is_refused(two):

@@ -87,7 +87,7 @@ def test_draining_warns_of_what_the_cluster_will_not_bear(three):
     said = admin.cli("node", "drain", "3")
     assert said.returncode == 0, said
     assert "warning: without server 3, the data" in said.stderr, said
-    assert "two servers keep the catalogue" in said.stderr, said
+    assert "two servers hold the catalogue" in said.stderr, said
     assert admin.cli("node", "resume", "3").stderr == ""
     assert admin.cli("drive", "drain", "0").stderr == ""
     assert admin.cli("drive", "resume", "0").returncode == 0

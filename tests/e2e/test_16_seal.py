@@ -161,7 +161,7 @@ def test_what_does_not_open_leaves_no_file(server, raw, tmp, key):
     os.mkdir(folder)
     back = os.path.join(folder, "back")
     for name, identity, why in (
-            ("right", other, b"not sealed to this identity"),
+            ("right", other, b"not encrypted for this identity"),
             ("changed", path, b"tag does not match"),
             ("cut", path, b"tag does not match"),
             ("plain", path, b"not sealed: the data is neither in")):

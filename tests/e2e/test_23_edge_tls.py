@@ -480,7 +480,7 @@ def test_odd_sequences_are_refused(server, tmp_path):
         assert b"x-godwit" in reply.body
     # Not the object's fault: the floor rises, and then it may go.
     reply = d.put("odd/a", b"no", 1 << 21, 1)
-    assert reply.status == 503 and b"above x-godwit-floor" in reply.body, reply
+    assert reply.status == 503 and b"ahead of x-godwit-floor" in reply.body, reply
     raw = server.raw()
     for method in "PUT", "DELETE":
         for name in "x-godwit-sequence", "x-godwit-floor":

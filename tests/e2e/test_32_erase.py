@@ -194,7 +194,7 @@ def test_what_is_kept_blocks_and_goes_when_it_may(store, s3, bucket):
     assert (said["state"], said["held"], said["retained"]) == ("blocked", 1, 1)
     assert names(s3, bucket) == {"held", "kept"}
     refused = run_godwit("receipt", "get", str(number), "--data", store.data)
-    assert refused.returncode == 1 and "not done" in refused.stderr
+    assert refused.returncode == 1 and "not yet finished" in refused.stderr
     # The retention ends by itself, the hold when it is taken away.
     eventually(lambda: names(s3, bucket) == {"held"}, timeout=60,
                what="the end of the retention")

@@ -95,7 +95,7 @@ def test_a_configured_key_is_rotated_by_one_command(make_server):
 
     rotate("0s")
     assert lists(s, programs.who["session"]) == "InvalidAccessKeyId"
-    assert b"first remove this access key" in key("rm", old[0], check=False).stderr
+    assert b"first remove it from the file" in key("rm", old[0], check=False).stderr
     s.restart(kill=True)
     assert lists(s, old) == "InvalidAccessKeyId"
     assert account(s.endpoint, new) == before

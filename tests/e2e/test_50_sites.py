@@ -208,7 +208,7 @@ def test_a_link_both_ways_ends_in_both_directions(make_server, tmp):
     a, b = Site(make_server()), Site(make_server())
     both = ("link", "add", "both", "other", "--both")
     a.add_remote(b, tmp)
-    assert b"run godwit remote add there" in a.server.cli(*both, check=False).stderr
+    assert b"`godwit remote add` on the destination" in a.server.cli(*both, check=False).stderr
     assert code(a.s3.get_bucket_replication, Bucket="both") != "OK"
     b.add_remote(a, tmp)
     key, secret = KEYS["alice"]

@@ -311,7 +311,7 @@ def test_new_names_do_not_differ_only_by_case(store, root):
     assert code(root.client("iam").create_group, GroupName="waders") == "EntityAlreadyExists"
     for words in (("user", "add", "stork", "--account", "root"), ("account", "add", "CRANE")):
         done = store.cli(*words, check=False)
-        assert done.returncode == 1 and b"ignoring case" in done.stderr, words
+        assert done.returncode == 1 and b"not case-sensitive" in done.stderr, words
     store.cli("user", "add", "stork", "--account", "Crane")
 
 

@@ -271,7 +271,7 @@ static void half_a_pair_is_told(void **state)
     setenv("AWS_ACCESS_KEY_ID", "A", 1);
     assert_int_equal(credentials_find(NULL, true, &c, &err), ERR_BAD_INPUT);
     assert_string_equal(
-        err.text, "AWS_ACCESS_KEY_ID is set, but not AWS_SECRET_ACCESS_KEY");
+        err.text, "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not");
 }
 
 static void local_keys_are_only_for_a_local_server(void **state)

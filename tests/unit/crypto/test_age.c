@@ -290,7 +290,8 @@ static void only_a_recipient_reads(void **state)
     write_file(2, 5, &file);
     assert_int_equal(read_file(&own[2], file.data, file.len, 9, &out, &err),
                      ERR_DENIED);
-    assert_string_equal(err.text, "age file: not sealed to this identity");
+    assert_string_equal(
+        err.text, "age file: not encrypted for this identity (private key)");
     buf_free(&file);
     buf_free(&out);
 }
@@ -355,7 +356,7 @@ static void headers_that_cannot_be_are_named(void **state)
          ERR_CORRUPT, "age header: invalid stanza"},
         {"age-encryption.org/v1\n-> other a b\nQQ\n--- " B43
          "\n0123456789abcdef",
-         ERR_DENIED, "age file: not sealed to this identity"},
+         ERR_DENIED, "age file: not encrypted for this identity (private key)"},
     };
     struct buf out = {0}, longer = {0};
     struct err err;

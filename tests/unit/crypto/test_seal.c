@@ -259,7 +259,8 @@ static void only_a_recipient_opens(void **state)
     seal_whole(s, (const uint8_t *)"hello", 5, &b);
     assert_int_equal(open_runs(&stranger, b.data, b.len, 7, &out, &err),
                      ERR_DENIED);
-    assert_string_equal(err.text, "not sealed to this identity");
+    assert_string_equal(
+        err.text, "the data is not encrypted for this identity (private key)");
     assert_int_equal(out.len, 0);
     assert_int_equal(seal_opener_update(o, b.data, b.len, text, &made, NULL),
                      0);

@@ -114,7 +114,9 @@ static void each_of_up_to_eight_recipients_gets_the_same_keys(void **state)
         assert_int_equal(
             seal_open_root(&stranger, g.header, g.len, &root, &err),
             ERR_DENIED);
-        assert_string_equal(err.text, "not sealed to this identity");
+        assert_string_equal(
+            err.text,
+            "the data is not encrypted for this identity (private key)");
         seal_segment_free(g.segment);
     }
 }
@@ -310,8 +312,9 @@ static void versions_and_algorithms_to_come_are_named(void **state)
     header[5] = CHACHA;
     assert_int_equal(seal_open_root(&g.own[0], header, g.len, &root, &err),
                      ERR_MISMATCH);
-    assert_string_equal(err.text,
-                        "seal header: it was altered, or is for another key");
+    assert_string_equal(
+        err.text,
+        "seal header: it was altered, or was encrypted for a different key");
     seal_segment_free(g.segment);
 }
 

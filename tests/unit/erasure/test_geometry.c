@@ -103,14 +103,14 @@ static void a_policy_with_local_groups_is_parsed_and_its_bounds_named(
         const char *why;
     } bad[] = {
         {"6+4+2",
-         "6+4+2: L must divide K into 2 or more equal groups of at least 2 "
-         "shards"},
+         "6+4+2: L must be at least 2, and must divide the K data shards into "
+         "equal groups of at least 2 shards"},
         {"6+1+2",
-         "6+1+2: L must divide K into 2 or more equal groups of at least 2 "
-         "shards"},
+         "6+1+2: L must be at least 2, and must divide the K data shards into "
+         "equal groups of at least 2 shards"},
         {"4+4+2",
-         "4+4+2: L must divide K into 2 or more equal groups of at least 2 "
-         "shards"},
+         "4+4+2: L must be at least 2, and must divide the K data shards into "
+         "equal groups of at least 2 shards"},
         {"6+2+3", "6+2+3: G must be 1 or 2"},
         {"6+2+0", "6+2+0: G must be 1 or 2"},
         {"15+5+2", "15+5+2: L and G must add up to at most 6"},

@@ -178,7 +178,8 @@ static void each_wrong_field_is_refused_by_name(void **state)
          "placement map: the number of placement groups does not match the "
          "map's length"},
         {2, 12, 1, ERR_CORRUPT, "placement map: the groups are not in order"},
-        {2, 16, 0, ERR_CORRUPT, "placement map: the epoch of a group is 0"},
+        {2, 16, 0, ERR_CORRUPT,
+         "placement map: a placement group has the invalid epoch 0"},
         {1, 3, 5, ERR_CORRUPT, "placement map: a slot has no drive"},
         {1, 9, 1, ERR_CORRUPT, "placement map: the groups are not in order"},
     };
@@ -426,7 +427,7 @@ static void the_operator_is_told_in_a_sentence(void **state)
         {{0, 0, 1, 5, 0}, "survives the loss of any 1 drive"},
         {{0, 0, 0, 0, 0}, "does not survive the loss of a drive"},
         {{0, 0, 0, 1, 3},
-         "cannot be read now: 3 placement groups miss too many shards"},
+         "cannot be read now: 3 placement groups are missing too many shards"},
     };
     char text[MAP_SURVIVES_MAX];
 

@@ -160,11 +160,12 @@ static void a_class_needs_enough_drives(void **state)
                      ERR_PRECONDITION);
     assert_string_equal(w->err.text,
                         "the erasure code 8+3 needs 11 drives with the label "
-                        "hdd, but would have 8");
+                        "hdd, but only 8 would be available");
     assert_int_equal(reserve(w, &cold, 1), 0);
     assert_int_equal(label(w, "", 0x000c), 0);
     assert_int_equal(label(w, "ssd", 0x0040), ERR_PRECONDITION);
-    assert_non_null(strstr(w->err.text, "label hdd, but would have 5"));
+    assert_non_null(
+        strstr(w->err.text, "label hdd, but only 5 would be available"));
 }
 
 static void other_objects_need_enough_drives(void **state)
@@ -173,10 +174,10 @@ static void other_objects_need_enough_drives(void **state)
 
     assert_int_equal(label(w, "hdd", 0x0013), 0);
     assert_int_equal(reserve(w, &cold, 1), ERR_PRECONDITION);
-    assert_string_equal(
-        w->err.text,
-        "the erasure code 4+2, which other objects use, needs 6 drives that "
-        "are not reserved for a storage class, but only 5 would be left");
+    assert_string_equal(w->err.text,
+                        "existing objects use the erasure code 4+2, which "
+                        "needs 6 drives; drives reserved for a storage class "
+                        "do not count, so only 5 would be left");
 }
 
 static void a_removed_class_blocks_nothing(void **state)

@@ -72,8 +72,8 @@ static void a_reply_must_fit_its_batch(void **state)
         {0, 0, "", 0, ""},
         {3, 2, " no\r\n\troute \xff\n", ERR_UNAVAILABLE, "no route ?"},
         {3, 0, "\n", ERR_UNAVAILABLE, "unknown error"},
-        {3, 0, "", ERR_CORRUPT, "its reply is malformed"},
-        {3, 4, "", ERR_CORRUPT, "its reply is malformed"},
+        {3, 0, "", ERR_CORRUPT, "the event sender's reply is malformed"},
+        {3, 4, "", ERR_CORRUPT, "the event sender's reply is malformed"},
     };
 
     (void)state;
