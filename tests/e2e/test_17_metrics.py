@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.join(HERE, "..", "..")
@@ -34,10 +35,6 @@ def asked(text):
             for name in re.findall(r"\bgodwit_\w+", text)}
 
 
-def alerts():
-    return re.findall(r"- alert: (\w+)", read(GRAFANA, "alerts.yml"))
-
-
 def test_every_metric_has_help_a_type_and_a_name_as_prometheus_wants(server):
     text = exposition(server)
     kinds = families(text)
@@ -59,13 +56,14 @@ def test_alerts_and_dashboard_ask_for_what_there_is(server):
     assert len({p["id"] for p in panels}) == len(panels)
 
 
-def test_every_alert_has_its_runbook():
-    names = alerts()
-    assert len(names) > 10
-    page = read(TOP, "docs", "OPERATE.md")
-    missing = [n for n in names if f"**{n}**" not in page]
-    assert not missing
-    assert not set(re.findall(r"\*\*(Godwit\w+)\*\*", page)) - set(names)
+def test_every_alert_says_what_to_do():
+    [group] = yaml.safe_load(read(GRAFANA, "alerts.yml"))["groups"]
+    assert len(group["rules"]) > 10
+    for rule in group["rules"]:
+        advice = rule["annotations"]["description"]
+        assert advice.endswith("."), rule["alert"]
+        for heading, page in re.findall(r'(?:"([^"]+)" in )?docs/(\w+\.md)', advice):
+            assert f"# {heading}" in read(TOP, "docs", page), rule["alert"]
 
 
 def test_counts_of_what_was_done_grow(server, raw):
