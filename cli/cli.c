@@ -53,20 +53,29 @@ static void print_wrapped(const char *text)
     putchar('\n');
 }
 
-/* Prints each form of the command on a line of its own. */
+void cli_forms(const struct cli_command *c, const char *first_lead,
+               const char *other_lead, struct buf *out)
+{
+    bool add_options = c->table != NULL && strstr(c->usage, "[options") == NULL;
+    const char *lead = first_lead;
+
+    for (const char *form = c->usage; form != NULL; lead = other_lead) {
+        const char *bar = strstr(form, " | ");
+        size_t len = bar != NULL ? (size_t)(bar - form) : strlen(form);
+
+        buf_printf(out, "%sgodwit %s %.*s%s\n", lead, c->name, (int)len, form,
+                   add_options ? " [options]" : "");
+        form = bar != NULL ? bar + strlen(" | ") : NULL;
+    }
+}
+
 static void print_forms(FILE *out, const struct cli_command *c)
 {
-    const char *lead = "usage:";
-    const char *form = c->usage;
-    const char *bar;
+    struct buf b = {0};
 
-    while ((bar = strstr(form, " | ")) != NULL) {
-        fprintf(out, "%s godwit %s %.*s\n", lead, c->name, (int)(bar - form),
-                form);
-        lead = "   or:";
-        form = bar + strlen(" | ");
-    }
-    fprintf(out, "%s godwit %s %s\n", lead, c->name, form);
+    cli_forms(c, "usage: ", "   or: ", &b);
+    fwrite(b.data, 1, b.len, out);
+    buf_free(&b);
 }
 
 void cli_usage(const struct cli_command *c)

@@ -161,6 +161,12 @@ int cli_do(const struct cli_command *c, void *options, int argc, char **argv,
            int rest_min, int rest_max,
            int (*act)(void *options, int rest, char **argv, struct err *err));
 
+/* Appends each form of the command as a line "godwit NAME ...". The first line
+ * begins with @first_lead, and the other lines with @other_lead. If the command
+ * has options and its forms do not mention them, each line ends in "[options]".
+ */
+void cli_forms(const struct cli_command *c, const char *first_lead,
+               const char *other_lead, struct buf *out);
 /* Prints "usage: godwit NAME ...", the description and the options. */
 void cli_usage(const struct cli_command *c);
 

@@ -487,8 +487,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_audit = {
     "audit",
-    "ls | export FILE | verify [FILE] | level [none|denied|writes|all] "
-    "[options]",
+    "ls | export FILE | verify [FILE] | level [none|denied|writes|all]",
     "read and verify the audit log",
     "The log always records configuration changes. The level selects which "
     "requests it also records: none; denied (the default); writes, which adds "

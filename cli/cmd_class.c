@@ -183,7 +183,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_class = {
     "class",
-    "ls | add NAME [options] | check NAME | empty NAME | rm NAME",
+    "ls | add NAME | check NAME | empty NAME | rm NAME",
     "manage storage classes",
     "A storage class says how or where objects are stored: with an erasure "
     "code (--ec), on the drives of a label or of some zones (--drives), or in "

@@ -731,9 +731,9 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_edge = {
     "edge",
-    "ls|enroll|show|policy|revoke|remove|group|groups|move|keygen|sign|update "
-    "[options] [NAME] "
-    "[show|clear]",
+    "ls|groups | enroll|remove [DEVICE] | show|revoke|move DEVICE | "
+    "policy [DEVICE] [show|clear] | group NAME | keygen FILE | "
+    "sign PROGRAM | update --group NAME",
     "enrol and manage devices",
     "Devices run godwit-edge, which accepts objects, encrypts them and "
     "delivers each exactly once. The server must run with --tls auto.\n\n"

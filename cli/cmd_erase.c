@@ -421,7 +421,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_erase = {
     "erase",
-    "s3://BUCKET[/KEY] | ls | show ID | cancel ID [options]",
+    "s3://BUCKET[/KEY] | ls | show ID | cancel ID",
     "erase objects permanently, with a signed receipt",
     "Permanently destroy object versions, delete markers and unfinished "
     "uploads that exist at the time of the request. If the server encrypted an "
@@ -635,7 +635,7 @@ static int run_receipt(int argc, char **argv)
 
 const struct cli_command cli_receipt = {
     "receipt",
-    "get ID | verify FILE | key [options]",
+    "get ID | verify FILE | key",
     "get and check the receipts of erasures",
     "A receipt says what was erased, when, why and for whom, and is signed by "
     "the store (JSON Web Signature, Ed25519). get prints the receipt of an "

@@ -244,7 +244,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_explain = {
     "explain",
-    "[options] s3://BUCKET/KEY | --lost s3://BUCKET[/PREFIX]",
+    "s3://BUCKET/KEY | --lost s3://BUCKET[/PREFIX]",
     "show where each shard of an object is stored",
     "For each chunk of an object, show its erasure code and placement group. "
     "For each shard, show its drive, server and zone, and whether it is "

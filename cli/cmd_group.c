@@ -146,7 +146,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_group = {
     "group",
-    "ls | show|policy GROUP | add|remove GROUP [USER] [options]",
+    "ls | show|policy GROUP | add|remove GROUP [USER]",
     "manage groups of users that share a policy",
     "A group's policy applies to its members in addition to their own "
     "policies. add GROUP creates a group, and add GROUP USER adds a member; a "

@@ -141,7 +141,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_kms = {
     "kms",
-    "ls | create|rotate|disable|enable NAME | root [rotate] [options]",
+    "ls | create|rotate|disable|enable NAME | root [rotate]",
     "create and rotate encryption keys",
     "An upload that uses aws:kms selects one of the store's master keys by "
     "name. The key \"s3\" is used for AES256, and for aws:kms without a key "

@@ -249,8 +249,8 @@ const struct cli_command cli_node = {
 
 const struct cli_command cli_drive = {
     "drive",
-    "list | drain DRIVE | resume DRIVE | remove DRIVE [options] | label LABEL "
-    "DRIVE... | unlabel DRIVE...",
+    "list | drain DRIVE | resume DRIVE | remove DRIVE | label LABEL DRIVE... | "
+    "unlabel DRIVE...",
     "list, label, drain and remove drives",
     "list shows the drives of all servers. drain moves all data off a drive, "
     "and resume cancels that. remove permanently removes a drive that is empty "

@@ -344,7 +344,7 @@ const struct cli_command cli_usage_command = {
 
 const struct cli_command cli_limit = {
     "limit",
-    "ls | set SUBJECT [limits] | rm SUBJECT",
+    "ls | set SUBJECT | rm SUBJECT",
     "limit the size and the traffic of a bucket or account",
     "SUBJECT is s3://BUCKET, or account/NAME for all buckets of that owner "
     "together; root's account is account/root. set changes the limits that are "

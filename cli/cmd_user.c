@@ -453,7 +453,7 @@ static int run_key(int argc, char **argv)
 
 const struct cli_command cli_account = {
     "account",
-    "ls | add NAME [options]",
+    "ls | add NAME",
     "create accounts, which own buckets",
     "An account owns buckets and can have users of its own. add creates an "
     "account with one user of the same name, and prints its access key and "
@@ -481,7 +481,7 @@ const struct cli_command cli_user = {
 
 const struct cli_command cli_key = {
     "key",
-    "ls [USER] | add|list USER | rotate|rm|remove ACCESS-KEY [options]",
+    "ls [USER] | add|list USER | rotate|rm|remove ACCESS-KEY",
     "create, rotate and remove access keys",
     "Access keys sign requests. add creates another key for a user, or for "
     "root, and prints it once. rotate creates a key with the same policy and "

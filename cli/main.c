@@ -115,11 +115,14 @@ static void roff_text(struct buf *b, const char *text)
 
 static void man_command(struct buf *b, const struct cli_command *c)
 {
-    buf_printf(b, ".SS \"godwit %s ", c->name);
-    for (const char *p = c->usage; *p != '\0'; p++) {
-        buf_str(b, *p == '-' ? "\\-" : (char[]){*p, '\0'});
-    }
-    buf_str(b, "\"\n");
+    struct buf forms = {0};
+
+    cli_forms(c, "", "", &forms);
+    forms.data[forms.len - 1] = '\0'; /* roff_text ends the last line */
+    buf_printf(b, ".SS \"godwit %s\"\n.nf\n", c->name);
+    roff_text(b, (const char *)forms.data);
+    buf_free(&forms);
+    buf_str(b, ".fi\n.PP\n");
     roff_text(b, c->details);
     if (c->table != NULL) {
         config_man(c->table, b);

@@ -44,10 +44,11 @@ def test_every_command_of_the_list_has_help():
 
 
 def test_each_form_of_a_command_has_a_line_of_its_own():
-    forms = ("usage: godwit job ls\n"
-             "   or: godwit job pause JOB\n"
-             "   or: godwit job resume JOB\n")
+    forms = ("usage: godwit job ls [options]\n"
+             "   or: godwit job pause JOB [options]\n"
+             "   or: godwit job resume JOB [options]\n")
     assert run_godwit("job", "--help").stdout.startswith(forms + "\n")
+    assert ".nf\n" + re.sub(r"(?m)^.*: ", "", forms) + ".fi\n" in run_godwit("man").stdout
     assert forms in run_godwit("job", "a", "b", "c").stderr
 
 
