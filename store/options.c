@@ -35,8 +35,8 @@ const struct config_row server_table[] = {
         "Give the N largest buckets their own series in /-/metrics, which "
         "anyone can read."),
     ROW("device-metrics", UINT, device_metrics, "0", 0, 100000, "N",
-        "Give all device groups and the first N devices their own series in "
-        "/-/metrics."),
+        "Give up to N devices their own series in /-/metrics. Unless N is 0, "
+        "every device group gets a series too."),
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",

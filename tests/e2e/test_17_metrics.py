@@ -1,6 +1,6 @@
 """Goal: /-/metrics is what Prometheus wants, and the alerts and the dashboard
-ask for nothing that it has not. Method: read them, and the runbooks, against a
-live server; with promtool, where there is one, also its own judgement."""
+ask for nothing that it has not. Method: read them against a live server;
+with promtool, where there is one, also its own judgement."""
 import json
 import os
 import re
