@@ -75,8 +75,6 @@ inside getent passwd godwit >/dev/null || bad "it has a user"
     grep -q man "$root/etc/dpkg/dpkg.cfg.d"/* || bad "man page"
 good "installed"
 
-install -d -m 700 "$root/var/lib/godwit" # StateDirectory= of the unit
-inside chown godwit:godwit /var/lib/godwit
 start
 ask mb s3://bucket >/dev/null
 echo "some bytes" >"$root/tmp/file"
@@ -148,8 +146,6 @@ inside getent passwd godwit-edge >/dev/null || bad "the agent has a user"
 owner=$(inside godwit identity create --output /tmp/owner.key |
     grep -o 'age1[a-z0-9]*' | head -n 1)
 echo "recipient = $owner" >>"$root/etc/godwit/edge.conf"
-install -d -m 700 "$root/var/lib/godwit-edge" # StateDirectory= of the unit
-inside chown godwit-edge:godwit-edge /var/lib/godwit-edge
 start_edge
 inside godwit-edge put /tmp/file bucket/key || bad "the agent takes"
 inside godwit-edge ls bucket | grep -q bucket/key || bad "the agent lists"

@@ -124,8 +124,7 @@ try_deb() {
     inside dpkg --add-architecture "$arch"
     inside dpkg -i /tmp/edge.deb >"$work/log" 2>&1 || bad "$arch: install"
     configure
-    # The user, folder and privileges that the unit gives it.
-    inside install -d -m 700 -o godwit-edge -g godwit-edge /var/lib/godwit-edge
+    # The user and privileges that the unit gives it.
     set -- setpriv --reuid godwit-edge --regid godwit-edge --clear-groups \
         --no-new-privs --inh-caps -all,+lease --ambient-caps +lease \
         ${qemu:+"$qemu"} /usr/bin/godwit-edge
