@@ -121,7 +121,8 @@ Q := $(if $(V),,@)
 
 # The agent for devices: one small static file for any kernel of its ARCH, with
 # libraries built for it (packaging/edge/).
-ARCH ?= $(subst amd64,x86_64,$(shell dpkg --print-architecture))
+OWN_ARCH = $(subst amd64,x86_64,$(shell dpkg --print-architecture))
+ARCH ?= $(OWN_ARCH)
 GNU_x86_64 := x86_64-linux-gnu
 GNU_arm64 := aarch64-linux-gnu
 GNU_armhf := arm-linux-gnueabihf
@@ -147,7 +148,7 @@ edge-sources: ## fetch the sources of the static agent's libraries, unless Debia
 	$(Q)packaging/edge/sources.sh build-static-src musl mbedtls libzstd
 	@touch build-static-src/fetched
 
-edge-static-test: $(B)/godwit edge-static ## end-to-end tests of the static agent of ARCH, under qemu if need be
+edge-static-test: deps $(B)/godwit edge-static ## end-to-end tests of the static agent of ARCH, under qemu if need be
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit tests/edge_static.sh $(ARCH) $(STATIC)/godwit-edge
 
 deps-cross: ## install compilers of other ARCHs for edge-static, and qemu
@@ -362,7 +363,8 @@ package: deps-build $(B)/godwit ## .deb packages in build/, for this machine and
 	$(Q)for arch in x86_64 arm64 armhf; do \
 	    $(MAKE) --no-print-directory package-edge ARCH=$$arch || exit; done
 
-package-arm64: $(B)/godwit ## .deb of the server for arm64, for this machine's release of Debian
+package-arm64: deps-build $(B)/godwit ## .deb of the server for arm64, for this machine's release of Debian
+	$(Q)packaging/deps.sh package
 	$(Q)$(SUDO) env FOR=arm64 packaging/debian.sh own sh -euc \
 	    'make --no-print-directory -s -j$$(nproc) "$$B/godwit"; \
 	     $(GNU_arm64)-strip -o $(B)/godwit-arm64 "$$B/godwit"'
@@ -372,8 +374,8 @@ package-events: events ## .deb of the senders for brokers, for this machine
 	$(Q)packaging/deps.sh package
 	$(Q)packaging/deb/build.sh godwit-events $(VERSION) $(B) $$(dpkg --print-architecture)
 
-package-edge: $(B)/godwit-edge ## .deb of the static agent for ARCH
-	$(Q)packaging/deps.sh package
+package-edge: deps-build $(B)/godwit-edge ## .deb of the static agent for ARCH
+	$(Q)packaging/deps.sh package $(if $(filter-out $(OWN_ARCH),$(ARCH)),cross)
 	@# What was fetched for an earlier build may have got security updates.
 	$(Q)OLD_SOURCES= $(MAKE) --no-print-directory edge-sources OLD_SOURCES=
 	$(Q)$(MAKE) --no-print-directory edge-static
