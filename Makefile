@@ -282,7 +282,11 @@ package-test: package ## install, upgrade and purge the package in a fresh Debia
 	    $(B)/godwit-events_$(VERSION)_$$(dpkg --print-architecture).deb
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit tests/package_edge.sh $(B)/godwit-edge_$(VERSION)_*.deb
 
-.PHONY: package-events package package-arm64 package-edge package-test
+fresh-test: package ## run the manual's commands on fresh Debians, with systemd, podman and Kubernetes
+	$(Q)packaging/deps.sh test fresh
+	$(Q)$(SUDO) env PATH="$$PATH:/usr/sbin" $(PYTHON) -B -m pytest -p no:cacheprovider -v -rs tests/fresh
+
+.PHONY: fresh-test package-events package package-arm64 package-edge package-test
 .PHONY: deps deps-build run bench lint format layers cppcheck install install-completion clean help
 deps: ## install missing packages (Debian 12 or 13; root or sudo)
 	$(Q)packaging/deps.sh

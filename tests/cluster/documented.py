@@ -21,48 +21,14 @@ from netlab import Process
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 PROGRAMS = ("godwit", "godwit-edge", "aws", "curl", "make", "openssl", "sudo",
             "sudoedit", "podman", "kubectl", "export", "s3fs", "rclone", "age",
-            "printf", "nmcli")
+            "printf", "busctl")
 COMMAND = re.compile(r"([A-Z_]+=\S+ )*(build/)?(%s)( |$)" % "|".join(PROGRAMS))
 # What the first hour may use beside Godwit: every Debian has these.
 BARE = ("cat", "mkdir", "rm", "sleep", "tail")
 
-# The commands that test_60_documented.py does not run. Each group says why, and
-# what is checked instead.
-NOT_RUN = (
-    # These install packages, build for minutes, or would start the tests again.
-    # CI runs `make test`, and test_61_documented_packages.py finds each target.
-    "make", "make run", "make test", "make deps-build", "make deps-cross",
-    "make install", "make install-godwit-events", "make package",
-    "make package-arm64", "make package-edge ARCH=armhf",
-    "make edge-static ARCH=arm64", "make edge-static-test ARCH=arm64",
-    # These change the machine. `make package-test` installs and upgrades the
-    # package in a fresh Debian, without a running systemd. test_61 compares the
-    # file and the unit with those of the package.
-    "sudo apt install ./build/godwit_*_$(dpkg --print-architecture).deb",
-    "sudo apt install ./godwit_0.2.0_amd64.deb",
-    "sudoedit /etc/godwit/godwit.conf",
-    "sudo systemctl enable --now godwit",
-    # These need a container engine and a registry. test_61 compares them with the
-    # Containerfile, and runs the image's health check and the last command
-    # without a container. No test builds the server's image.
-    "podman build -t godwit -f packaging/container/Containerfile .",
-    "podman run -d --name godwit -p 9000:9000 -v godwit:/var/lib/godwit godwit",
-    "podman exec godwit cat /var/lib/godwit/credentials",
-    # These need a Kubernetes cluster. test_28_kubernetes.py starts the manifest's
-    # pods as processes. test_61 runs what follows "--", and lets kubectl, if it is
-    # installed, make the secret in a dry run.
-    "kubectl apply -f packaging/kubernetes/godwit.yaml",
-    "kubectl exec godwit-0 -- godwit token create --uses 100 --expires 1d "
-    "--data /var/lib/godwit | tail -n 1 > token",
-    "kubectl create secret generic godwit-token --from-file=token && rm token",
-    # These need FUSE. tests/e2e/test_29_mounts.py mounts with the same options,
-    # and a few more that make its tests fast.
-    "s3fs photos /mnt/photos -o url=http://127.0.0.1:9000 "
-    "-o use_path_request_style -o passwd_file=$HOME/.passwd-s3fs",
-    "rclone mount store:photos /mnt/photos --vfs-cache-mode writes",
-    # This needs NetworkManager. The agent's tests write the file themselves.
-    'nmcli -g GENERAL.METERED device show "$DEVICE_IFACE" > /run/metered',
-)
+# Commands that begin like this install software, or need systemd, FUSE, containers
+# or NetworkManager. tests/fresh runs them; test_60_documented.py runs all others.
+NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount", "busctl")
 
 
 def commands_of(text):

@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 import netlab
-from documented import BARE, NOT_RUN, ROOT, Documents, Machine
+from documented import BARE, NEEDS_OWN_MACHINE, ROOT, Documents, Machine
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
@@ -602,7 +602,7 @@ def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")
     left = [(document, command) for document, command in docs.left()
-            if command not in NOT_RUN
+            if not command.startswith(NEEDS_OWN_MACHINE)
             and not command.startswith("aws_")
             and document != "SIGNIN.md"]  # tests/e2e/test_67_*.py run these
     assert not left, "\n".join(f"{d}: {c}" for d, c in left)

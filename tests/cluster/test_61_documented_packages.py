@@ -1,6 +1,7 @@
-"""Goal: the podman, kubectl and sudo commands of the manual, which no test can
-run as printed, name things that exist. Method: their files, names and ports are
-compared with packaging/, and what they run inside a container is run here.
+"""Goal: the podman, kubectl and sudo commands of the manual name things that exist.
+Only `make fresh-test` runs them as printed, which takes too long for every change.
+Method: their files, names and ports are compared with packaging/, and what they run
+inside a container is run here.
 """
 import base64
 import json
@@ -13,7 +14,7 @@ import subprocess
 import pytest
 import yaml
 
-from documented import NOT_RUN, ROOT, Documents
+from documented import ROOT, Documents
 from server import GODWIT, Server, environment, free_port, run_godwit
 from util import eventually
 
@@ -39,16 +40,11 @@ def shell(command: str, folder, **variables) -> str:
                           timeout=120, check=True).stdout
 
 
-def test_the_list_of_commands_that_are_not_run_is_exact():
-    programs = {command.split()[0] for command in NOT_RUN}
-    assert set(NOT_RUN) == {command for commands in docs.commands.values()
-                            for command in commands if command.split()[0] in programs}
-
-
 def test_make_has_the_targets():
     makefile = read("Makefile")
-    targets = {command.split()[1] for command in NOT_RUN if command.startswith("make ")}
-    assert targets <= set(re.findall(r"^([\w-]+):", makefile, re.M))
+    targets = {target for commands in docs.commands.values() for command in commands
+               for target in re.findall(r"\bmake ([\w-]+)", command)}
+    assert len(targets) > 5 and targets <= set(re.findall(r"^([\w-]+):", makefile, re.M))
 
 
 def test_the_service_reads_the_file_that_is_edited():

@@ -1,0 +1,105 @@
+"""Fresh Debian systems of this machine's release, as folders. Needs root.
+
+Each system has git, make, and the user "ada", who may use sudo. It is installed
+from the archives that this machine's own packages come from.
+"""
+import os
+import shlex
+import subprocess
+
+from documented import ROOT
+
+KEPT = os.path.join(ROOT, "build-debian")
+USER, UID = "ada", 1000
+TREE = f"/home/{USER}/godwit"
+PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+# Runs a command in the system $1, with the folder $2, if any, mounted at $3. The
+# system's root is a mount point, because `make package` calls unshare there.
+ENTER = """
+mount --bind "$1" "$1"
+[ -z "$2" ] || mount --bind "$2" "$1$3"
+mount --rbind /dev "$1/dev"
+mount -t proc proc "$1/proc"
+root=$1
+shift 3
+exec chroot "$root" "$@"
+"""
+
+
+def run(argv: list[str], typed: str = "") -> str:
+    """Returns the standard output. Fails the test if the command fails."""
+    done = subprocess.run(argv, input=typed, capture_output=True, text=True,
+                          errors="replace", timeout=2 * 3600, check=False)
+    assert done.returncode == 0, (f"{argv[-1]}\nended with {done.returncode}:\n"
+                                  f"{done.stdout[-6000:]}{done.stderr[-6000:]}")
+    return done.stdout
+
+
+class Debian:
+    """The system in the folder @root. If @tree is given, it is the user's checkout."""
+
+    def __init__(self, root: str, tree: str = ""):
+        self.root, self.tree = root, tree
+
+    def argv(self, command: str) -> list[str]:
+        """Every process and mount of @command ends with it."""
+        return ["unshare", "--mount", "--pid", "--kill-child", "sh", "-ec", ENTER, "sh",
+                self.root, self.tree, TREE, "env", "-i", f"PATH={PATH}", "LC_ALL=C.UTF-8",
+                "DEBIAN_FRONTEND=noninteractive", "bash", "-ec", command]
+
+    def user_argv(self, command: str) -> list[str]:
+        return self.argv(f"cd {TREE}; runuser -u {USER} -- bash -ec {shlex.quote(command)}")
+
+    def as_root(self, command: str) -> str:
+        return run(self.argv(command))
+
+    def sh(self, command: str) -> str:
+        """Runs @command as the user, in the checkout."""
+        return run(self.user_argv(command))
+
+    def install(self, *packages: str) -> None:
+        self.as_root("apt-get update -q; apt-get install -y -q --no-install-recommends " +
+                     " ".join(packages))
+
+    def write(self, path: str, text: str, mode: int = 0o644) -> None:
+        os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
+        with open(self.root + path, "w", encoding="utf-8") as file:
+            file.write(text)
+        os.chmod(self.root + path, mode)
+
+    def copy(self, root: str, tree: str = "") -> "Debian":
+        run(["cp", "-a", self.root, root])
+        return Debian(root, tree)
+
+
+def minimal() -> Debian:
+    """A system with the required packages only. It is kept for later runs; use a copy."""
+    root = os.path.join(KEPT, "fresh")
+    if os.path.isdir(root):
+        return Debian(root)
+    sites = run(["apt-get", "indextargets", "--format", "$(SITE)", "Created-By: Packages",
+                 "Origin: Debian"]).split()
+    site = next(site for site in sites if "security" not in site)
+    security = next(site for site in sites if "security" in site)
+    suite = run(["sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME"]).strip()
+    new = Debian(root + ".new")
+    run(["rm", "-rf", "--one-file-system", new.root])
+    os.makedirs(new.root)
+    run(["debootstrap", "--variant=minbase", suite, new.root, site])
+    new.write("/etc/apt/sources.list",
+              f"deb {site} {suite} main\ndeb {security} {suite}-security main\n")
+    new.write("/usr/sbin/policy-rc.d", "#!/bin/sh\nexit 101\n", 0o755)  # start no service
+    new.as_root("apt-get clean")
+    os.rename(new.root, root)
+    return Debian(root)
+
+
+def workstation(root: str, tree: str = "") -> Debian:
+    """Creates a system in @root that has what the README asks for, and nothing more."""
+    system = minimal().copy(root)
+    system.write("/etc/hosts", f"127.0.0.1 localhost {os.uname().nodename}\n")
+    system.install("git", "make", "sudo")
+    system.as_root(f"useradd -m -u {UID} -s /bin/bash {USER}; install -d -o {USER} {TREE}")
+    system.write(f"/etc/sudoers.d/{USER}", f"{USER} ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+    return Debian(root, tree)

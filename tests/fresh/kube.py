@@ -1,0 +1,110 @@
+"""A real Kubernetes cluster with one node, which is a virtual machine.
+
+The control plane would be too slow on an emulated processor, so it runs on the
+host's loopback interface. The node runs the kubelet, containerd and CoreDNS. There
+is no kube-proxy, so only headless services work.
+"""
+import contextlib
+import json
+import os
+import secrets
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+from debian import run
+from server import free_port
+from virtual import GUEST, HOST, VirtualMachine
+
+ON_NODE = ("kubelet", "kubectl", "coredns")
+PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", *ON_NODE)
+NODE = "localhost"  # the API server reaches the kubelet by this name, at a forwarded port
+PAUSE = "localhost/pause:latest"
+
+
+def kubeconfig(server: str, token: str) -> str:
+    return json.dumps({
+        "apiVersion": "v1", "kind": "Config", "current-context": "test",
+        "clusters": [{"name": "test",
+                      "cluster": {"server": server, "insecure-skip-tls-verify": True}}],
+        "users": [{"name": "test", "user": {"token": token}}],
+        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]})
+
+
+@contextlib.contextmanager
+def control_plane(folder: str) -> Iterator[str]:
+    """Yields the kubeconfig for a virtual machine. The logs are in @folder."""
+    port, token = free_port(), secrets.token_hex()
+    etcd = f"http://127.0.0.1:{free_port()}"
+    for name, text in (("tokens", f"{token},admin,1,system:masters\n"),
+                       ("kubeconfig", kubeconfig(f"https://127.0.0.1:{port}", token))):
+        with open(f"{folder}/{name}", "w", encoding="ascii") as file:
+            file.write(text)
+    run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test",
+         "-keyout", f"{folder}/key", "-out", f"{folder}/crt"])
+    client = "--kubeconfig=kubeconfig --leader-elect=false --secure-port=0"
+    commands = [
+        f"etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} "
+        f"--listen-peer-urls=http://127.0.0.1:{free_port()}",
+        f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port} "
+        "--advertise-address=127.0.0.1 --endpoint-reconciler-type=none "
+        "--tls-cert-file=crt --tls-private-key-file=key --token-auth-file=tokens "
+        "--authorization-mode=RBAC --service-account-issuer=https://localhost "
+        "--service-account-key-file=key --service-account-signing-key-file=key "
+        "--service-cluster-ip-range=10.96.0.0/24 --kubelet-preferred-address-types=Hostname",
+        f"kube-controller-manager {client} --root-ca-file=crt",
+        f"kube-scheduler {client}"]
+    with contextlib.ExitStack() as stack:
+        for argv in map(str.split, commands):
+            log = stack.enter_context(open(f"{folder}/{argv[0]}.log", "wb"))
+            process = stack.enter_context(subprocess.Popen(argv, cwd=folder, stdout=log, stderr=log))
+            stack.callback(process.kill)
+        yield kubeconfig(f"https://{HOST}:{port}", token)
+
+
+def start_node(machine: VirtualMachine, config: str) -> None:
+    """Makes @machine a node of the cluster that @config names, with kubectl for its user."""
+    for program in ON_NODE:
+        folder = os.path.dirname(shutil.which(program))
+        machine.receive(folder, [program], "sudo tar -xC /usr/local/bin")
+    machine.write("/etc/kubeconfig", config)
+    machine.sh("install -D /etc/kubeconfig ~/.kube/config")
+    machine.write("/etc/containerd/config.toml", f"""version = 2
+        [plugins."io.containerd.grpc.v1.cri"]
+        sandbox_image = "{PAUSE}"
+        cni.bin_dir = "/usr/lib/cni"
+        """)
+    machine.write("/etc/cni/net.d/10-pods.conflist", json.dumps({
+        "cniVersion": "1.0.0", "name": "pods", "plugins": [{
+            "type": "bridge", "bridge": "pods", "isDefaultGateway": True,
+            "ipam": {"type": "host-local", "subnet": "10.244.0.0/24"}}]}))
+    machine.write("/etc/kubelet.json", json.dumps({
+        "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
+        "port": machine.forwarded_port, "clusterDNS": [GUEST], "clusterDomain": "cluster.local",
+        "resolvConf": "", "authorization": {"mode": "AlwaysAllow"},
+        "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}}))
+    machine.write("/etc/Corefile", f""". {{
+        bind {GUEST}
+        kubernetes cluster.local {{
+            kubeconfig /etc/kubeconfig
+        }}
+    }}
+    """)
+    machine.sh("sudo systemctl start containerd; "
+               "sudo systemd-run -u coredns coredns -conf /etc/Corefile; "
+               "sudo systemd-run -u kubelet kubelet --config /etc/kubelet.json "
+               f"--kubeconfig /etc/kubeconfig --hostname-override {NODE}")
+    machine.until(f"kubectl wait --for condition=Ready node/{NODE}")
+
+
+def add_volume(machine: VirtualMachine, name: str) -> None:
+    """Offers a new ext4 file system as a persistent volume, as a cloud would."""
+    path = f"/volumes/{name}"
+    machine.sh(f"sudo mkdir -p {path}; sudo mkfs.ext4 -q {path}.img 8G; "
+               f"sudo mount {path}.img {path}")
+    machine.sh("kubectl create -f -", typed=json.dumps({
+        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
+        "spec": {"capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"],
+                 "local": {"path": path},
+                 "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
+                     {"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}))

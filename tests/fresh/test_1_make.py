@@ -1,0 +1,76 @@
+"""Goal: each block of make commands in the manual works on a Debian that has only
+git, make and sudo. Method: an ordinary user runs each block on a new system, in a
+chroot. The systems share one clone of the last commit, so that it is compiled once.
+"""
+import glob
+import os
+import subprocess
+import tempfile
+
+import pytest
+
+import debian
+from documented import ROOT
+
+
+@pytest.fixture(scope="module")
+def tree():
+    with tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp") as path:
+        # `make test` builds the last release from the history.
+        debian.run(["git", "clone", "-q", "--no-hardlinks", ROOT, path])
+        debian.run(["chown", "-R", f"{debian.UID}:{debian.UID}", path])
+        yield path
+
+
+@pytest.fixture
+def system(folder, tree):
+    return debian.workstation(os.path.join(folder, "root"), tree)
+
+
+def test_make_run_serves_the_first_object(docs, system):
+    with subprocess.Popen(system.user_argv(docs.take("README.md", "make run")), text=True,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT) as make:
+        try:
+            printed = ""
+            while "http://127.0.0.1:9000" not in printed:
+                line = make.stdout.readline()
+                assert line, printed[-6000:]
+                printed += line
+            listed = [system.sh(docs.take("README.md", f"build/godwit {verb}"))
+                      for verb in ("mb", "cp", "ls")][-1]
+        finally:
+            make.kill()
+    assert "README.md" in listed
+
+
+def test_building_and_installing(docs, system):
+    for command in "make deps-build", "make", "sudo make install", "make events":
+        system.sh(docs.take("INSTALL.md", command))
+    system.sh("cd; godwit --version; godwit-edge --version")
+    for path in ("share/man/man1/godwit.1", "share/man/man1/godwit-edge.1",
+                 "share/bash-completion/completions/godwit", "lib/godwit/godwit-send-kafka"):
+        assert os.path.getsize(f"{system.root}/usr/local/{path}") > 0
+
+
+def test_the_static_agent(docs, system):
+    for command in "make deps-cross", "make edge-static ARCH", "make edge-static-test":
+        printed = system.sh(docs.take("EDGE.md", command))
+    assert printed.endswith(" 0 failed\n")
+
+
+@pytest.mark.parametrize("command, packages", [
+    ("make package-edge", ["godwit-edge_armhf"]),
+    ("make package-arm64", ["godwit_arm64"]),
+    ("make package", ["godwit-edge_amd64", "godwit-edge_arm64", "godwit-edge_armhf",
+                      "godwit-events_amd64", "godwit_amd64", "godwit_arm64"])])
+def test_packages(docs, system, command, packages):
+    system.sh("rm -f build/*.deb")
+    system.sh(docs.take("INSTALL.md", command))
+    built = [os.path.basename(path)[:-4].split("_")
+             for path in glob.glob(f"{system.tree}/build/*.deb")]
+    assert sorted(f"{name}_{arch}" for name, _, arch in built) == packages
+
+
+def test_make_test_installs_what_it_needs(docs, system):
+    assert system.sh(docs.take("README.md", "make test")).endswith(" 0 failed\n")

@@ -1,0 +1,8 @@
+"""Goal: the other files here run every command that tests/cluster leaves to them."""
+from documented import NEEDS_OWN_MACHINE
+
+
+def test_every_command_was_run(docs):
+    ran = {command for _, command in docs.taken}
+    assert [(page, command) for page, command in docs.left()
+            if command.startswith(NEEDS_OWN_MACHINE) and command not in ran] == []

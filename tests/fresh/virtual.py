@@ -1,0 +1,99 @@
+"""A fresh Debian in a virtual machine, for commands that need systemd, containers,
+FUSE or NetworkManager. qemu emulates the processor, so the host needs no support
+for virtualization, and the guest is about ten times slower than the host.
+"""
+import glob
+import shlex
+import subprocess
+
+import debian
+from debian import TREE, USER, run
+from documented import ROOT
+from server import free_port
+from util import eventually
+
+# qemu's own network. The guest reaches the host's loopback interface at HOST.
+NETWORK, HOST, GUEST = "10.0.3.0/24", "10.0.3.2", "10.0.3.15"
+PACKAGES = ("linux-image-cloud-amd64", "systemd-sysv", "udev", "libpam-systemd",
+            "dbus-user-session", "network-manager", "openssh-server", "e2fsprogs", "procps",
+            "podman", "crun", "uidmap", "slirp4netns", "s3fs", "rclone", "fuse3",
+            "containerd", "containernetworking-plugins", "iptables", "ca-certificates")
+
+
+def make_disk(folder: str) -> None:
+    """Writes disk, vmlinuz, initrd.img and the ssh key of the user into @folder."""
+    system = debian.workstation(f"{folder}/root")
+    system.install(*PACKAGES)
+    run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{folder}/key"])
+    with open(f"{folder}/key.pub", encoding="ascii") as key:
+        system.write(f"/home/{USER}/.ssh/authorized_keys", key.read())
+    # By default, Debian 12's podman copies the whole image for each step of a build.
+    system.write(f"/home/{USER}/.config/containers/storage.conf", '[storage]\ndriver = "overlay"\n')
+    system.write("/etc/hostname", "localhost\n")
+    system.write(f"/var/lib/systemd/linger/{USER}", "")  # containers outlive an ssh login
+    system.as_root(f"chown -R {USER}: /home/{USER}; rm /usr/sbin/policy-rc.d /etc/resolv.conf; "
+                   "systemctl disable containerd apt-daily.timer apt-daily-upgrade.timer")
+    for name in "vmlinuz", "initrd.img":
+        run(["cp", *glob.glob(f"{system.root}/boot/{name}-*"), f"{folder}/{name}"])
+    run(["mkfs.ext4", "-q", "-d", system.root, f"{folder}/disk", "32G"])
+    run(["rm", "-rf", "--one-file-system", system.root])
+
+
+class VirtualMachine:
+    """Boots the disk in @folder, and never changes that file. The guest's port
+    forwarded_port is reachable as the same port of the host's 127.0.0.1."""
+
+    def __init__(self, folder: str):
+        self.folder, self.forwarded_port, ssh_port = folder, free_port(), free_port()
+        self.ssh = ["ssh", "-F", "none", "-i", f"{folder}/key", "-p", str(ssh_port),
+                    "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
+                    "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
+                    "-o", "ControlMaster=auto", "-o", "ControlPersist=60",
+                    "-o", f"ControlPath={folder}/ssh-%p", f"{USER}@127.0.0.1"]
+        self.qemu = subprocess.Popen([
+            "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", "-smp", "2", "-m", "4G",
+            "-nodefaults", "-display", "none", "-serial", f"file:{folder}/console",
+            "-kernel", f"{folder}/vmlinuz", "-initrd", f"{folder}/initrd.img",
+            "-append", "root=/dev/vda rw console=ttyS0 mitigations=off",
+            "-drive", f"file={folder}/disk,format=raw,if=virtio,snapshot=on",
+            "-device", "virtio-rng-pci", "-nic",
+            f"user,model=virtio-net-pci,ipv6=off,net={NETWORK},"
+            f"hostfwd=tcp:127.0.0.1:{ssh_port}-:22,"
+            f"hostfwd=tcp:127.0.0.1:{self.forwarded_port}-:{self.forwarded_port}"],
+            stdin=subprocess.DEVNULL)
+
+    def close(self) -> None:
+        self.qemu.kill()
+        self.qemu.wait()
+
+    def argv(self, command: str) -> list[str]:
+        return [*self.ssh, f"cd {TREE}; bash -eo pipefail -c {shlex.quote(command)}"]
+
+    def sh(self, command: str, typed: str = "") -> str:
+        """Runs @command as the user, in the checkout, with @typed as its input."""
+        return run(self.argv(command), typed=typed)
+
+    def succeeds(self, command: str) -> bool:
+        return subprocess.run(self.argv(command), stdin=subprocess.DEVNULL, timeout=600,
+                              capture_output=True, check=False).returncode == 0
+
+    def until(self, command: str, timeout: int = 600) -> None:
+        eventually(lambda: self.succeeds(command), timeout, every=2, what=command)
+
+    def write(self, path: str, text: str, mode: str = "644") -> None:
+        self.sh(f"sudo install -D -m {mode} /dev/stdin {path}", typed=text)
+
+    def receive(self, folder: str, names: list[str], command: str = "tar -x") -> None:
+        """Pipes a tar archive of the host's files @names in @folder into @command."""
+        run(["bash", "-eo", "pipefail", "-c", shlex.join(["tar", "-cC", folder, *names]) +
+             " | " + shlex.join(self.argv(command))])
+
+    def receive_packages(self) -> None:
+        packages = glob.glob("build/godwit*_amd64.deb", root_dir=ROOT)
+        assert packages, "run `make package` first"
+        self.receive(ROOT, ["packaging", *packages])
+
+    def reboot(self) -> None:
+        boot = self.sh("cat /proc/sys/kernel/random/boot_id").strip()
+        self.succeeds("sudo systemctl reboot")  # the connection may end first
+        self.until(f"! grep -q {boot} /proc/sys/kernel/random/boot_id && nm-online")
