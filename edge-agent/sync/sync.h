@@ -12,9 +12,11 @@
  * id, and is told below which id nothing comes any more, so what is sent again
  * after a cut link, a kill or a power cut is stored once.
  *
- * What the cluster refuses for good (ERR_DENIED twice, the second time after it
- * answered us as the device that we are; malformed) is logged, counted and
- * given up. A device that is refused as a whole keeps all.
+ * If the cluster permanently refuses an object, the agent logs, counts and
+ * drops the object. That happens if the object is malformed, or was denied
+ * twice (ERR_DENIED). A single denial might mean that the device was just
+ * revoked, and a revoked device must keep all its objects. So the second denial
+ * counts only if the cluster accepted another request in between.
  *
  * Threads: the agent's loop.
  */

@@ -2,9 +2,15 @@
  *
  * A version has two 64-bit values. Its *number* gives its position among the
  * versions of its key in this catalogue. Its *name* is the internal form of its
- * S3 version id. Commands and reads use the name to find the version. In the
- * table below, SHARED and HASHED stand for the bits META_VERSION_SHARED and
- * META_VERSION_HASHED:
+ * S3 version id. Commands and reads use the name to find the version.
+ *
+ * Both values are needed. Versions and erasure requests are numbered by their
+ * position in this cluster's Raft log, so the number shows whether a version is
+ * older than an erasure request. The number means nothing to other stores, so
+ * they receive only the id.
+ *
+ * In the table below, SHARED and HASHED stand for the bits META_VERSION_SHARED
+ * and META_VERSION_HASHED:
  *
  *     name                    S3 version id
  *     META_VERSION_NULL       "null"
