@@ -103,7 +103,10 @@ spec:
             matchLabels: {app: godwit}
       containers:
         - name: godwit
-          image: godwit
+          # The name that podman gives the image. Replace it with the name in your
+          # registry. A bare "godwit" would be pulled from Docker Hub.
+          image: localhost/godwit
+          imagePullPolicy: IfNotPresent
           command: [/bin/sh, /config/start]
           args: [--drives, "6", --memory, 256MiB, --stop-delay, 10s]
           env:

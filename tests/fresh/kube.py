@@ -66,14 +66,17 @@ def start_node(machine: VirtualMachine, config: str) -> None:
     """Makes @machine a node of the cluster that @config names, with kubectl for its user."""
     for program in ON_NODE:
         folder = os.path.dirname(shutil.which(program))
-        machine.receive(folder, [program], "sudo tar -xC /usr/local/bin")
+        machine.receive(folder, ["--dereference", program], "sudo tar -xC /usr/local/bin")
     machine.write("/etc/kubeconfig", config)
     machine.sh("install -D /etc/kubeconfig ~/.kube/config")
     machine.write("/etc/containerd/config.toml", f"""version = 2
         [plugins."io.containerd.grpc.v1.cri"]
         sandbox_image = "{PAUSE}"
         cni.bin_dir = "/usr/lib/cni"
+        # The node has only the images that a test imports, and asks no registry.
+        registry.config_path = "/etc/containerd/registries"
         """)
+    machine.write("/etc/containerd/registries/_default/hosts.toml", 'server = "http://127.0.0.1:1"\n')
     machine.write("/etc/cni/net.d/10-pods.conflist", json.dumps({
         "cniVersion": "1.0.0", "name": "pods", "plugins": [{
             "type": "bridge", "bridge": "pods", "isDefaultGateway": True,

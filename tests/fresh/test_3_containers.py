@@ -20,7 +20,9 @@ needs_kubernetes = pytest.mark.skipif(not all(map(shutil.which, kube.PROGRAMS)),
 
 
 def test_podman_builds_and_runs_the_image(docs, machine):
-    machine.receive(debian.minimal().root, ["--exclude=./dev/*", "."], f"podman import - {BASE}")
+    left_out = [f"--exclude=./{folder}/*" for folder in (
+        "dev", "usr/share/doc", "usr/share/locale", "usr/share/man", "var/lib/apt/lists")]
+    machine.receive(debian.minimal().root, [*left_out, "."], f"podman import - {BASE}")
     for command in "podman build", "podman run":
         machine.sh(docs.take("OPERATE.md", command))
     machine.until("podman healthcheck run godwit")
