@@ -131,7 +131,8 @@ void command_group_put(struct buf *out, const char *name, bool create,
 void command_group_replace(struct buf *out, const char *name, const void *read,
                            size_t read_len, const void *policy,
                            size_t policy_len, uint64_t time_ms);
-/* Renames a group, keeping members. Fails with ERR_NOT_FOUND or ERR_EXISTS. */
+/* Renames a group of users, and keeps its members. Fails with ERR_NOT_FOUND if
+ * there is no such group, and with ERR_EXISTS if the name @to is taken. */
 void command_group_rename(struct buf *out, const char *name, const char *to);
 void command_group_remove(struct buf *out, const char *name);
 /* Adds a user to a group if @in is set, or else removes the user from it. Fails
@@ -167,10 +168,11 @@ void command_master_key_state(struct buf *out, const char *name, bool disabled);
  * keys, encrypted with the new root key. Afterwards, adding a master key that
  * is encrypted with any other root key fails with ERR_MISMATCH.
  *
- * The proposer must first send the new root key to the servers in the registry.
- * @revision is the registry's revision at the time when the proposer listed
- * those servers, or 0 on a standalone server. Fails with ERR_PRECONDITION if
- * the master keys, the registry or the root key have changed meanwhile. */
+ * The proposer must first send the new root key to all servers that are listed
+ * in the cluster's registry. @revision is the revision of the registry that the
+ * proposer used for this. It is 0 on a standalone server. Fails with
+ * ERR_PRECONDITION if the master keys, the registry or the root key have
+ * changed meanwhile. */
 void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
                       const uint8_t to[META_ROOT_MARK], uint64_t revision,
                       const struct meta_master_key *keys, size_t count,
@@ -179,17 +181,18 @@ void command_root_key(struct buf *out, const uint8_t from[META_ROOT_MARK],
 /* ---- the audit log: audit_entry.h ---- */
 
 /* Appends @count entries to the audit log. The caller encodes the entries into
- * @drafts with command_audit_draft; apply adds their numbers, times and hashes.
- * If @set is not NULL, the command also changes the audit settings, and records
- * this change in the log. */
+ * @drafts with command_audit_draft. The catalogue adds the entries' numbers,
+ * times and hashes when it applies the command. If @set is not NULL, the
+ * command also changes the audit settings, and records this change in the
+ * log. */
 void command_audit_append(struct buf *out, const struct audit_settings *set,
                           const void *drafts, size_t len, uint32_t count);
 void command_audit_draft(struct buf *out, const struct audit_entry *e);
 /* Stores a signed checkpoint of the audit log. The command also drops expired
- * entries from the log, and always cuts the log at a checkpoint. Apply does not
- * check the signature; that is left to whoever verifies the log. Fails with
- * ERR_PRECONDITION if the entry that @c names is missing or has a different
- * hash. */
+ * entries from the start of the log, but only up to a checkpoint. The catalogue
+ * does not check the signature; that is left to whoever verifies the log. Fails
+ * with ERR_PRECONDITION if the entry that @c names is missing or has a
+ * different hash. */
 void command_audit_checkpoint(struct buf *out,
                               const struct audit_checkpoint *c);
 
@@ -318,7 +321,8 @@ enum meta_erased_how {
     META_ERASED_MARKER,
     /* The erased version's bytes are still readable, because a copy of the
      * object uses the same bytes and the same encryption key. Commands never
-     * carry this value; apply detects the case itself. */
+     * carry this value. The catalogue detects the case when it applies the
+     * command. */
     META_ERASED_SHARED,
     META_ERASED_HOWS
 };
@@ -384,7 +388,8 @@ void command_bucket_create(struct buf *out, const char *bucket,
 void command_bucket_delete(struct buf *out, const char *bucket);
 
 /* The kinds of bucket configuration, with their encoded numbers. The gateway
- * defines how most values are encoded. Apply interprets these three:
+ * defines how most values are encoded. The catalogue itself interprets these
+ * three kinds:
  *
  * VERSIONING is one byte: 1 for enabled, 2 for suspended.
  *
@@ -460,11 +465,11 @@ void command_object_put(struct buf *out, const char *bucket, const char *key,
  * the same bytes. @body is the id of the object's data. @part is the number of
  * the part to replace, or 0 if the object has no parts.
  *
- * @hi and @lo are the id of the run (the chunks of one upload) that holds the
- * old bytes. The low 24 bits of @lo must be cleared. If the old bytes are
- * inline, @hi and @lo are both 0. The old run becomes garbage unless it is
- * shared. Fails with ERR_PRECONDITION if the data was replaced, deleted or
- * re-encoded meanwhile. */
+ * The old bytes are stored in a run (the chunks of one upload). @hi and @lo are
+ * the two halves of that run's id. The low 24 bits of @lo must be cleared. If
+ * the old bytes are inline, @hi and @lo are both 0. The old run becomes garbage
+ * unless it is shared. Fails with ERR_PRECONDITION if the data was replaced,
+ * deleted or re-encoded meanwhile. */
 void command_body_recode(struct buf *out, uint64_t body, uint32_t part,
                          uint64_t hi, uint64_t lo,
                          const struct meta_content *content, uint64_t time_ms);
@@ -561,21 +566,23 @@ void command_upload_abort(struct buf *out, const char *bucket, const char *key,
  * deleting those chunks from the drives. */
 void command_garbage_done(struct buf *out, const uint64_t *ids, size_t count);
 
-/* Sets the layout (store/open/layout.h), which apply stores without parsing it.
- * Fails with ERR_PRECONDITION unless @epoch is the current layout's epoch plus
- * one. */
+/* Sets the data layout (store/open/layout.h), which says which drives hold
+ * which shards. The catalogue stores @layout without parsing it. Fails with
+ * ERR_PRECONDITION unless @epoch is the current layout's epoch plus one. */
 void command_layout_set(struct buf *out, uint32_t epoch, const void *layout,
                         size_t len);
 /* Like command_layout_set, but also fails with ERR_PRECONDITION if the registry
- * is no longer at @revision. This keeps a new layout from using a drive that
- * was removed while the layout was being planned. */
+ * of servers and drives has changed since @revision. This check keeps a new
+ * layout from using a drive that was removed while the layout was being
+ * planned. */
 void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
                            const void *layout, size_t len);
 
 /* ---- the reasons why a command is refused ---- */
 
-/* The reasons why a command on the registry can be refused. Each row has a
- * reason's name, its encoded value and its message. */
+/* The reasons why the catalogue can refuse a change to the registry, which
+ * lists the cluster's servers, drives and join tokens. Each row has a reason's
+ * name, its encoded value and its message. */
 #define COMMAND_REGISTRY_REFUSALS(X)                                          \
     X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")   \
     X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")     \
@@ -637,8 +644,8 @@ const char *command_refusal_text(uint64_t body);
 /* command_expire deletes up to META_DELETE_MAX versions that have expired under
  * a bucket's rules. This struct describes one such version. If @version is
  * META_VERSION_CURRENT, the command acts like a delete without a version id.
- * Otherwise @version must name a noncurrent version, which is removed
- * permanently.
+ * Otherwise @version must be a noncurrent version, and the command removes that
+ * version permanently.
  *
  * The command silently skips a version if the version is locked, if its
  * modification time or size has changed, or if the cluster time has not reached
@@ -707,11 +714,11 @@ void command_erase_begin(struct buf *out, const struct command_erase *e,
 void command_erase_some(struct buf *out, uint64_t request, bool begin, bool end,
                         const struct command_erased *items, size_t count,
                         uint64_t time_ms);
-/* An ERASE_SOME command may list versions from several partitions, and must
- * then be split. This function takes such a command, @some, and encodes a new
- * command with only the items that belong to partition @which. @of[i] is the
- * partition of item i. The answer's @body is the number of versions that the
- * partition could not erase because of a legal hold or retention.
+/* Encodes one partition's part of the ERASE_SOME command @some, which may list
+ * versions from several partitions. The new command has only the items that
+ * belong to partition @which. @of[i] is the partition of item i. The answer's
+ * @body is the number of versions that the partition could not erase because of
+ * a legal hold or retention.
  *
  * The first partition stores the erasure request, and the other partitions
  * store only their own results. If one of the other partitions could not erase
@@ -750,12 +757,12 @@ void command_clock_vote(struct buf *out, const struct command_clock *votes,
  * highest cluster time so far. */
 void command_clock_follow(struct buf *out, const struct command_clock *votes,
                           size_t count);
-/* With this command, an operator confirms that the cluster time had been too
- * far ahead before it moved back (command_clock_follow). Until the operator
- * confirms that, new retention periods start from the highest time that the
- * cluster has ever reached. Afterwards they start from the current cluster
- * time. @latest_ms is the highest time that was reached, and is used only for
- * the audit log. */
+/* An operator uses this command after the cluster time has moved back
+ * (command_clock_follow), to confirm that the earlier, higher time was wrong.
+ * Until then, new retention periods start from the highest time that the
+ * cluster has ever reached. After the command, they start from the current
+ * cluster time. @latest_ms is that highest time, and is used only for the audit
+ * log. */
 void command_clock_set_back(struct buf *out, uint64_t latest_ms,
                             uint64_t time_ms);
 
@@ -764,7 +771,8 @@ void command_clock_set_back(struct buf *out, uint64_t latest_ms,
  * settings such as versioning and Object Lock. */
 
 enum meta_shadow_state {
-    META_SHADOW_GONE, /* there is no such bucket */
+    /* The bucket does not exist. */
+    META_SHADOW_GONE,
     META_SHADOW_OPEN, /* the bucket exists */
     /* The bucket is being deleted. If the bucket is empty in this partition,
      * the partition keeps it empty by refusing requests for it with
@@ -776,9 +784,10 @@ enum meta_shadow_state {
  * settings. command_bucket_shadow updates the copy to @revision, and fails with
  * ERR_PRECONDITION if the partition already has a newer revision.
  *
- * If the bucket is not empty in this partition, the result depends on @state.
- * With META_SHADOW_CLOSED, the answer's @body is 1. With META_SHADOW_GONE, the
- * command fails with ERR_BUCKET_NOT_EMPTY. */
+ * Two values of @state are used to delete a bucket, and both check that the
+ * bucket is empty in this partition. If it is not empty, META_SHADOW_CLOSED
+ * reports that by returning 1 in the answer's @body, and META_SHADOW_GONE fails
+ * with ERR_BUCKET_NOT_EMPTY. */
 struct command_shadow {
     const char *bucket;
     uint64_t revision;

@@ -47,22 +47,22 @@
 #define META_CLASSES_MAX 64 /* storage classes in a cluster */
 
 struct meta_away {
-    /* The id of the data in the remote store. It serves the same purpose as the
-     * id of a run of chunks on the local drives. The id is random, except that
-     * the bytes at offsets 8 to 10 are zero. */
+    /* The id of the data in the remote store. It takes the place of the run id,
+     * which identifies the chunks of an upload on the local drives. The id is
+     * random, except that the bytes at offsets 8 to 10 are zero. */
     uint8_t id[META_AWAY_ID];
     /* The size of the object's or part's data. It is at least 1. */
     uint64_t bytes;
-    /* The label under which the usage totals count this data (meta_away.h). If
-     * this store encrypted and uploaded the data (@sealed), the label is the
-     * name of the data's storage class. Otherwise the label may be any name
-     * that contains a '/'. */
+    /* The label under which this data is counted in the usage statistics
+     * (meta_away.h). For data that this store encrypted and uploaded (@sealed),
+     * the label is the name of the storage class. For other data, the label may
+     * be any name that contains a '/'. */
     char place[META_AWAY_PLACE_MAX + 1];
     char remote[META_REMOTE_NAME_MAX + 1];
     char bucket[META_AWAY_BUCKET_MAX + 1];
-    /* The key of the remote object. If @sealed is true, the bytes are split
-     * into several remote objects, and this field is the common prefix of those
-     * objects' keys. */
+    /* The key of the remote object. If this store encrypted and uploaded the
+     * data (@sealed), the data is split into several remote objects, and this
+     * field is the common prefix of those objects' keys. */
     char key[META_KEY_MAX + 1];
     bool sealed;
 
@@ -73,7 +73,9 @@ struct meta_away {
     char etag[META_AWAY_ETAG_MAX + 1];
     uint64_t offset;       /* where the bytes begin in the remote object */
     uint64_t object_bytes; /* the size of the whole remote object */
-    bool has_md5;          /* true if @md5 is the MD5 of just this range */
+    /* True if @md5 is set. The MD5 covers only this range of the remote
+     * object. */
+    bool has_md5;
     uint8_t md5[16];
 
     /* The next fields are used only if @sealed is true. @wrapped and @copy
@@ -147,13 +149,14 @@ struct command_place_event {
 };
 
 /* Describes a transition, a restore or another change to the location of one
- * version's bytes. The read_* fields hold the values that the proposer read.
- * These values must still be current when the command is applied. */
+ * version's bytes. The change is a compare-and-swap: the read_* fields hold the
+ * old values, and the command fails if the stored values differ from them. */
 struct command_place {
     const char *bucket, *key;
     uint64_t version; /* META_VERSION_NULL or a number */
     uint64_t body;
-    /* The version's attributes before and after the change. */
+    /* @read_attrs holds the version's attributes before the change, and @attrs
+     * holds the new attributes. */
     struct command_bytes read_attrs, attrs;
     /* The command replaces the manifest @read_manifest with @manifest. @part is
      * the number of the part that the manifest belongs to, or 0 if the manifest
@@ -162,7 +165,8 @@ struct command_place {
     uint32_t part;
     struct command_bytes read_manifest, manifest;
     /* The event notification to record with the change, or NULL. The proposer
-     * must supply it, because apply does not parse the attributes. */
+     * must supply it, because the catalogue does not parse the version's
+     * attributes. */
     const struct command_place_event *event;
 };
 /* Changes where a version's bytes are stored, as @p describes. The catalogue
@@ -183,10 +187,10 @@ void command_version_place(struct buf *out, const struct command_place *p,
                            uint64_t time_ms);
 
 /* Creates, changes or removes the storage class @name. @document is the new
- * definition of the class; apply does not parse it. An empty @document removes
- * the class. @read is the current definition, as the proposer read it, or "" to
- * create the class. @remote is the remote store that the class uses, or "".
- * That remote cannot be removed while the class exists.
+ * definition of the class, which the catalogue stores without parsing it. An
+ * empty @document removes the class. @read is the current definition, as the
+ * proposer read it, or "" to create the class. @remote is the remote store that
+ * the class uses, or "". That remote cannot be removed while the class exists.
  *
  * Fails with ERR_PRECONDITION if the stored definition no longer equals @read;
  * with ERR_NOT_FOUND if the remote is unknown; with ERR_LIMIT if there are too

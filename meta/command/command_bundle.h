@@ -30,10 +30,10 @@ struct meta_content;
  * value is above 100, so such a chunk is compacted before all others. */
 #define META_HOLLOW_ERASED 101
 /* When an object in a shared chunk is re-encoded, the object's old bytes stay
- * in the chunk. The chunk's recorded percentage of dead space is then raised to
- * at least this value. The value is just below the threshold for immediate
- * compaction (BUNDLE_HOLLOW), so the chunk is compacted in the next hourly
- * pass. */
+ * in the chunk as dead space. To get the chunk compacted, the catalogue then
+ * records that at least this percentage of the chunk is dead space. The value
+ * is just below the threshold for immediate compaction (BUNDLE_HOLLOW), so the
+ * chunk is compacted in the next hourly pass. */
 #define META_HOLLOW_RECODED 49
 
 struct command_slice {
@@ -53,22 +53,23 @@ void command_slice_set(uint8_t *manifest, const struct command_slice *slice);
 
 struct command_bundled {
     uint64_t body;
-    uint64_t run_hi, run_lo;    /* its current run */
-    struct command_slice slice; /* the body's slice of the new chunk */
+    uint64_t run_hi, run_lo; /* its current run */
+    /* The byte range that the object's data occupies in the new chunk. */
+    struct command_slice slice;
 };
 
 /* Records that the data of several small objects (@bodies) was copied into one
- * new shared chunk. For each body, @run_hi and @run_lo identify the run that
- * held the data when it was copied. The command skips the body if it is no
- * longer stored in that run. @content describes the new chunk: pass the new
- * manifest of any one of the bodies. All bodies must be in the same partition.
- * Fails with ERR_PRECONDITION if every body was skipped. */
+ * new shared chunk. In each element of @bodies, @run_hi and @run_lo identify
+ * the old location of the data (its run of chunks). The command skips a body
+ * that is no longer stored at that location. @content describes the new chunk,
+ * and can be the new manifest of any one of the bodies. All bodies must be in
+ * the same partition. Fails with ERR_PRECONDITION if every body was skipped. */
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);
-/* Records that a slice of a shared chunk is dead space, because the put that
- * wrote the slice was refused. @partition is the number of the catalogue
- * partition. */
+/* Records that a byte range ("slice") of a shared chunk is dead space. The
+ * slice was written for a PUT that was then refused, so no object uses it.
+ * @partition is the number of the catalogue partition that records it. */
 void command_bundle_hole(struct buf *out, unsigned partition,
                          const struct meta_content *content, uint64_t time_ms);
 

@@ -55,8 +55,9 @@ struct command {
     const uint8_t *fingerprint; /* META_FINGERPRINT bytes */
     const uint8_t *uuid;        /* DRIVE_ADD: META_DRIVE_UUID bytes */
     uint64_t expires_ms;        /* TOKEN_CREATE */
-    /* For LAYOUT_CHANGE and ROOT_KEY, this is the registry's revision. For
-     * DUE_RULES, it is the id of the rules. */
+    /* For LAYOUT_CHANGE and ROOT_KEY, this is the expected revision of the
+     * registry of servers and drives. For DUE_RULES, it is the id of the
+     * bucket's expiry rules. */
     uint64_t revision;
     uint32_t uses; /* TOKEN_CREATE */
     uint32_t server, roles, format;
@@ -69,8 +70,8 @@ struct command {
     enum meta_config_kind config;
     /* The next fields are decoded from struct command_more. */
     uint64_t version;
-    /* This array holds one u64 for each key. Each u64 names the version to
-     * delete. If the array is NULL, the command acts on the current version of
+    /* The versions to delete, as an array with one u64 for each key in the
+     * command. If the array is NULL, the command acts on the current version of
      * each key. */
     struct command_bytes versions;
     struct command_bytes tags; /* NULL: not given */
@@ -83,8 +84,8 @@ struct command {
     /* In a DEVICE_PUT command, this field holds the device's settings, and
      * @content holds the device's policy. */
     struct command_bytes settings;
-    /* These fields are for ERASE_BEGIN. GROUP_MEMBER also uses @by, for the
-     * name of the user. */
+    /* These fields hold the arguments of ERASE_BEGIN (struct command_erase).
+     * The command GROUP_MEMBER also uses @by, to hold the name of the user. */
     struct command_bytes field, value, reason, by;
     uint64_t request; /* the other ERASE_* commands */
     bool begin, end;  /* ERASE_SOME, _SHARE */
@@ -118,16 +119,16 @@ struct command {
      *   the number of failures in @number and the error in @reason.
      * - OWED_WALK has its id in @revision and the key it reached in @value. */
 
-    /* For AUDIT_APPEND, this is the partition that forwards the entries, or 0
-     * if they come from a gateway. */
+    /* For AUDIT_APPEND, this is the partition that forwards its audit entries
+     * to the audit log. It is 0 if the entries come from a gateway. */
     unsigned partition;
     /* The meaning of these two fields depends on the command:
-     * - AUDIT_APPEND forwards the entries with the numbers @after + 1 to @upto
-     *   from @partition.
-     * - DUE_TIMES has its argument @position in @after, and its argument
-     *   @changes in @upto.
-     * - DUE_RULES has its argument @position in @after.
-     * - CLOCK_SET_BACK has its argument @latest_ms in @after. */
+     * - For AUDIT_APPEND, they give the range of audit entries that @partition
+     *   forwards: the entry numbers @after + 1 to @upto.
+     * - For DUE_TIMES, @after holds the argument @position, and @upto holds the
+     *   argument @changes.
+     * - For DUE_RULES, @after holds the argument @position.
+     * - For CLOCK_SET_BACK, @after holds the argument @latest_ms. */
     uint64_t after, upto;
 };
 

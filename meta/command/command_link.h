@@ -52,8 +52,8 @@
 
 struct buf;
 
-/* The first data format in which commands may carry a struct
- * command_replica. */
+/* Commands may carry a struct command_replica only if the cluster's data format
+ * (format.h) is at least this number. */
 #define META_FORMAT_REPLICAS 7
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
@@ -77,10 +77,10 @@ enum meta_owed_what {
     META_OWED_WALK = 8,
     META_OWED_ERASED = 16,  /* an erasure request removed the version */
     META_OWED_REPLICA = 32, /* the removed version came from another site */
-    /* When the removal of a version is queued, this flag says that the
-     * version's id, in its 64-bit form, had the bit META_VERSION_SHARED set.
-     * The sender uses this flag and META_OWED_BROUGHT to reconstruct the S3
-     * version id of the removed version (version_name.h). */
+    /* This flag is used when the removal of a version is queued. It says that
+     * the bit META_VERSION_SHARED was set in the removed version's 64-bit id
+     * (version_name.h). The server that replicates the removal needs this flag
+     * and META_OWED_BROUGHT to reconstruct the S3 version id. */
     META_OWED_SHARED = 64,
     /* The removed version's id was chosen by another site. */
     META_OWED_BROUGHT = 128,
@@ -100,9 +100,9 @@ enum meta_owed_what {
 #define META_OWED_TIME_SHIFT 8
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
-/* When three sites replicate to each other, a bucket has one replication queue
- * for each of the two other sites. This macro gives the id of such a queue in
- * the tables "link" and "owed". */
+/* Gives the id of one of a bucket's replication queues, as stored in the tables
+ * "link" and "owed". A bucket can have two queues: when three sites replicate
+ * to each other, it has one queue for each of the other two sites. */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
 /* This bit selects a bucket's second replication queue instead of the first.
  * Set the bit in the version number that you pass to command_owed_told, or in
@@ -115,9 +115,9 @@ enum command_replica_how {
     REPLICA_ERASE,      /* remove the version for an erasure request */
 };
 /* If two sites change the same version's tags or legal hold, the change with
- * the higher stamp wins. A stamp is the time of the change, shifted left by
- * this many bits. The stamp's low bits hold a hash of the new value, and serve
- * to break ties. */
+ * the higher stamp wins. A stamp holds the time of the change in its high bits,
+ * and a hash of the new value in its low bits. The hash breaks ties. This
+ * constant is the number of low bits. */
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
@@ -129,7 +129,9 @@ uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
     const char *name, *url, *region, *access_key;
-    const void *secret; /* already encrypted; apply stores it unchanged */
+    /* The secret key, which the caller has already encrypted. The catalogue
+     * stores it unchanged. */
+    const void *secret;
     size_t secret_len;
     /* A comma-separated list of the users whose buckets may replicate to this
      * remote store. */
@@ -174,14 +176,15 @@ void command_owed_told(struct buf *out, const char *bucket,
  * versions, all in one partition. It skips noncurrent versions unless @history
  * is set. Setting @history needs data format 8.
  *
- * The command also records the progress of the walk @id: the walk has reached
- * the key @reached or, if @end is set, the end of the bucket. The command fails
- * with ERR_NO_BUCKET, or with ERR_PRECONDITION if the bucket is not replicated.
+ * The command also records the walk's progress. @id identifies the walk, and
+ * @reached is the key that it has reached. Set @end if the walk has reached the
+ * end of the bucket. The command fails with ERR_NO_BUCKET, or with
+ * ERR_PRECONDITION if the bucket is not replicated.
  *
- * The command can also open or close the bucket's second replication queue. If
- * @id is a walk's id with the bit META_OWED_SECOND set, the command opens that
- * queue, which gets all changes from then on. If @id is exactly
- * META_OWED_SECOND, the command closes that queue. */
+ * The command can also open or close the bucket's second replication queue. To
+ * open that queue, set the bit META_OWED_SECOND in the walk's @id. The queue
+ * then receives all later changes. To close the queue, pass META_OWED_SECOND
+ * alone as @id. */
 struct command_walked {
     const char *key;
     uint64_t version;
@@ -201,10 +204,10 @@ void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
  * the configuration document. The start consists of the time when replication
  * was set up (u64), the length of the remote's name (u8), and that name. */
 void command_link_begin(struct buf *out, const char *remote);
-/* Returns true if the replication configuration @value uses ordered
- * replication, which keeps a key's versions in the same order on all sites
- * (BUCKET_ORDERED in meta/db/meta_db.h). All configurations use ordered
- * replication, except those that were written in data formats 5 and 6. */
+/* Returns true if the replication configuration @value keeps a key's versions
+ * in the same order on all sites (BUCKET_ORDERED in meta/db/meta_db.h). The
+ * result is false only for old configurations that were written in data format
+ * 5 or 6. */
 bool command_link_is_ordered(const void *value, size_t len);
 /* Gets the remote's name from the META_CONFIG_REPLICATION @value. Returns the
  * offset of the configuration document in @value, or 0 if @value is

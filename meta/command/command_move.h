@@ -26,11 +26,12 @@
 
 #include "meta/command/command.h"
 
-/* When a version is deleted in the old store, the migration removes it from
- * this store too, and marks it with this value. A version with this mark may be
- * migrated again, unlike a version that a client deleted in this store. The
- * mark is stored in the version's row of the table "replica", in the column
- * that normally holds the time of the last change to the tags. */
+/* This value marks a version that the migration removed from this store because
+ * the version had been deleted in the old store. A version with this mark may
+ * be migrated again, unlike a version that a client deleted in this store.
+ *
+ * The mark is stored in the version's row of the table "replica". It uses the
+ * column that normally says when the version's tags were last changed. */
 #define META_MOVE_WITHDRAWN 1
 
 /* Makes one partition start or stop recording the deletions in @bucket. A

@@ -27,15 +27,15 @@ struct site_item {
     char *name;
     uint64_t stamp;   /* the time of the change, in ms */
     struct buf value; /* empty if the item was deleted */
-    /* The remaining fields describe the item's state in this cluster only.
-     * command_site_items stores the fields @seen and @trouble only if @local is
-     * true. */
+    /* The remaining fields describe the item's state in this cluster only. If
+     * this flag is true, command_site_items also stores the fields @seen and
+     * @trouble. */
     bool local;
     /* This field is used to detect local changes to the user, bucket or setting
-     * that the item describes. It holds two digests (site_seen). The first is
-     * the digest of the local value when this cluster last checked it. The
-     * second is the digest of the value that the cluster was then about to
-     * apply. */
+     * that the item describes. It holds two digests (site_seen): one of the
+     * local value at the last check, and one of the replicated value that was
+     * about to replace it. If the current value matches neither digest, it was
+     * changed in this cluster. */
     uint64_t seen;
     /* The reason why this cluster could not apply the item's value, or NULL. */
     char *trouble;

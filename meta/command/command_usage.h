@@ -2,11 +2,11 @@
  *
  * A limit applies to a *subject*, which is a bucket or an account. A subject is
  * named either by the bucket's name, or by "account/" followed by the name of a
- * bucket owner. The first partition stores the limits. A command sees only its
- * own partition, so apply cannot check a limit directly. Instead each partition
- * gets a share of the limit, called its *allowance*, and apply enforces the
- * allowance. meta/meta_limit.h keeps the sum of the allowances within the
- * limit.
+ * bucket owner. The first partition stores the limits. A command sees only the
+ * usage in its own partition, so it cannot be checked against the whole limit.
+ * Instead each partition gets a share of the limit, called its *allowance*, and
+ * refuses commands that would exceed that share. meta/meta_limit.h keeps the
+ * sum of the allowances within the limit.
  *
  * Pure functions. Threads: any.
  */
@@ -37,8 +37,8 @@ enum meta_count {
     /* Counts the bytes of all object versions and unfinished multipart
      * uploads. */
     META_COUNT_BYTES,
-    /* Counts the current object versions plus the unfinished multipart
-     * uploads. */
+    /* Counts the objects. Each current object version counts as one object, and
+     * so does each unfinished multipart upload. */
     META_COUNT_OBJECTS,
     META_COUNT_VERSIONS,     /* all versions except delete markers */
     META_COUNT_MARKERS,      /* delete markers */
@@ -59,8 +59,9 @@ enum meta_limit_kind {
 };
 /* The names of the limits in the admin API and the audit log. */
 extern const char *const meta_limit_names[META_LIMIT_KINDS];
-/* Two of the limits are quotas: the limit on bytes and the limit on objects.
- * These two come first in enum meta_count and in enum meta_limit_kind. */
+/* The number of limits that are quotas: the limit on bytes and the limit on
+ * objects. Bytes and objects are the first two values of both enum meta_count
+ * and enum meta_limit_kind. */
 #define META_QUOTAS 2
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */

@@ -34,8 +34,8 @@ void command_key_create(struct buf *out, const char *user,
                         const struct buf *terms, uint64_t time_ms);
 /* Replaces an access key's restrictions with @terms. It also replaces the
  * secret key, unless @secret_key is NULL. Fails with ERR_NOT_FOUND if @user has
- * no such access key, and with ERR_PRECONDITION if the stored restrictions no
- * longer equal @read. */
+ * no such access key, and with ERR_PRECONDITION if the stored restrictions
+ * differ from @read, which is the value that the caller read earlier. */
 void command_key_change(struct buf *out, const char *user,
                         const char *access_key, const char *secret_key,
                         const struct buf *terms, const char *read,

@@ -1,9 +1,10 @@
 /* event.h: the encoding of event notifications and their rules.
  *
- * Rules say which events of a bucket go to which target. They are stored at the
- * start of the bucket's META_CONFIG_NOTIFICATION, and apply evaluates them. An
- * event is recorded in the same transaction as its change, and is kept until
- * its target has accepted it. docs/DISK.md gives both encodings.
+ * Rules say which events of a bucket go to which target. The rules are stored
+ * at the start of the bucket's META_CONFIG_NOTIFICATION value. The catalogue
+ * evaluates them when it applies a change. An event is recorded in the same
+ * transaction as its change, and is kept until its target has accepted it.
+ * docs/DISK.md gives both encodings.
  *
  * Threads: any.
  */

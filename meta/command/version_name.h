@@ -32,7 +32,8 @@
 #include <stdint.h>
 
 #define META_VERSION_CURRENT 0 /* the newest version */
-/* A key's null version is the one written while versioning was not enabled. */
+/* Stands for a key's null version, which is the version that was written while
+ * versioning was not enabled. */
 #define META_VERSION_NULL 1
 #define META_VERSION_HASHED ((uint64_t)1 << 60)
 #define META_VERSION_SHARED ((uint64_t)1 << 61)
@@ -40,29 +41,29 @@
  * finds the version by its internal sequence number instead of its S3 version
  * id. */
 #define META_VERSION_NUMBER ((uint64_t)1 << 62)
-/* This bit is set in the version that a command returns if that version is a
- * delete marker. */
+/* A command returns the id of the version that it created or removed. This bit
+ * is set in the returned id if the version is a delete marker. */
 #define META_VERSION_MARKER ((uint64_t)1 << 63)
 
 /* The maximum length of an S3 version id. It is enough for the long ids of
  * Backblaze B2. */
 #define META_VERSION_ID_MAX 128
-/* From this data format on, a version's name (the internal form of its S3
- * version id) can differ from its number (which orders the versions of a
- * key). */
+/* A version has a "number", which orders the versions of a key, and a "name",
+ * which is the internal form of its S3 version id. The two values can differ
+ * only if the cluster's data format (format.h) is at least META_FORMAT_IDS. */
 #define META_FORMAT_IDS 8
 
-/* This special site id marks a version that came from another store, but not
- * through Godwit's own replication. If the field @site of a struct
- * command_replica has this value, the field @origin holds the version's S3 id
- * in its internal 64-bit form. */
+/* This special site id marks a version that was copied from another store by
+ * some means other than Godwit's own replication. The value is used in the
+ * field @site of a struct command_replica. That struct's field @origin then
+ * holds the version's S3 version id, in the internal 64-bit form. */
 #define REPLICA_SITE_FOREIGN 1
 
-/* Marks a change as replicated from another bucket. Each bucket that takes part
- * in replication is called a *site*. Three values identify a version across
- * sites: the site that created it (@site), its number at that site (@origin),
- * and its modification time. command_link.h describes how commands use this
- * struct. */
+/* A command carries this struct if its change was replicated from another
+ * bucket. Each bucket that takes part in replication is called a *site*. Three
+ * values identify a version across sites: the site that created it (@site), its
+ * number at that site (@origin), and its modification time. command_link.h
+ * describes how commands use this struct. */
 struct command_replica {
     /* The site that created the version, or 0 if the change is not
      * replicated. */
@@ -101,8 +102,9 @@ bool version_name_is_hashed(uint64_t name);
 
 /* Computes the S3 version id for a version in a replicated bucket, and returns
  * the id in its internal 64-bit form (the version's "name"). @number is the
- * version's number in this catalogue, and @site is the bucket's site id. If one
- * command creates several versions, they get consecutive names. */
+ * version's sequence number in this catalogue. @site is the id that identifies
+ * this bucket among the replicating buckets. If one command creates several
+ * versions, they get consecutive names. */
 uint64_t version_name_shared(uint64_t site, uint64_t number);
 /* Converts @name, an S3 version id in its internal 64-bit form, back to the
  * version's number at the site @site. This is the inverse of

@@ -18,19 +18,22 @@
 
 #define NUMBERS_PER_COMMAND 1024
 
-/* Returns true if the version @number is known to have been stored in its
- * partition before the log position @place. @body is the id of the version's
- * data, or 0 for a delete marker. If a delete marker was replicated late, its
- * time of arrival is unknown, and so the function returns false. */
+/* Returns true if the version @number was certainly stored before its
+ * partition's log reached the position @place. @body is the id of the version's
+ * data, or 0 for a delete marker.
+ *
+ * The function returns false for a replicated delete marker that arrived after
+ * a newer version of its key, because the marker's time of arrival is
+ * unknown. */
 static inline bool version_came_before(uint64_t number, uint64_t body,
                                        uint64_t place)
 {
     if (number % NUMBERS_PER_COMMAND < META_DELETE_MAX) {
         return number < place;
     }
-    /* The version was replicated late, so its number does not tell when it
-     * arrived. But @body does tell that, because @body is the id of the command
-     * that stored the version. */
+    /* The version was replicated after a newer version of its key, so its
+     * number does not show when it arrived. Use @body instead, which is the id
+     * of the command that stored the version. */
     return body != 0 && partition_unmark(body) * NUMBERS_PER_COMMAND < place;
 }
 
