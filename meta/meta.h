@@ -66,12 +66,14 @@ struct meta_options {
     bool look_only;
 };
 
-/* Opens or creates the catalogue. On a single server, the call returns once the
- * log is applied and the server is the leader. If a full disk prevents these
- * steps (meta_room.h), the catalogue serves only reads. In a cluster, the call
- * returns at once, and the catalogue is ready when meta_barrier succeeds. Fails
- * with ERR_VERSION, ERR_IO or ERR_CORRUPT. For ERR_CORRUPT, the message gives
- * the file and offset. */
+/* Opens or creates the catalogue. On a standalone server, the call returns once
+ * the server has applied its log and become the leader. If the disk is too full
+ * for that (meta_room.h), the catalogue opens but serves only reads. In a
+ * cluster, the call returns at once, and the catalogue is ready when
+ * meta_barrier succeeds.
+ *
+ * Fails with ERR_VERSION, ERR_IO or ERR_CORRUPT. For ERR_CORRUPT, the message
+ * gives the file and offset. */
 int meta_open(const struct meta_options *options, struct meta **out,
               struct err *err);
 /* Prepares for meta_close. Reads that are in progress or that start later fail
@@ -80,10 +82,11 @@ int meta_open(const struct meta_options *options, struct meta **out,
 void meta_leave(struct meta *m);
 void meta_close(struct meta *m);
 
-/* Sets the highest format that all servers of the cluster support
- * (meta/format.h). Commands that need a higher format are then refused. Until
- * this is called, a cluster uses the oldest format, and a single server uses
- * the newest format that this program supports. */
+/* Tells the catalogue the cluster's data format, which is the highest format
+ * that all servers support (meta/format.h). The catalogue then refuses commands
+ * that need a higher format. Before the first call, a server in a cluster uses
+ * the oldest format, and a standalone server uses the newest format that this
+ * program supports. */
 void meta_use_format(struct meta *m, uint32_t format);
 uint32_t meta_format(const struct meta *m);
 
@@ -322,10 +325,12 @@ struct meta_part {
 };
 /* Finds the part that contains byte @offset of a multipart object, and gets
  * that part with its inline bytes or manifest. @body is the id of the object's
- * content, and must come from a struct meta_object that this server has read.
- * The local copy of the catalogue then has the parts too, so this function
- * needs no barrier. Returns ERR_NOT_FOUND if the content has been deleted since
- * the object was read. */
+ * content. Returns ERR_NOT_FOUND if that content has been deleted since the
+ * object was read.
+ *
+ * The function reads the local copy of the catalogue without a read barrier. So
+ * @body must come from a struct meta_object that this server has read, which
+ * guarantees that the local copy also has the object's parts. */
 int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
                  struct meta_part *out, struct err *err);
 /* Gets the @number-th part of a multipart object, counting from 1. */
@@ -401,9 +406,10 @@ struct meta_list_entry {
     /* The version id as text, if the id came from another store, and otherwise
      * NULL. For an id from another store, @version is a hash of this text. */
     char *id;
-    /* The creation order of the version: within a partition, a later version
-     * has a higher value. The exception is a replicated version that arrived
-     * after a newer version of the same key. */
+    /* A number that shows when the version was created: within a partition, a
+     * version that was created later has a higher number. This rule does not
+     * hold for a replicated version that arrived after a newer version of the
+     * same key. */
     uint64_t order;
     bool is_marker, is_latest, is_replica;
 };
@@ -451,8 +457,9 @@ void meta_garbage_free(struct meta_garbage *g);
  * The function also returns true on an error, so that the caller deletes
  * nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
-/* Like meta_run_known, but ignores the garbage list. So it returns true if the
- * run's bytes are still needed. */
+/* Returns true if the bytes of a run (the chunks of one upload) are still
+ * needed. The function works like meta_run_known, except that a reference from
+ * the garbage list does not count. */
 bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn
@@ -480,7 +487,9 @@ uint64_t meta_verify(struct meta *m,
 enum meta_room { META_ROOM, META_ROOM_LOW, META_ROOM_NONE };
 
 struct meta_stats {
-    enum meta_room room; /* the worst state among the partitions */
+    /* Says how full the catalogue's disk is. If the partitions report different
+     * states, this is the worst of them. */
+    enum meta_room room;
     struct err room_why; /* empty for META_ROOM */
     uint64_t applied_index;
     uint64_t term;

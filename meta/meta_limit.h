@@ -1,18 +1,20 @@
 /* meta_limit.h: counts usage, and enforces quotas across partitions.
  *
  * Each partition enforces its own share of a limit, called its allowance. Any
- * server may redistribute a limit, in a *turn* of two steps:
+ * server may redistribute a limit among the partitions. One redistribution is
+ * called a *turn*, and has two steps:
  *
  *     1. Every partition lowers its allowance, reports the new allowance (or
  *        its usage, if that is higher), and refuses older turns from then on.
  *     2. When all have answered, the unallocated rest of the limit is
  *        distributed among them.
  *
- * INVARIANT: the sum of the allowances never exceeds the limit. An interrupted
- * turn only leaves the allowances lower. If two turns overlap, the earlier turn
- * may still try to raise an allowance. If that increase reaches the partition
- * before step 1 of the later turn, the later turn takes the increase into
- * account. Otherwise the partition refuses the increase.
+ * INVARIANT: the sum of the allowances never exceeds the limit. If a turn is
+ * interrupted, the allowances are merely lower than they could be. If two turns
+ * overlap, the earlier turn may still try to raise an allowance. If that
+ * increase reaches the partition before step 1 of the later turn, the later
+ * turn takes the increase into account. Otherwise the partition refuses the
+ * increase.
  *
  * Threads: any except event loops and apply threads, unless noted otherwise.
  */

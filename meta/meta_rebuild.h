@@ -39,8 +39,11 @@ struct meta_rebuild {
      * database. */
     uint64_t log_unread;
     uint64_t applied; /* out */
-    uint64_t made_ms; /* out: when the backup was made */
-    char *aside; /* out: the old folder's path, or NULL; the caller frees it */
+    /* Output: the time at which the backup was made. */
+    uint64_t made_ms;
+    /* Output: the path to which the old catalogue folder was renamed, or NULL.
+     * The caller frees the path. */
+    char *aside;
 };
 
 /* Rebuilds the catalogue as @r describes. The existing folder stays unchanged
@@ -58,10 +61,10 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err);
  * folder. */
 int meta_set_aside(const char *dir, char **aside, struct err *err);
 
-/* Looks for a leftover catalogue folder next to @dir. That is either a folder
- * that was set aside (renamed), or the folder DIR.new, which remains if a power
- * cut interrupts a rebuild. Sets *@aside to the path of one such folder, or to
- * NULL if there is none. The caller frees the path. */
+/* Looks for a leftover catalogue folder next to @dir. A leftover is either an
+ * old catalogue folder that was renamed ("set aside"), or the folder DIR.new
+ * from a rebuild that a power cut interrupted. Sets *@aside to the path of one
+ * such folder, or to NULL if there is none. The caller frees the path. */
 int meta_find_aside(const char *dir, char **aside, struct err *err);
 
 /* Like meta_backup_open, but backs up all @partitions of a stopped server's

@@ -18,10 +18,9 @@
 struct err;
 struct meta;
 
-/* Counters for data that is stored in remote S3 stores. Each *place* has its
- * own counters. A place is the name under which the data is counted, such as
- * the name of a storage class. The content of one object or one part counts as
- * one *run*. */
+/* Counters for the data that is stored in remote S3 stores. The catalogue keeps
+ * one set of counters for each label ("place"), such as the name of a storage
+ * class. */
 struct meta_away_count {
     /* These fields count the remotely stored objects and parts that are in use.
      * @runs is their number, and @bytes is their total size. Data is in use if
@@ -54,9 +53,9 @@ struct meta_away_row {
     uint8_t *manifest; /* without its data key */
     size_t manifest_len;
 };
-/* Lists up to @max rows of the table that tracks remotely stored data. The
- * function reads the partition @one, and lists only the rows for @place (a
- * storage class). The rows are ordered by id, starting at @from. Free them with
+/* Lists up to @max rows of the table that tracks remotely stored data. @one is
+ * the partition to read, and @place is the storage class whose rows are listed.
+ * The rows are ordered by id, starting at the id @from. Free them with
  * meta_away_rows_free. */
 int meta_away_rows(struct meta *one, const char *place,
                    const uint8_t from[META_AWAY_ID], size_t max,

@@ -43,8 +43,9 @@ struct meta_bundled {
     size_t manifest_len;
 };
 
-/* Lists the object contents (bodies) that are still stored in the shared chunk
- * with the id @hi, @lo. Free them with meta_bundled_free. */
+/* Lists the object contents (bodies) that are still stored in a shared chunk.
+ * @hi and @lo are the two halves of the chunk's id. Free the list with
+ * meta_bundled_free. */
 int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count,
                       struct err *err);

@@ -63,7 +63,7 @@ struct meta_token {
 /* Gets the cluster's id, creation time and revision. Returns ERR_NOT_FOUND if
  * no cluster has been created. */
 int meta_cluster_get(struct meta *m, struct meta_cluster *out, struct err *err);
-/* Returns ERR_NOT_FOUND if there is no such server. */
+/* Gets a server by its id. Returns ERR_NOT_FOUND if there is no such server. */
 int meta_server_get(struct meta *m, uint32_t id, struct meta_server *out,
                     struct err *err);
 int meta_servers(struct meta *m, struct meta_server **out, size_t *count,
@@ -92,9 +92,9 @@ int meta_registry_get(struct meta *m, struct meta_registry *out,
  * addresses. */
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err);
-/* Like meta_layout (meta/meta.h), but reads the local, possibly stale copy. It
- * does not need the registry, so it also works on a single server, which has
- * none. */
+/* Like meta_layout (meta/meta.h), but reads the local, possibly stale copy. The
+ * function also works on a standalone server, which has no registry of servers
+ * and drives. */
 int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
                       struct err *err);
 /* Frees the contents of @r, which may be zeroed or already freed. */

@@ -70,7 +70,8 @@ struct meta_device_group {
     /* The default settings and the policy for the group's new devices, both as
      * JSON. @policy is "" until a policy is set. */
     char *defaults, *policy;
-    /* When the enrolment code expires; 0 if the group never had one. */
+    /* The time at which the group's enrolment code expires, or 0 if the group
+     * never had a code. */
     uint64_t code_expires_ms;
     uint64_t code_uses; /* how many more devices the code may enrol */
 };
@@ -86,13 +87,14 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
                        size_t *count, struct err *err);
 void meta_device_group_free(struct meta_device_group *g);
 
-/* Returns true if the cluster's format supports device groups and fingerprints
- * of delivered objects. */
+/* Returns true if the cluster's data format (meta/format.h) supports two
+ * features: groups of devices, and fingerprints of the objects that devices
+ * deliver. */
 bool meta_knows_fleets(const struct meta *m);
 
 /* Returns true if the cluster's format (meta/format.h) supports conditional
- * changes to devices and device groups. Without such changes, the cluster
- * cannot offer agent updates to a group's devices. */
+ * changes to devices and device groups. The cluster needs conditional changes
+ * in order to offer updates of the agent software to a group's devices. */
 bool meta_knows_updates(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
@@ -105,22 +107,22 @@ struct meta_fleet {
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err);
 
-/* Returns the lowest sequence number that the device @number may still send.
- * This value is called the device's floor. Each partition stores its own floor
- * for the device. These floors can differ, because a delivery updates only the
- * partition that holds the object's key.
+/* Returns the device's "floor", which is the lowest sequence number that the
+ * device may still send. @number identifies the device, and @told is the floor
+ * that the caller already knows.
  *
- * The caller passes the floor that it already knows in @told. The function
- * reads the floors from the local copies of all partitions, and returns the
- * highest value, or @told if that is higher. If there is only one partition, it
- * just returns @told. */
+ * Each partition stores its own floor for the device. These floors can differ,
+ * because a write by the device updates only the partition that holds the
+ * object's key. The function therefore reads the local copy of every partition,
+ * and returns the highest of those floors and @told. If there is only one
+ * partition, it just returns @told. */
 uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 
-/* Sets *@yes to whether a device's @delivery to this key was already applied.
- * Use this function to recognize a retry when the delivery's command cannot be
- * proposed again, for example because the multipart upload was completed and no
- * longer exists. Returns ERR_MISMATCH if the earlier delivery had a different
- * fingerprint (@delivery->mark). */
+/* Checks whether a device's write (@delivery) to this key was already applied,
+ * and sets *@yes accordingly. Use this function to recognize a retry if its
+ * command cannot simply be proposed again. For example, a multipart upload no
+ * longer exists once it has been completed. Returns ERR_MISMATCH if the earlier
+ * delivery had a different fingerprint (@delivery->mark). */
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);

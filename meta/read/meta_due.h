@@ -33,8 +33,10 @@ enum meta_due_by { META_DUE_BY_TIME, META_DUE_BY_CHANGE };
 /* A cursor that records where meta_due_list continues. Zero it to start at the
  * beginning. */
 struct meta_due_place {
-    /* The position that the listing has reached. It is a key's due time for
-     * META_DUE_BY_TIME, and a change number for META_DUE_BY_CHANGE. */
+    /* The position that the listing has reached. With META_DUE_BY_TIME, it is
+     * the time at which the last listed key is due for a lifecycle check. With
+     * META_DUE_BY_CHANGE, it is that key's number in the list of changed
+     * keys. */
     uint64_t at;
     char key[META_KEY_MAX + 1];
     /* The last version of @key that was listed, or 0 if all its versions were
@@ -45,10 +47,11 @@ struct meta_due_place {
  * cursor @place. All versions of each selected key are listed, as by
  * meta_list_versions.
  *
- * META_DUE_BY_TIME selects the keys whose due time is at most @until, ordered
- * by that time. META_DUE_BY_CHANGE selects the keys whose change number is at
- * most @until, ordered by that number. If a key was written again after a
- * change, the key is listed only under the number of the later change.
+ * @by says how the keys are selected. META_DUE_BY_TIME selects the keys that
+ * are due for a check at or before the time @until, earliest first.
+ * META_DUE_BY_CHANGE reads the numbered list of changed keys in order, up to
+ * entry number @until. A key that has changed again is listed only at the
+ * position of its later change.
  *
  * An empty list marks the end. @out->truncated is set if the last key in the
  * list has more versions than were listed. */

@@ -48,13 +48,18 @@ struct meta_erase {
     /* If retention periods block this request, this is the time at which the
      * first of those periods ends. Otherwise the value is 0. */
     uint64_t until_ms;
-    /* The last digest of a hash chain over the erased versions, in order. Each
-     * step computes the SHA-256 of these fields, with integers in
-     * little-endian: the previous digest (zeros at first), the key (u16 length
-     * and bytes), u64 version, u64 size, the ETag (u16 length and bytes), and
-     * u8 enum meta_erased_how. If the catalogue has several partitions and more
-     * than META_ERASE_LISTED_MAX versions were erased, this is instead a digest
-     * of the partitions' digests. */
+    /* The last digest of a hash chain over the erased versions, in order. For
+     * each version, the next digest is the SHA-256 of these fields, with
+     * integers in little-endian:
+     * - the previous digest (all zeros for the first version);
+     * - the object key (u16 length, then the bytes);
+     * - the version (u64) and its size (u64);
+     * - the ETag (u16 length, then the bytes);
+     * - the enum meta_erased_how (u8).
+     *
+     * There is one exception. If the catalogue has several partitions and more
+     * than META_ERASE_LISTED_MAX versions were erased, the field holds a digest
+     * of the partitions' own digests. */
     uint8_t digest[META_ERASE_DIGEST];
     uint64_t done_ms; /* when the request finished, in cluster time, or 0 */
     /* The index of the last Raft log entry that contains erased data, or 0. */
@@ -68,10 +73,10 @@ struct meta_erase {
      * element is the log position at which that partition recorded the request.
      * The first partition's position is in @version. */
     uint64_t *places;
-    /* An erasure request applies only to versions that were written before it,
-     * so each partition must record its log position for the request. This flag
-     * is true if some partition has not done so yet. Propose
-     * command_erase_place to make a partition record its position. */
+    /* True if some partition has not yet recorded its log position for this
+     * erasure request. Each partition needs that position, because the request
+     * applies only to versions that were written before the request was made.
+     * Propose command_erase_place to make a partition record its position. */
     bool unplaced;
 };
 void meta_erase_free(struct meta_erase *e);
@@ -85,7 +90,8 @@ void meta_erase_free(struct meta_erase *e);
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 
-/* Returns ERR_NOT_FOUND if there is no such request. */
+/* Gets the erasure request @id. Returns ERR_NOT_FOUND if there is no such
+ * request. */
 int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
                    struct err *err);
 /* Lists up to @max requests with ids above @after, in order. Call

@@ -16,10 +16,12 @@
 /* Lists all groups in name order. */
 int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
                 struct err *err);
-/* Returns ERR_NOT_FOUND if there is no such group. */
+/* Gets a group of users by name. Returns ERR_NOT_FOUND if there is no such
+ * group. */
 int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
                    struct err *err);
-/* Lists the members. The list is empty if the group does not exist. */
+/* Lists the users who are members of @group. The list is empty if the group
+ * does not exist. */
 int meta_group_members(struct meta *m, const char *group,
                        struct meta_user **out, size_t *count, struct err *err);
 /* Lists the groups that a user belongs to. If @local is set, the function reads

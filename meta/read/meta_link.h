@@ -66,8 +66,9 @@ void meta_links_free(struct meta_link *list, size_t count);
 
 struct meta_owed {
     char *key;
-    /* A version number or META_VERSION_NULL. If the change removes the version,
-     * the bit META_OWED_REMOVAL is also set. */
+    /* The number of the changed version, or META_VERSION_NULL for the null
+     * version. If the change is a removal of the version, the bit
+     * META_OWED_REMOVAL is also set. */
     uint64_t version;
     /* Identifies the change. Pass it to command_owed_told to record the result
      * of replicating the change. */
@@ -116,8 +117,8 @@ struct meta_replica {
 /* Finds out which site created a version, and which number the version has at
  * that site. @version is the version's number in this bucket. The function
  * works even if the version has been removed. If the catalogue has no record of
- * the version's origin, the function reports that the version was created in
- * this bucket. */
+ * the version's origin, the version counts as created in this bucket, and
+ * @out->site is 0. */
 int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err);

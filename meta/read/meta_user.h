@@ -43,7 +43,7 @@ struct meta_key {
 /* Lists all users in name order. Free each element, then the array. */
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err);
-/* Returns ERR_NOT_FOUND if there is no such user. */
+/* Gets a user by name. Returns ERR_NOT_FOUND if there is no such user. */
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
                   struct err *err);
 void meta_user_free(struct meta_user *u);
@@ -51,7 +51,8 @@ void meta_user_free(struct meta_user *u);
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,
               size_t *count, struct err *err);
 void meta_keys_free(struct meta_key *keys, size_t count);
-/* Returns ERR_NOT_FOUND if there is no such key. */
+/* Gets the record of an access key. Returns ERR_NOT_FOUND if there is no such
+ * key. */
 int meta_key_get(struct meta *m, const char *access_key, struct meta_key *out,
                  struct err *err);
 void meta_key_free(struct meta_key *k); /* wipes it */
