@@ -61,8 +61,9 @@ struct access_user {
     char account[13];         /* 12 digits */
     char id[65];              /* user id; for root, the account id */
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
-    /* The user's ARN with an empty account field. It is "" for an IAM user
-     * within an account. */
+    /* A second ARN by which a policy can name the user:
+     * "arn:aws:iam:::user/NAME", without an account id. An IAM user within an
+     * account has no such ARN, so the field is then "". */
     char short_arn[128];
     struct iam_policy *policy; /* NULL if the user has no policy of its own */
     struct iam_list tags;      /* aws:principaltag/KEY */

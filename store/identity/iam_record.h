@@ -48,7 +48,8 @@ struct err;
 struct iam_policy;
 struct iam_text;
 
-/* Length of an id: "AIDA" and 17 digits or letters. */
+/* The length of the unique id of an IAM entity. For example, a user's id is
+ * "AIDA" followed by 17 digits or letters. */
 #define IAM_ID 21
 /* The maximum length of a record's id. An account's canonical user id fits. */
 #define IAM_ID_MAX 64

@@ -32,18 +32,21 @@ struct store;
  * sign-in. */
 #define PERSON_UNCONFIRMED_MS ((uint64_t)10 * 60 * 1000)
 
-/* The names of the entries in the catalogue row of a person who has signed in
- * through an LDAP directory. */
-#define PERSON_DIRECTORY "directory" /* the id of the provider's record */
-#define PERSON_DN "dn"               /* in canonical form */
+/* A person who has signed in through an LDAP directory has a row in the
+ * catalogue. The following macros name the entries of that row. */
+/* This entry identifies the LDAP directory through which the person signed in.
+ * It holds the id from that provider's record (provider.h). */
+#define PERSON_DIRECTORY "directory"
+#define PERSON_DN "dn" /* in canonical form */
 /* The login name that the person typed at the last sign-in. */
 #define PERSON_LOGIN "login"
-/* This entry lists the ids of the provider's rules from which the person's
- * sessions get their policies. The list has the format of a grant (provider.h).
- * The entry is removed when the sessions are ended. */
+/* This entry of a person's row says which of the provider's rules give the
+ * person's sessions their policies. It is a comma-separated list of rule ids
+ * (provider.h). The entry is removed when the sessions are ended. */
 #define PERSON_GRANT "grant"
 #define PERSON_GENERATION "generation"
-/* All of the person's sessions expire by this time. */
+/* This entry of a person's row holds a time by which all of the person's
+ * sessions will have expired. */
 #define PERSON_UNTIL "until_ms"
 
 /* Returns true if @u represents a person who has signed in. It does not matter
@@ -66,10 +69,10 @@ int person_policy(const struct store *store, const char *name, char **out,
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err);
-/* Builds the user that represents the person with the session @c; release it
- * with access_user_free. The user gets its policies from the current rules of
- * the provider @p. Returns ERR_NOT_FOUND if those rules give the session no
- * policy, or if the rules name a policy that no longer exists. */
+/* Builds a struct access_user for the person who holds the session @c. Release
+ * it with access_user_free. Its policies come from the current rules of the
+ * identity provider @p. Returns ERR_NOT_FOUND if those rules give the session
+ * no policy, or if the rules name a policy that no longer exists. */
 int person_user(const struct store *store, const struct record_row *p,
                 const struct session_claims *c, struct access_user **out,
                 struct err *err);
@@ -88,11 +91,11 @@ int person_of_session(const struct store *store, const struct session_claims *c,
 int person_record(struct store *store, const struct record_row *p,
                   const char *dn, const char *login, struct session_claims *c,
                   struct err *err);
-/* Ends all sessions of a person if any of those sessions got its policies from
- * a rule that no longer matches the person. @grant lists the rules of the
- * provider @p that match now. Returns true if the sessions were ended. The
- * function changes the person's row @person only in memory, so the caller must
- * then store the row. */
+/* Ends all sessions of a person who has lost rights. A person has lost rights
+ * if a rule that gave policies to one of the sessions no longer matches the
+ * person. @grant lists the rules of the provider @p that match now. Returns
+ * true if the sessions were ended. The function changes the person's row
+ * @person only in memory, so the caller must then store the row. */
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 

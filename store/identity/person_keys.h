@@ -65,13 +65,12 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
  * row changed, in which case the caller must store it. */
 bool person_keys_revise(struct record_row *row, const struct session_claims *c,
                         uint64_t now_ms);
-/* Updates the access keys of a person to have the rights in @c. @subject
- * identifies the person at the provider @p. The function changes the row that
- * owns the keys, as person_keys_revise does, and stores the row. The rights in
- * @c may come from a token of the provider; @issued_ms is the time when that
- * token was issued, or 0. Nothing changes if the person has no such row, or if
- * a newer token has already updated the row. The call waits for the
- * catalogue. */
+/* Gives a person's access keys the rights that are listed in @c. The function
+ * changes the catalogue row that owns the keys, as person_keys_revise does, and
+ * waits until the row is stored. @subject identifies the person at the identity
+ * provider @p. If the rights come from a token, @issued_ms is the time when the
+ * provider issued that token; otherwise it is 0. Nothing changes if the person
+ * has no such row, or if a newer token has already updated the row. */
 int person_keys_confirm(struct store *store, const struct record_row *p,
                         const char *subject, const struct session_claims *c,
                         uint64_t issued_ms, uint64_t now_ms, struct err *err);
@@ -80,13 +79,14 @@ int person_keys_confirm(struct store *store, const struct record_row *p,
  * long. */
 bool person_keys_are_abandoned(const struct record_row *row, uint64_t now_ms);
 
-/* Builds the user that represents a person who signs requests with an access
- * key; release it with access_user_free. @row_name is the name of the catalogue
- * row that owns the person's keys; that row is read from the local copy of the
- * catalogue. The keys work only for a limited time after the identity provider
- * last confirmed the person's rights. The user's field key_expires_ms is set to
- * the end of that time. Returns ERR_NOT_FOUND if the person's keys currently
- * grant no rights. */
+/* Builds a struct access_user for a person who signs requests with an access
+ * key. Release it with access_user_free. @row_name names the row that owns the
+ * person's keys, and the function reads that row from the local copy of the
+ * catalogue. Returns ERR_NOT_FOUND if the keys currently grant no rights.
+ *
+ * The keys work only for a limited time after the identity provider last
+ * confirmed the person's rights. The result's field key_expires_ms says when
+ * they stop working. */
 int person_keys_user(const struct store *store, const char *row_name,
                      struct access_user **out, struct err *err);
 

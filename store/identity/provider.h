@@ -49,7 +49,8 @@ struct web_token;
 /* The maximum number of rules of a provider. A provider's record has room for
  * 100 entries, and the provider's settings need some of those entries. */
 #define PROVIDER_RULES_MAX 80
-/* The limit in bytes for a rule's CLAIM=VALUE, and for its list of policies. */
+/* The maximum length in bytes of a rule's condition (CLAIM=VALUE). The same
+ * limit applies to the rule's list of policies. */
 #define PROVIDER_RULE_MAX 1024
 /* The length of a rule's id, which is '#' followed by eight hex digits. */
 #define PROVIDER_RULE_ID 9
@@ -114,17 +115,20 @@ int provider_find(const struct store *store, const char *which,
  * sent to another host by changing the URL. */
 int provider_seal_secret(struct store *store, struct record_row *p,
                          const char *secret, struct err *err);
-/* Decrypts the secret, which is "" if there is none. The caller wipes it. */
+/* Decrypts the provider's client secret or LDAP password into @out, which the
+ * caller must wipe. @out is "" if the provider has no secret. */
 int provider_open_secret(struct store *store, const struct record_row *p,
                          char out[PROVIDER_SECRET_MAX + 1], struct err *err);
 
 /* A file with a provider's trusted CA certificates. It is needed because the
  * TLS libraries read certificates only from files. */
 struct provider_ca {
-    int fd;        /* an in-memory file; -1 if there is none */
+    /* The descriptor of the in-memory file that holds the certificates, or -1
+     * if there is no file. */
+    int fd;
     char name[32]; /* its path */
-    /* The path of the certificate file, or NULL if the provider has no setting
-     * "ca". The path is stored in @name. */
+    /* The path of the certificate file. It points to the field @name, or is
+     * NULL if the provider has no setting "ca". */
     const char *path;
 };
 /* Writes the CA certificates of the provider @p, if it has any, to an in-memory
@@ -167,16 +171,22 @@ int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err);
 
 /* Matches the verified token @t against the rules of the provider @p, and
- * appends the ids of the matching rules to @grant. If a rule's VALUE ends in
- * '*', the rule matches by prefix. The provider's setting "policy_claim" may
- * name a claim that lists policies; the names in that claim are appended to
- * @named. A provider may omit a claim that is too long, and say so in the
- * token. Returns ERR_DENIED if the provider omitted a claim that a rule or the
- * setting "policy_claim" needs. */
+ * appends the ids of the matching rules to @grant. A rule whose VALUE ends in
+ * '*' matches by prefix.
+ *
+ * A token can also list policies directly, in the claim that the provider's
+ * setting "policy_claim" names. The function appends those policy names to
+ * @named.
+ *
+ * Some providers omit a claim that is too long, and note the omission in the
+ * token. Returns ERR_DENIED if a rule or "policy_claim" needs such an omitted
+ * claim. */
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err);
-/* Appends to the list @out the names of the policies that a person with @grant
- * has, according to the provider's current rules. */
+/* Appends the names of a person's policies to the comma-separated list @out.
+ * @grant lists the rules that matched the person at sign-in, and any policies
+ * that the person's token named. The function looks up those rules in the
+ * current settings of the provider @p. */
 void provider_policies(const struct record_row *p, const char *grant,
                        struct buf *out);
 

@@ -39,13 +39,14 @@ struct session {
     uint8_t id[SESSION_ID];
     /* The two fields below cache the result of the last check that the session
      * is still valid. The mutex of the session cache guards them. */
-    /* This field records when the session was last found valid. It holds the
-     * value of meta_access_revision at that time, plus 1. The session is
-     * checked again when the revision changes. */
+    /* The revision of the catalogue's access data (meta_access_revision) at
+     * which the session was last found valid, plus 1. When that revision
+     * changes, the session is checked again. */
     uint64_t valid_at;
-    /* If the session belongs to a person (person.h), this is the user that was
-     * built for that person at the session's last successful check. Otherwise
-     * it is NULL. */
+    /* For the session of a person who signed in through an identity provider
+     * (person.h), this field caches that person's struct access_user. The
+     * struct dates from the last time that the session was found valid. For
+     * other sessions the field is NULL. */
     struct access_user *person;
 };
 
@@ -67,7 +68,8 @@ bool session_is_of(const struct store *store, const struct session *s,
 int session_read_context(const struct session_claims *c, struct iam_list *out,
                          struct err *err);
 
-/* Computes a session's ARN and id. @u is the role or user that it acts as. */
+/* Computes the ARN and the id of the session @c. @u is the role or the user
+ * that the session acts as. */
 void session_names(const struct access_user *u, const struct session_claims *c,
                    struct session_names *out);
 
@@ -80,8 +82,8 @@ int session_asker(struct store *store, struct session *s,
 
 /* Creates a session for @u, who requested it with @access_key, and appends its
  * token to @token. The caller puts the requested settings in @claims, and this
- * function fills in the fields user, mark and access_key. Returns
- * ERR_UNAVAILABLE if this server has no root key. */
+ * function fills in @claims->user, @claims->mark and @claims->access_key.
+ * Returns ERR_UNAVAILABLE if this server has no root key. */
 int session_make(const struct store *store, const struct access_user *u,
                  const char *access_key, struct session_claims *claims,
                  struct session_keys *keys, struct buf *token, struct err *err);

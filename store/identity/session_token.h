@@ -78,8 +78,9 @@ enum session_kind {
 /* The rights that a person received at sign-in. */
 struct session_grant {
     char provider[META_USER_MAX + 1]; /* name of the provider's row */
-    /* Identifies the person. It is a hash of the provider's row name and the
-     * person's id at that provider. */
+    /* A hash that identifies the person. It is computed from the name of the
+     * identity provider's catalogue row and the person's id at that
+     * provider. */
     char person[SESSION_PERSON_ID + 1];
     /* The generation number that the person's row had at sign-in (person.h), or
      * 0 if the person has no row. */

@@ -48,8 +48,8 @@ struct web_token {
     const char *issuer, *subject;  /* these point into @claims */
     const char *audience;          /* likewise; set by web_token_judge */
     char provider[ACCESS_ARN_MAX]; /* the provider's ARN; the caller sets it */
-    /* The token's claims, as condition keys for policies. The keys' names and
-     * arrays of values are freed with the token. */
+    /* The token's claims, converted to IAM condition keys. Each key's name and
+     * value array are allocated, and web_token_free frees them. */
     struct iam_key keys[WEB_KEYS_MAX];
     size_t key_count;
     size_t tag_count; /* number of session tags in the token */
@@ -58,10 +58,12 @@ struct web_token {
 /* Returns @url without its scheme, if it has one. ARNs and conditions use this
  * form. */
 const char *web_address(const char *url);
-/* Computes the name of a provider's row. The scheme of @url is optional. */
+/* Computes the name of the catalogue row that stores the identity provider with
+ * the URL @url. @url may be given with or without its scheme. */
 void web_provider_row(const char *url, char out[META_USER_MAX + 1]);
 
-/* Returns when a verified token was issued, or 0 if it does not say. */
+/* Returns the time at which the verified token @t was issued, or 0 if the token
+ * does not include that time. */
 uint64_t web_token_issued_ms(const struct web_token *t);
 
 /* Parses a token without verifying its signature. Returns ERR_BAD_INPUT, naming
@@ -83,8 +85,9 @@ const char *web_token_text(const struct web_token *t, const char *claim);
  * trusted, except for an "email" claim that the token marks as unverified. */
 bool web_token_vouches(const struct web_token *t, const char *claim);
 
-/* Appends to @out the condition keys that a role's session keeps from the token
- * (session_token.h): the subject, audience, provider and session tags. */
+/* Appends the token's subject, audience, provider and session tags to @out, as
+ * IAM condition keys. A session that assumes a role with this token carries
+ * these keys (session_token.h). */
 void web_token_context(const struct web_token *t, struct buf *out);
 /* Like web_token_context, but for the session of a person (person.h). The
  * claims that identify the person become the condition keys jwt:CLAIM. */
