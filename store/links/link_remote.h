@@ -29,8 +29,9 @@ int remote_try(struct store *store, const struct meta_remote *r,
 
 struct remote_bucket {
     enum remote_kind kind;
-    /* If the remote is a Godwit, the number that identifies its bucket in
-     * replication requests (store/documents/replica_name.h). */
+    /* The number that identifies the remote bucket in replication requests
+     * (store/documents/replica_name.h). It is meaningful only if the remote
+     * store is another Godwit. */
     uint64_t site;
     bool versioned;
 };

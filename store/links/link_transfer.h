@@ -36,15 +36,18 @@ struct store;
 
 /* The state that all transfers of one replication link share. */
 struct link_shared {
-    /* The site id that identifies the remote bucket (replica_name.h), or one of
-     * the LINK_SITE_* values. */
+    /* The number that identifies the remote bucket in replication requests (its
+     * site id, see replica_name.h). If the remote is not a Godwit or has not
+     * been asked yet, the field holds one of the LINK_SITE_* values. */
     atomic_ullong site;
     atomic_bool ended; /* tells waiting transfers to give up */
-    /* The next site in the replication ring (link_ring.h) has recently failed
-     * to answer. Until this time, transfers therefore do not ask that site
-     * whether it has a version. */
+    /* Until this time, transfers do not ask the next site in the replication
+     * ring (link_ring.h) whether it has a version, because that site has
+     * recently failed to answer. */
     atomic_ullong silent_until_ms;
-    uint64_t own_site;              /* the site id of the local bucket */
+    /* The number that identifies the local bucket in replication requests (its
+     * site id, see replica_name.h). */
+    uint64_t own_site;
     char header[META_USER_MAX + 1]; /* link_header_value */
     /* The bandwidth limit in bytes per second, or 0 for no limit. */
     uint64_t rate;
@@ -88,12 +91,15 @@ struct link_transfer {
      * unless the bucket is replicated in a group of three sites
      * (link_ring.h). */
     struct link_claims *claims;
-    /* Three sites that replicate to each other form a ring (link_ring.h), and
-     * this field is a client for the next site in that ring. Before this site
-     * sends a version to the previous site, it asks whether the next site
-     * already has the version. If so, this site lets the next site forward the
-     * version. The field is NULL if @client does not connect to the previous
-     * site, or if the change has already waited too long to be forwarded. */
+    /* An S3 client for the next site in a replication ring of three sites
+     * (link_ring.h). Before sending a version to the previous site, the
+     * transfer asks whether the next site already has the version. If so, the
+     * transfer does not send it, because the next site will forward it to the
+     * previous site.
+     *
+     * The field is set only for a transfer to the previous site, and only if
+     * the change has not yet waited too long to be forwarded. Otherwise it is
+     * NULL. */
     struct s3_client *next_site;
 };
 

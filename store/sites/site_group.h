@@ -54,7 +54,8 @@ int site_offer(struct store *store, struct buf *out, struct err *err);
  * describes the joining cluster. */
 int site_invite(struct store *store, const void *p, size_t len,
                 struct err *err);
-/* Stores the encoded items that another site has sent. */
+/* Decodes the items (users, buckets and so on) that another site has sent in
+ * @p, and stores them in the catalogue. */
 int site_take(struct store *store, const void *p, size_t len, struct err *err);
 
 /* Removes the site @id from the group. If @id is NULL, this cluster itself

@@ -68,11 +68,11 @@ enum site_kind {
 };
 enum site_kind site_kind_of(const char *name);
 
-/* The fields of an item's name or value, as produced by site_split_name or
- * site_split_value. The fields do not include the kind at the start of a name,
- * or the '+' at the start of a value. A missing field is "". site_split_value
- * produces at most @count fields, and the last field holds the whole rest of
- * the value. */
+/* An item's name or value, split into its fields by site_split_name or
+ * site_split_value. site_split_name skips the item's kind, which begins every
+ * name. site_split_value skips the leading '+' and produces at most @count
+ * fields, the last of which holds the rest of the value. A missing field is
+ * "". */
 struct site_fields {
     char *copy;
     size_t len;
@@ -94,7 +94,8 @@ struct site {
 /* Parses an item that describes a site. Returns false if it is not valid; @out
  * then needs no freeing. */
 bool site_read(const struct site_item *item, struct site *out);
-/* Appends the item of a new site with a random id and secret. */
+/* Appends to @out an item that describes a new site. The function generates a
+ * random id and a random secret for the site. */
 void site_make(const char *cluster, const char *url, const char *region,
                uint64_t stamp, struct site_items *out);
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
@@ -111,13 +112,14 @@ struct site_state {
     const struct site *own;
     /* The next site in the ring, or NULL if there is no other site. */
     const struct site *next;
-    /* The previous site in the ring. It is NULL unless the group has three
-     * sites. */
+    /* The site before this one in the replication ring. The field is set only
+     * if the group has three sites, and is NULL otherwise. */
     const struct site *previous;
 };
-/* Reads this cluster's state in its site group into @out. Zero @out before the
- * call, and free it afterwards, even after a failure. If this cluster is in no
- * group, @out->present is filled only if @always is set. */
+/* Reads into @out what this cluster knows about its site group. Zero @out
+ * before the call, and free it afterwards, even after a failure. If this
+ * cluster is in no group, the function normally leaves @out->present empty.
+ * Pass true for @always to fill it anyway. */
 int site_state_read(struct store *store, bool always, struct site_state *out,
                     struct err *err);
 void site_state_free(struct site_state *s);
@@ -130,12 +132,13 @@ void site_sort(struct site_items *items);
 /* Returns a hash of the value of the item @present. Returns 0 if @present is
  * NULL or the item was deleted. */
 uint64_t site_digest(const struct site_item *present);
-/* Computes an item's field @seen, which the job "sites" later uses to detect
- * whether the item was changed in this cluster. The result combines 32 bits
- * from each of two digests. @present is the digest of the item's current value,
- * and @applying is the digest of the value that the job is about to apply. The
- * field needs both digests because a crash can leave the cluster with either
- * value, and the job must not mistake either one for a local change. */
+/* Computes an item's field @seen, which records the values that the job "sites"
+ * expects the item to have in this cluster. If the job later finds any other
+ * value, it knows that the item was changed locally.
+ *
+ * @present is the digest of the item's current value, and @applying is the
+ * digest of the value that the job is about to apply. The result holds 32 bits
+ * of each digest, because a crash can leave the cluster with either value. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
 /* Appends a new item to @out, with a copy of the name, timestamp and value of
  * @item, and returns the new item. */
@@ -156,13 +159,16 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
 
 /* ---- site_root.c ---- */
 
-/* Converts the items in @present, in place, to the form in which the sites
- * exchange items. Items that are not shared with other sites are dropped.
- * @present holds the items that meta_site_present has read from the
- * catalogue. */
+/* Prepares this cluster's users, buckets and other items for exchange with the
+ * other sites. @present holds the items as meta_site_present has read them from
+ * the catalogue, and is changed in place. The function drops the items that
+ * sites do not share, and replaces references to this cluster's root account
+ * with placeholders. */
 void site_export(const struct store *store, struct site_items *present);
-/* Appends the value of @item, with the placeholders for root replaced by this
- * cluster's root account. */
+/* Appends the value of @item to @out, translated for use in this cluster.
+ * Shared items refer to the root account by placeholders, because each site has
+ * its own root. The function replaces those placeholders with this cluster's
+ * root account. */
 void site_import(const struct store *store, const struct site_item *item,
                  struct buf *out);
 /* Returns true if the sites share the bucket setting @kind. */
@@ -170,7 +176,8 @@ bool site_shares_setting(uint64_t kind);
 
 /* ---- site_apply.c ---- */
 
-/* Stores @items, in as many commands as it takes. */
+/* Writes @items to the catalogue, using several commands if they do not fit
+ * into one. */
 int site_store(struct store *store, const struct site_items *items,
                struct err *err);
 /* Changes this cluster's actual state to match @item. */
@@ -207,7 +214,8 @@ struct site_backlog {
     uint64_t owed;
     char trouble[320];
 };
-/* Adds up what the buckets have yet to send to the other sites. */
+/* Adds up, over all buckets, the replication work that this cluster still has
+ * to do for the other sites. */
 int site_backlog(struct store *store, const struct site_state *s,
                  struct site_backlog *out, struct err *err);
 /* Sets *@owed to the number of changes that @bucket has yet to send, and
