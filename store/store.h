@@ -101,10 +101,10 @@ void store_free(struct store *store);
  * credentials. In a cluster, @store->objects is opened later, once the
  * catalogue is readable. After a failure, call store_end to clean up. */
 int store_open(struct store *store, struct err *err);
-/* Makes the store ready for requests. In a cluster, the store becomes ready
- * only later, because a separate thread must first wait for the catalogue. In a
- * cluster, the function also announces to the other servers that this server
- * serves S3 at @endpoint. */
+/* Makes the store ready for requests. In a cluster, the function returns before
+ * the store is ready: it starts a thread that waits for the catalogue and then
+ * completes the startup. It also announces to the other servers that this
+ * server serves S3 at @endpoint. */
 void store_begin(struct store *store, const char *endpoint);
 /* Prepares the store for shutdown. Call it after the last request has finished.
  * From then on, no operation waits for other servers. */

@@ -13,8 +13,9 @@ struct job;
 struct storage_class;
 struct store;
 
-/* Calls @fn for each bucket, until it returns an error other than
- * ERR_NO_BUCKET. */
+/* Calls @fn for each bucket. If @fn returns an error, the function stops and
+ * returns that error. ERR_NO_BUCKET is ignored, because a bucket may be deleted
+ * at any time. */
 int class_each_bucket(struct store *store,
                       int (*fn)(void *arg, const char *bucket, struct err *err),
                       void *arg, struct err *err);

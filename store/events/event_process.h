@@ -27,9 +27,10 @@ struct store;
  * Returns ERR_NOT_FOUND, with advice for the operator, if it is not. */
 int event_process_check(enum broker_kind kind, struct err *err);
 
-/* Starts the sender program for a target's @url and @secret (event_password.h).
- * Whenever a function here waits for the program, it gives up as soon as
- * @stops(@arg) returns true. */
+/* Starts the program that sends events to the message broker at @url. @secret
+ * is the broker's encrypted password (event_password.h). Whenever a function in
+ * this header waits for the program, it gives up as soon as @stops(@arg)
+ * returns true. */
 int event_process_start(struct store *store, const char *url,
                         const char *secret, bool (*stops)(void *arg), void *arg,
                         struct event_process **out, struct err *err);

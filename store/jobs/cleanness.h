@@ -25,8 +25,9 @@ struct cleanness {
     uint32_t *servers; /* the servers that store the catalogue */
     size_t server_count;
     uint32_t own; /* this server */
-    /* The path of an old catalogue folder that was set aside on this server and
-     * still contains erased data, or NULL if there is none. */
+    /* The path of an old copy of the catalogue that was set aside on this
+     * server and still contains erased data. The field is NULL if there is no
+     * such folder. */
     char *aside;
     unsigned partitions;
     /* The Raft log index at which the root key was last changed. Backups from
@@ -38,11 +39,11 @@ struct cleanness {
 int cleanness_read(struct store *store, struct cleanness *c, struct err *err);
 void cleanness_free(struct cleanness *c);
 
-/* Returns true if all servers have wiped from their files every encryption key
- * that was destroyed up to a given point in the catalogue's Raft logs. Each
- * catalogue partition has its own log. @entry is the index of that point in the
- * first partition's log, and @shares holds the index for each further
- * partition. If @shares is NULL, only the first partition is checked. */
+/* Returns true if all servers have wiped the destroyed encryption keys from
+ * their files. The function considers only keys that were destroyed up to a
+ * given Raft log index. Each catalogue partition has its own log, so @entry is
+ * that index for the first partition, and the array @shares holds it for each
+ * of the others. If @shares is NULL, only the first partition is checked. */
 bool cleanness_all(const struct cleanness *c, uint64_t entry,
                    const uint64_t *shares);
 /* Appends three JSON members that say whether the servers have wiped the

@@ -33,9 +33,10 @@ struct erase_walk {
     struct store *store;
     const struct meta_erase *erase;
     bool (*stopping)(void *arg);
-    /* Called for each version that the erasure request covers. @how says how an
-     * erasure would make the version's bytes unreadable. A non-zero result ends
-     * the walk. This callback and @upload may each be NULL. */
+    /* Called for each version that the erasure request covers. A non-zero
+     * result ends the walk. @how names the method by which the version's bytes
+     * would be made unreadable if it were erased. This callback may be NULL,
+     * and so may @upload. */
     int (*version)(void *arg, const struct meta_list_entry *e,
                    enum meta_erased_how how, struct err *err);
     /* Called for each unfinished upload. */

@@ -17,9 +17,9 @@ struct store;
 
 /* Wakes the job for a new request. @e may be NULL. */
 void eraser_wake(struct eraser *e);
-/* Creates an erasure request for the versions in @bucket that have expired
- * under a policy rule with "at_end": "erase". Does nothing if such a request
- * already exists. */
+/* A rule in a bucket's policy can demand that versions are erased when they
+ * expire ("at_end": "erase"). This function creates the erasure request for
+ * such expired versions in @bucket, unless that request already exists. */
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err);
 
 #endif

@@ -65,8 +65,8 @@ struct policy_walk {
      * when it returns. If the field is NULL, the walk starts at the first
      * key. */
     struct policy_place *place;
-    /* Called before each page of the listing; true ends the walk. May be
-     * NULL. */
+    /* The walk calls this function before each page of the listing, and stops
+     * if it returns true. The field may be NULL. */
     bool (*stopping)(void *arg);
     /* Called for each version. A non-zero result ends the walk. */
     int (*see)(void *arg, const struct policy_seen *seen, struct err *err);
@@ -78,12 +78,13 @@ struct policy_walk {
  * @w->stopping ended the walk early. */
 int policy_walk(const struct policy_walk *w, struct err *err);
 
-/* Returns true if the version should be deleted now, because it has expired
- * under a policy rule and no hold or retention protects it.
+/* Returns true if the bucket's policy says that the version should be deleted
+ * now. That is the case if the version has expired under one of the policy's
+ * rules, and no legal hold or retention period protects it.
  *
- * Age does not matter for a delete marker that is the current version. The
- * function returns true for such a marker if an expiry rule covers it and its
- * key has no other version. */
+ * A delete marker that is the current version is treated differently. It is
+ * due, whatever its age, if an expiry rule covers it and its key has no other
+ * version. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
 /* Reads the legal hold and the retention period of the version @e into @v. A

@@ -22,9 +22,11 @@ struct store;
 
 enum time_trouble {
     TIME_GOOD,
-    TIME_WAS_AHEAD,  /* the cluster's time has moved backwards */
-    TIME_OWN_AHEAD,  /* this clock is ahead of the cluster's time */
-    TIME_OWN_BEHIND, /* this clock is behind the cluster's time */
+    TIME_WAS_AHEAD, /* the cluster's time has moved backwards */
+    /* This machine's clock is ahead of the cluster's time. */
+    TIME_OWN_AHEAD,
+    /* This machine's clock is behind the cluster's time. */
+    TIME_OWN_BEHIND,
 };
 
 struct time_facts {
@@ -38,12 +40,13 @@ struct time_facts {
 enum time_trouble time_judge(const struct time_facts *f);
 
 #define TIME_SAYS_MAX 160
-/* Describes the state of the clocks in @says, and returns advice, or "" if all
- * is well. */
+/* Writes a description of the state of the clocks to @says. Returns advice for
+ * the operator, or "" if the clocks agree. */
 const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX]);
 
 void timekeeper_facts(struct store *store, struct time_facts *out);
-/* Appends the facts, description and advice as one JSON object. */
+/* Appends a JSON object that reports on the clocks. It holds the times from
+ * timekeeper_facts, and the description and the advice from time_advice. */
 void timekeeper_json(struct store *store, struct buf *out);
 
 /* Corrects the cluster's time at startup, in case the system clocks were set

@@ -31,7 +31,8 @@ struct store;
  * bucket, and ERR_NOT_FOUND if the bucket has no move. */
 int move_get(struct store *store, const char *bucket, struct move_state *out,
              struct err *err);
-/* Counts the bytes of @bucket that are still in the old store. */
+/* Counts the bytes of @bucket that have not been fetched yet from the store
+ * that the bucket is being migrated from. */
 int move_away(struct store *store, const char *bucket,
               struct meta_away_count *out, struct err *err);
 

@@ -42,8 +42,9 @@ int away_put(struct store *store, const struct storage_class *c,
              const struct away_pace *pace, struct buf *manifest,
              struct err *err);
 
-/* Applies @change to the catalogue's records of uploads to the remote storage
- * class @place. @ids holds the ids of @count uploads, and @one is the catalogue
+/* Updates the catalogue's records of @count uploads to the remote storage class
+ * @place. @change says what to record, for example that the uploads are to be
+ * deleted. @ids holds the ids of the uploads, and @one is the catalogue
  * partition that holds their records. The function proposes the command
  * AWAY_CHANGE and waits for the result. */
 int away_change(struct meta *one, const char *place,

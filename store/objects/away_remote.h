@@ -39,9 +39,10 @@ void away_client_put(struct store *store, struct s3_client *client);
 
 /* Returns the threads for reads from @remote. */
 struct workers *away_workers(struct store *store, const char *remote);
-/* Limits how many of the store's shared worker threads wait for remotes. A
- * worker calls this before it waits, and away_wait_end afterwards. Returns
- * false if a quarter of the workers are already waiting. */
+/* One of the store's shared worker threads calls this function before it waits
+ * for a remote store, and calls away_wait_end afterwards. The purpose is to
+ * keep slow remotes from occupying all workers. Returns false if a quarter of
+ * the workers are already waiting. */
 bool away_wait_begin(struct store *store);
 void away_wait_end(struct store *store);
 
@@ -52,8 +53,9 @@ bool away_buffer_new(struct store *store, size_t least, size_t wanted,
                      struct object_bytes *out);
 void away_buffer_free(struct store *store, struct object_bytes *b);
 
-/* Adds @bytes to the amount that this server has read from @place today (UTC),
- * and returns the new total. @place is usually the name of a remote storage
+/* Counts bytes towards the daily read limit of a remote storage class. The
+ * function adds @bytes to the amount that this server has read from @place
+ * today (UTC), and returns the new total. @place is usually the name of the
  * class. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
 /* Calls the callback that was registered with away_on_read (away.h), if there

@@ -45,8 +45,9 @@ struct bundler *bundler_new(struct store *store);
 /* Frees @b, which may be NULL. Its queue must be empty. */
 void bundler_free(struct bundler *b);
 
-/* Returns true if bodies of this size may share chunks: --bundle must allow it,
- * and all servers must be able to read the format. */
+/* Returns true if an object of @bytes bytes may be packed into a chunk together
+ * with other objects. The option --bundle must allow that size, and all servers
+ * must support the format of shared chunks. */
 bool bundle_wanted(const struct store *store, uint64_t bytes);
 
 /* The body of a small object that is waiting to be written. The caller must
@@ -75,10 +76,11 @@ struct bundle_body {
     struct list_node node;
 };
 
-/* Queues a body for writing. Pass true for @works if the caller is a worker
- * thread. The caller then writes the queued bodies itself, unless another
- * thread is already doing so. If a worker is needed and none is free, the
- * function returns false and never calls @body->done. */
+/* Queues a small object's body to be written to a shared chunk. Pass true for
+ * @works if the caller is a worker thread. In that case the calling thread
+ * writes the queued bodies itself, unless another thread is already doing so.
+ * Any other caller needs a worker to do the writing. If a new worker is needed
+ * and none is free, the function returns false and never calls @body->done. */
 bool bundle_put(struct bundler *b, struct bundle_body *body, bool works);
 
 /* Appends the manifest of @body, which says where in the shared chunk it is. */

@@ -6,8 +6,9 @@
  *
  * - A lifecycle rule never moves a version from a remote (another S3 store) to
  *   a class on the drives.
- * - A version stays on its bucket's own drives if it is small, if the bucket is
- *   restricted to some zones, or if its class is undefined or being emptied.
+ * - A version stays on the drives that its bucket uses by default if the
+ *   version is small, if the bucket is restricted to some zones, or if the
+ *   target class is undefined or being emptied.
  * - A version under Object Lock retention or a legal hold is not stored at a
  *   remote, because a remote could lose it.
  *
@@ -40,12 +41,14 @@
 
 struct class_marks {
     char shown[META_CLASS_NAME_MAX + 1]; /* "": STANDARD */
-    /* The class that holds the bytes, or "" for the bucket's own drives. */
+    /* The storage class that holds the bytes, or "" if they are on the drives
+     * that the bucket uses by default. */
     char placed[META_CLASS_NAME_MAX + 1];
     /* While a restore is in progress, the number of days that were requested.
      * Otherwise 0. */
     uint32_t restore_days;
-    uint64_t restored_ms; /* when the restored copy expires; 0: none */
+    /* When the restored copy expires, or 0 if there is no restored copy. */
+    uint64_t restored_ms;
 };
 
 void class_marks_read(const void *attrs, size_t len, struct class_marks *out);
@@ -87,13 +90,13 @@ enum class_action {
 struct class_plan {
     enum class_action action;
     /* The storage class that should hold the version's bytes. NULL means that
-     * the bytes should be on the bucket's own drives. */
+     * the bytes should be on the drives that the bucket uses by default. */
     const struct storage_class *to;
     /* The version's storage class attributes, as they will be after the
      * action. */
     struct class_marks marks;
-    /* If the action is CLASS_STAY, this is the time at which the version should
-     * be planned again, or S3_LIFECYCLE_NEVER. */
+    /* If the action is CLASS_STAY, this field says when class_plan should be
+     * called for the version again. It may be S3_LIFECYCLE_NEVER. */
     uint64_t again_ms;
 };
 

@@ -33,8 +33,8 @@ struct s3_move {
      * used only for the total size. */
     int (*read)(void *arg, uint8_t *out, size_t len, struct err *err);
     void *arg;
-    /* Encrypts the copy, and must stay valid while it is made. NULL means no
-     * encryption. */
+    /* The encryption state (sse.h) with which the copy is encrypted, or NULL
+     * for no encryption. It must stay valid until the copy is complete. */
     struct sse *sse;
     enum digest_kind kind; /* of the checksum */
     /* s3_move_bytes sets the following fields. */

@@ -120,10 +120,10 @@ uint32_t sse_seal(struct sse *s, uint8_t *data, uint32_t len);
 /* Computes the ETag of an encrypted object from the MD5 of its plaintext. */
 void sse_etag(const struct sse *s, const uint8_t md5[16], char etag[33]);
 void sse_attrs(const struct sse *s, struct buf *attrs);
-/* Returns the stored form of @check, the checksum of one part of a multipart
- * upload. The stored form begins with the salt from which the part's encryption
- * key was derived. If @s is NULL, the result is a plain copy of @check. The
- * caller frees the result. */
+/* Returns @check, the checksum of one part of a multipart upload, in the form
+ * in which the catalogue stores it. In that form, the checksum is preceded by
+ * the salt that was used to derive the part's encryption key. If @s is NULL,
+ * the result is a plain copy of @check. The caller frees the result. */
 char *sse_salted(const struct sse *s, const char *check);
 
 /* ---- bytes that another store has encrypted with SSE-C ---- */
@@ -137,11 +137,11 @@ bool sse_is_sealed_size(uint64_t sealed);
  * its stored checksum @check. The caller frees the results. */
 char *sse_envelope_text(const void *attrs, size_t len);
 char *sse_salt_text(const char *check);
-/* Prepares to store bytes that another store has already encrypted. With the
- * returned struct, sse_seal leaves the bytes unchanged, and sse_key returns no
- * usable key. For a part of a multipart upload, pass true for @is_part, and the
- * result of sse_salt_text as @text. Otherwise pass the result of
- * sse_envelope_text as @text. Returns NULL if @text is invalid. */
+/* Creates a struct sse for storing bytes that another store has already
+ * encrypted. sse_seal then leaves the bytes unchanged, and sse_key returns no
+ * usable key. For a whole object, @text must be a result of sse_envelope_text.
+ * For a part of a multipart upload, @is_part must be true, and @text must be a
+ * result of sse_salt_text. Returns NULL if @text is invalid. */
 struct sse *sse_make_sealed(const char *text, bool is_part);
 /* These two functions compute the sizes of an object from @given, the number of
  * bytes that are passed to sse_seal. sse_stored_size returns how many bytes are

@@ -48,8 +48,9 @@ struct storage_class {
     char zones[CLASS_ZONES_MAX + 1];
     /* The label of the drives that are reserved for the class, or "". */
     char label[MAP_LABEL_MAX + 1];
-    /* The number by which the layout (erasure/map.h) identifies the drives that
-     * @zones or @label selects. */
+    /* A hash that identifies the set of drives that the class uses, as selected
+     * by @zones or @label. The layout (erasure/map.h) refers to that set by
+     * this hash. */
     uint32_t realm;
 
     /* The following fields apply to a class at a remote. For a class on the

@@ -44,13 +44,16 @@ struct store_get {
     /* The reader for the current run of chunks, if that run is stored in a
      * remote S3 store. In that case the field @get is not used. */
     struct away_get *away;
-    /* The object's bytes, if they are stored in the catalogue. */
+    /* The next bytes to return, if they are already in memory. They are either
+     * in the object's catalogue row or in the decrypted @segment. */
     const uint8_t *bytes;
     uint64_t run_left;
     struct aead_stream *stream; /* decrypts an encrypted run */
     struct object_bytes ahead;  /* bytes read but not yet decrypted */
     size_t ahead_at;            /* position in @ahead */
-    /* The current decrypted segment. The field @bytes points into it. */
+    /* An encrypted object is decrypted in segments. This buffer holds the
+     * current segment's plaintext, and the field @bytes points to its unread
+     * part. */
     uint8_t *segment;
     size_t segment_left;
     uint64_t run_offset, run_size; /* in plaintext bytes */

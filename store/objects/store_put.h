@@ -34,8 +34,8 @@ struct store_put;
 struct store_put_how {
     /* The bucket whose settings decide how the bytes are stored. */
     const char *bucket;
-    /* Encrypts the bytes, and must stay valid until the commit. NULL means no
-     * encryption. */
+    /* The encryption state (sse.h) with which the bytes are encrypted, or NULL
+     * for no encryption. It must stay valid until the commit. */
     struct sse *sse;
     uint64_t size_bytes; /* the exact size, or STORE_PUT_UNKNOWN */
     /* The object's key, or NULL. Setting the key allows store_put_commit_then

@@ -41,9 +41,9 @@ int store_write_cluster(const struct store *store, struct err *err);
 bool store_is_member(const struct server_options *o);
 /* Opens a standalone store. After a failure, call store_close to clean up. */
 int store_open_alone(struct store *store, struct err *err);
-/* Opens a server that belongs to a cluster, as far as that is possible without
- * the other servers. If the options ask for it, the server also joins the
- * cluster. */
+/* Opens the store of a server that belongs to a cluster. The function performs
+ * only the startup steps that need no other server, except that it joins the
+ * cluster if the options ask for that. */
 int store_open_member(struct store *store, struct err *err);
 /* Opens a stopped cluster member's local drives and catalogue, for
  * verification. */
