@@ -45,13 +45,15 @@ uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
 void clock_sleep_ms(uint64_t ms);
 
-/* clock_vouch_ms returns the wall-clock time, but does not follow sudden
- * forward jumps, because a clock that jumps may be wrong. The function
- * remembers the wall-clock time at its first call, and adds the time that has
- * elapsed since then. The result is never more than CLOCK_VOUCH_SLACK_MS ahead
- * of that sum. There is one exception: when a time server first corrects the
- * clock, a jump of any size is accepted. This is needed because a machine
- * without a battery-backed clock boots with a time in the past. */
+/* clock_vouch_ms returns the wall-clock time, but limits forward jumps, because
+ * a clock that jumps may be wrong. The function computes an expected time,
+ * which is the wall-clock time at its first call plus the time that has elapsed
+ * since. The result is at most CLOCK_VOUCH_SLACK_MS later than the expected
+ * time.
+ *
+ * There is one exception. When a time server first corrects the clock, a jump
+ * of any size is accepted, because a machine without a battery-backed clock
+ * boots with a time in the past. */
 #define CLOCK_VOUCH_SLACK_MS 60000
 uint64_t clock_vouch_ms(void);
 

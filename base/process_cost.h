@@ -11,10 +11,10 @@
 struct process_cost {
     double cpu_s;       /* CPU time of all threads, even exited ones */
     uint64_t rss_bytes; /* current resident memory */
-    /* True if @written_bytes is valid. That field counts the bytes that the
-     * process wrote to disks, but Linux shows this count only to the process
-     * itself, to the user who owns the process, and to root. Writes to tmpfs do
-     * not count. */
+    /* @written_bytes is the number of bytes that the process has written to
+     * disks, not counting tmpfs. It is valid only if @written_known is true,
+     * because Linux shows this number only to the process itself, to its owner
+     * and to root. */
     bool written_known;
     uint64_t written_bytes;
 };

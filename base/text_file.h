@@ -16,10 +16,11 @@
 struct buf;
 struct err;
 
-/* The functions below have a parameter @comments, which lists the characters
- * that start a comment in the file, such as "#". A comment can start at the
- * beginning of a line or after a space, and may contain invalid UTF-8. Pass
- * TEXT_FILE_NO_COMMENTS if the file format has no comments. */
+/* Pass this as the @comments argument of the functions below if the file format
+ * has no comments. Otherwise, pass the characters that start a comment, such as
+ * "#". The functions need these characters because they tolerate invalid UTF-8
+ * inside comments. A comment can start at the beginning of a line or after a
+ * space. */
 #define TEXT_FILE_NO_COMMENTS ""
 /* Pass this as the @comments argument of the functions below to allow invalid
  * UTF-8 anywhere in the file. It is meant for certificate files and lists of

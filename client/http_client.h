@@ -91,10 +91,11 @@ struct http_request {
                 size_t len, struct err *err);
     void *sink_arg;
 
-    /* Set either flag to ensure that the request is never sent twice. With
-     * @once, the request uses a new connection. With @unrepeated, it may reuse
-     * a connection, and fails with ERR_CLOSED if that connection is dead. A
-     * POST always behaves as if @unrepeated were set. */
+    /* libcurl normally resends a request if a reused connection turns out to be
+     * dead. Either of these flags prevents that. @once makes the request use a
+     * new connection. @unrepeated allows a reused connection, but makes the
+     * request fail with ERR_CLOSED if the connection is dead. A POST always
+     * behaves as if @unrepeated were set. */
     bool once, unrepeated;
 };
 

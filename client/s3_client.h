@@ -133,9 +133,10 @@ struct s3_version {
     uint64_t time_ms;
     bool is_marker;
     bool is_latest;
-    /* Most of the object's headers, as alternating NUL-terminated names and
-     * values. The tags are in the header x-amz-tagging. This field is filled
-     * only if the listing asked for @with_metadata and the store is MinIO. */
+    /* Holds most of the object's HTTP headers, including its tags as the header
+     * x-amz-tagging. Each header is stored as a NUL-terminated name followed by
+     * a NUL-terminated value. Only MinIO supplies these headers, and only if
+     * the listing was requested with @with_metadata. */
     struct buf headers;
 };
 struct s3_versions {
@@ -198,8 +199,9 @@ struct s3_put {
     size_t header_count;
     const char *if_match;      /* or NULL */
     const char *if_none_match; /* "*" or NULL */
-    /* If not NULL, this is sent as the versionId parameter. MinIO then stores
-     * the replicated object under this version id. */
+    /* The version id to send as the query parameter versionId, or NULL for
+     * none. When an object is replicated to MinIO, MinIO stores the replica
+     * under this id. */
     const char *version;
     struct s3_body body;
 };
@@ -345,16 +347,17 @@ int s3_client_tell(struct s3_client *c, const char *path,
 int s3_client_ask(struct s3_client *c, const char *method, const char *path,
                   const char *const *pairs, struct buf *out, struct err *err);
 
-/* Like s3_client_ask, but sends a POST to an object, with the headers and body
- * of @p. */
+/* Sends a POST with the bucket, key, headers and body given in @p, and appends
+ * the response body to @out. @pairs holds the query parameters, as in
+ * s3_client_ask. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
 /* Sends a request that has the HTTP method @method and no body. The bucket, key
  * and headers are taken from @p. If @p->key is NULL, the request addresses the
  * bucket itself. @pairs holds the query parameters as alternating names and
- * values, ending with a NULL name. Unlike s3_client_ask, this function sends a
- * parameter whose value is NULL, giving it an empty value. After a success the
- * caller frees @out. */
+ * values, ending with a NULL name. If a value is NULL, the parameter is sent
+ * with an empty value (s3_client_ask would omit it). After a success the caller
+ * frees @out. */
 int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);
