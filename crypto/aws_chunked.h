@@ -11,14 +11,14 @@
  * the x-amz-trailer header, and may appear only once. The decoder does not
  * report missing trailers, so the caller must check for those that it needs.
  *
- * As an exception, trailer lines may end in a bare LF instead of CRLF, because
- * AWS's own example and minio-go (mc) send them that way:
+ * Trailer lines may end in a bare LF instead of CRLF, because AWS's own example
+ * and minio-go (mc) send them that way. In that case, an extra CRLF must follow
+ * the last of those lines:
  *
  *     name:value\n ... \r\n x-amz-trailer-signature:64 hex\r\n \r\n
  *     name:value\n ... \r\n \r\n                                  (unsigned)
  *
- * If bare LFs are used, an extra CRLF must follow the last line that ends in a
- * bare LF. With either line ending, the body must end with an empty line.
+ * Whichever line ending the trailers use, the body must end with an empty line.
  * awscli, boto3, the SDKs, rclone and mc all send that line.
  *
  * Source: as crypto/sigv4.h; AWS "Signature calculations for trailing headers".

@@ -69,10 +69,10 @@ size_t digest_of(enum digest_kind kind, const void *p, size_t len,
  * digest_md5_gap returns how many more bytes the DIGEST_MD5 digest @d needs to
  * reach a block boundary.
  *
- * digest_md5_skip counts @len bytes as hashed without hashing them. It returns
- * the internal MD5 state, which the caller must then update with those bytes.
- * The digest must be at a block boundary, and @len must be a whole number of
- * blocks. */
+ * digest_md5_skip adds @len to the digest's byte count, but hashes nothing. It
+ * returns the internal MD5 state, and the caller must then hash the @len bytes
+ * into that state. The digest must be at a block boundary, and @len must be a
+ * multiple of the block size. */
 size_t digest_md5_gap(const struct digest *d);
 uint32_t *digest_md5_skip(struct digest *d, size_t len);
 

@@ -1,6 +1,7 @@
 /* gzip.h: compresses bytes in the gzip format.
  *
- * It is in this folder because isa-l does the work, as it does for the CRCs.
+ * This file is in crypto/ because it uses the library isa-l, which the CRC code
+ * in this folder also uses.
  *
  * Source: RFC 1952.
  * Threads: any; no state.

@@ -1,8 +1,9 @@
 /* hmac_key.h: HMAC-SHA256 with a key that signs many short messages.
  *
- * Two of the blocks that HMAC hashes depend only on the key. A struct hmac_key
- * stores the hash state after each of these blocks, so signing a request hashes
- * four blocks instead of six. Keep the struct as secret as the key itself.
+ * To sign a request, HMAC normally hashes six SHA-256 blocks. Two of them (the
+ * inner and the outer padded key) depend only on the key. A struct hmac_key
+ * caches the hash states after those two blocks, so only four blocks are hashed
+ * per request. Keep the struct as secret as the key itself.
  *
  * Source: RFC 2104, section 4.
  * Threads: any; signing does not change the key.

@@ -17,10 +17,10 @@
  * - the maximum number of threads (half the number of processors) are already
  *   hashing.
  *
- * INVARIANT: the queue never stalls. If buffers are waiting and fewer than the
- * maximum number of threads are hashing, then the owner of some waiting buffer
- * will start to hash. That thread is either about to call md5_end, or has been
- * woken inside md5_end.
+ * INVARIANT: the queue never stalls. Whenever buffers are waiting and there is
+ * room for another hashing thread, at least one thread with a waiting buffer is
+ * about to start hashing. That thread either will soon call md5_end, or has
+ * already been woken inside md5_end.
  *
  * Threads: any; only md5_end and md5_cancel block.
  */
@@ -42,8 +42,10 @@ struct md5_bytes {
     struct digest *digest;
     const uint8_t *data; /* the bytes not yet hashed */
     size_t len;
-    /* Only the thread that called md5_begin uses this field and the fields
-     * above it. The fields below it are guarded by the queue's lock. */
+    /* True if md5_begin added the bytes to the queue. Only the thread that
+     * called md5_begin uses this flag. The thread that is currently hashing the
+     * bytes uses @digest, @data and @len without a lock. The queue's lock
+     * guards the remaining fields. */
     bool queued;
     bool done, unwanted, asleep;
     struct list_node node;

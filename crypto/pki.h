@@ -55,9 +55,9 @@ struct err;
 #define PKI_FINGERPRINT 32
 #define PKI_PEM_MAX ((size_t)16 << 10)
 #define PKI_CERT_DAYS 90
-/* Device certificates are valid for longer than those of servers, because a
- * device may be offline for months. This is safe because a device can be
- * revoked at once. */
+/* How many days a device's certificate is valid. This is longer than for a
+ * server, because a device may be offline for months. The long validity is safe
+ * because revoking a device takes effect immediately. */
 #define PKI_DEVICE_DAYS 365
 /* The maximum number of addresses and host names in an HTTPS certificate. */
 #define PKI_NAMES_MAX 32
@@ -180,8 +180,8 @@ int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
 void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
                        char out[PKI_SECRET_TEXT]);
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
-/* A device has a key with which it encrypts object names (crypto/seal_name.h).
- * pki_names_format converts that key to text. The text is appended to the
+/* A device encrypts object names with a key (crypto/seal_name.h), and
+ * pki_names_format formats that key as text. The text is appended to the
  * device's enrolment code after a '.', and is never sent to a server. */
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);

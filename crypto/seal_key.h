@@ -2,13 +2,16 @@
  *
  * A device can encrypt ("seal") objects, but only their recipients can decrypt
  * them. The device queues objects on disk in a spool, which is divided into
- * segments. For each segment, the device creates a random secret, the "root",
- * and encrypts the root for each recipient with HPKE (RFC 9180). The root
- * starts a hash chain, the "ratchet", of which the device keeps only the
- * current link. To seal an object, the device derives a key from the current
- * link, computes the next link, and wipes the old one. So sealing an object
- * needs no public-key operation, and a stolen device cannot decrypt anything
- * that it sealed earlier.
+ * segments. For each segment, the device creates a random secret, called the
+ * root. It encrypts the root for each recipient with HPKE (RFC 9180), and
+ * stores the results in the segment's header.
+ *
+ * The root is the start of a hash chain (a "ratchet"). Each value in the chain
+ * is called a link, and the device keeps only the current link. To seal an
+ * object, the device derives a key from the current link, computes the next
+ * link, and wipes the old one. So sealing an object needs no public-key
+ * operation, and a stolen device cannot decrypt anything that it sealed
+ * earlier.
  *
  *     root    = 32 random bytes, stored encrypted in the segment header
  *     link 0  = HKDF-Extract(salt = SHA-256(segment header), root)
@@ -54,8 +57,8 @@ struct seal_segment;
 #define SEAL_STANZA (SEAL_RECIPIENT_ID + 32 + 48)
 #define SEAL_HEADER(n) (8 + (size_t)(n)*SEAL_STANZA)
 #define SEAL_HEADER_MAX SEAL_HEADER(SEAL_RECIPIENTS_MAX) /* 712 */
-/* The maximum length of a segment's hash chain, which has one link per object.
- * Deriving the last link from the first takes 20 ms. */
+/* The maximum number of objects in a segment. Each object's key comes from one
+ * step of the segment's hash chain, and computing all the steps takes 20 ms. */
 #define SEAL_LINKS_MAX 65536
 
 #define SEAL_RECIPIENT_TEXT 63 /* "age1..." and NUL */
@@ -114,15 +117,17 @@ const uint8_t *seal_segment_header(const struct seal_segment *s, size_t *len);
 /* Returns how many object keys seal_segment_next has derived from this
  * segment. */
 uint32_t seal_segment_links(const struct seal_segment *s);
-/* Derives the key for the next object, and advances the hash chain so that the
- * segment cannot derive this key again. After SEAL_LINKS_MAX keys it returns
- * ERR_LIMIT, and the caller must create a new segment. */
+/* Derives the encryption key for the next object in the segment @s. The
+ * function then advances the segment's hash chain, so that the same key cannot
+ * be derived from @s again. Once SEAL_LINKS_MAX keys have been derived, it
+ * returns ERR_LIMIT, and the caller must create a new segment. */
 int seal_segment_next(struct seal_segment *s, struct seal_key *out,
                       struct err *err);
 
 /* ---- opening ---- */
 
-/* The fields of a segment header that can be read without a key. */
+/* The unencrypted fields of a segment header. A segment is a series of
+ * encrypted objects whose keys are derived from one secret. */
 struct seal_header {
     enum prim_algorithm algorithm;
     size_t count;
@@ -139,15 +144,15 @@ int seal_header_parse(const void *header, size_t len, struct seal_header *out,
 bool seal_header_names(const struct seal_header *h,
                        const struct seal_recipient *r);
 
-/* The decrypted root secret of a segment, which is a series of objects that
- * share one hash chain. The keys of all those objects are derived from this
- * secret. The caller must wipe it. */
+/* The decrypted secret of a segment (a series of encrypted objects). The keys
+ * of all objects in the segment are derived from this secret through a hash
+ * chain. The caller must wipe this struct. */
 struct seal_root {
     enum prim_algorithm algorithm;
     uint8_t first[PRIM_SHA256]; /* link 0 */
-    /* The element of the hash chain from which the latest object key was
-     * derived. It is cached so that deriving the next object's key takes only
-     * one step along the chain. */
+    /* Caches the hash chain's value for the object key that was derived last.
+     * With this value, deriving the next object's key takes only one more step
+     * along the chain. */
     uint8_t at[PRIM_SHA256];
     uint32_t at_link;
 };
@@ -157,8 +162,9 @@ struct seal_root {
  * seal_header_parse. */
 int seal_open_root(const struct seal_identity *identity, const void *header,
                    size_t len, struct seal_root *out, struct err *err);
-/* Derives the object key for position @link in the segment's hash chain.
- * Returns ERR_CORRUPT if @link is SEAL_LINKS_MAX or more. */
+/* Derives an object's key from the segment's secret @root. @link is the
+ * object's position in the segment's hash chain, counted from 0. Returns
+ * ERR_CORRUPT if @link is SEAL_LINKS_MAX or more. */
 int seal_root_key(struct seal_root *root, uint32_t link, struct seal_key *out,
                   struct err *err);
 

@@ -9,11 +9,11 @@
  *     8 bytes   nonce
  *     pieces    each 16 KiB of plaintext and a tag; the last may be shorter
  *
- * The nonce of a piece is the 8-byte nonce above, followed by the piece's
- * number as a little-endian u32. Pieces are numbered from 1. The associated
- * data of a piece has two parts. The first is a flag byte, which is 0x80 for
- * the last piece and 0 otherwise. The second is the same for all pieces: it is
- * the tag of an empty plaintext, encrypted as piece number 0.
+ * Pieces are numbered from 1. The nonce of a piece is the 8-byte nonce above,
+ * followed by the piece's number as a little-endian u32. The associated data of
+ * a piece is a flag byte followed by a fixed tag. The flag byte is 0x80 for the
+ * last piece and 0 for the others. The fixed tag is the same for all pieces,
+ * and is computed by encrypting an empty plaintext as piece number 0.
  *
  * Source: RFC 9106; bodies recorded from mc and the Python package minio.
  * Threads: any thread except an I/O loop. Only one key is derived at a time,
@@ -40,10 +40,11 @@ struct err;
  * there is no memory to derive the key. */
 int sealed_body_open(const char *secret, const void *p, size_t len,
                      struct buf *out, struct err *err);
-/* Prepares to encrypt a new body. It writes the body's first bytes, which
- * include a random salt and nonce, to @head, and derives @key from @secret and
- * the salt. The caller wipes @key. Returns ERR_BUSY if too many callers are
- * waiting to derive a key, and ERR_NOMEM if there is no memory to derive it. */
+/* Prepares to encrypt a new body. The function fills @head with the first bytes
+ * of the body, which include a random salt and nonce. It then derives @key from
+ * @secret and that salt. The caller wipes @key. Returns ERR_BUSY if too many
+ * callers are waiting to derive a key, and ERR_NOMEM if there is no memory to
+ * derive it. */
 int sealed_body_begin(const char *secret, uint8_t head[SEALED_BODY_HEAD],
                       uint8_t key[PRIM_KEY], struct err *err);
 

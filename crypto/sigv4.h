@@ -25,9 +25,9 @@ struct err;
 #define SIGV4_EXPIRES_MAX_S 604800 /* seven days */
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
-/* The maximum length of the SignedHeaders list, in bytes. This is enough
- * because a request has at most 8 KiB of headers, and the name of each signed
- * header appears twice in those 8 KiB: in the list, and in its own header. */
+/* The maximum length of the SignedHeaders list, in bytes. A request has at most
+ * 8 KiB of headers. Each name in the list appears a second time as the name of
+ * a header, so the list can take up at most half of those 8 KiB. */
 #define SIGV4_SIGNED_HEADERS_MAX 4096
 
 struct sigv4_header {
@@ -118,11 +118,12 @@ static inline bool sigv4_is_streaming(const struct sigv4_auth *a)
  * field and the reason.
  *
  * The signature of a presigned URL normally covers the text "UNSIGNED-PAYLOAD"
- * instead of the body's hash. However, if X-Amz-Content-Sha256 is a query
- * parameter or a signed header, the signature covers the value of that
- * parameter or header. The header may also be sent unsigned. In that case the
- * body must still match the hash in the header, and header values that start
- * with "STREAMING-" are refused. */
+ * instead of the body's hash. If the request has X-Amz-Content-Sha256 as a
+ * query parameter or a signed header, the signature covers that value instead.
+ *
+ * A presigned request may also send X-Amz-Content-Sha256 as an unsigned header.
+ * The body must then still match the hash in that header. An unsigned value
+ * that starts with "STREAMING-" is refused. */
 enum sigv4_status sigv4_parse(const struct sigv4_request *r,
                               struct sigv4_auth *out, struct err *err);
 
