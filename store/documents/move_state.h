@@ -1,18 +1,19 @@
 /* move_state.h: the progress of a *move*, which migrates one bucket from
  * another S3 store (the old store) into this one.
  *
- * A *pass* compares all versions in the old store with those in this store, and
- * adds the missing ones to the catalogue. Their bytes stay in the old store
- * (they are *away*) until another job has fetched them. Passes repeat until the
- * move ends. A move goes through these states:
+ * A *pass* is a scan that compares all versions in the old store with those in
+ * this store. It adds the missing versions to the catalogue, but does not copy
+ * their data. A separate job fetches the data later; until then, the data is
+ * said to be *away*. Passes repeat until the move ends. A move goes through
+ * these states:
  *
  *     listing -> ready -> switched -> (no record)
  *
  * A move is ready once a pass has finished without a failure. The operator may
- * then switch the clients to this store. Until that switch, passes also remove
- * the versions that were deleted in the old store, provided that the bucket was
- * empty when the move started. The move's state is stored as JSON in the
- * bucket's record META_RECORD_MOVE.
+ * then switch the clients to this store. If the bucket was empty when the move
+ * started, deletions are copied too: until the switch, each pass removes the
+ * versions that were deleted in the old store. The move's state is stored as
+ * JSON in the bucket's record META_RECORD_MOVE.
  *
  * If the old store is MinIO, the first pass creates versions from the bucket
  * listing alone, and counts them as MOVE_LISTED. The listing omits the Expires
@@ -76,8 +77,8 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t);
  * pass, which brings this store up to date with the old store, or a proof,
  * which only compares the two stores. */
 struct move_walk {
-    /* Counts how many times this scan over the bucket has been started. It is 0
-     * if the scan has never run. */
+    /* The sequence number of the scan. It increases each time the scan starts
+     * from the first key, and is 0 if the scan has never been started. */
     uint64_t number;
     uint64_t began_ms, done_ms; /* 0: not yet */
     /* The scan pauses until this time. */
@@ -89,19 +90,21 @@ struct move_walk {
     struct move_tally tally;
 };
 
-/* What the operator has asked a move (a bucket migration) to do. MOVE_SWITCH
- * asks to record that the clients now use this store. MOVE_END asks to end the
- * move. Either request takes effect only after the next full pass over the old
- * store. When MOVE_END takes effect, it changes to MOVE_ENDING. */
+/* The operator's pending request for a move (a bucket migration). MOVE_SWITCH
+ * is a request to record that the clients now use this store. MOVE_END is a
+ * request to end the move. A request waits for one more full pass over the old
+ * store, except that a forced MOVE_END does not wait. MOVE_ENDING means that
+ * the request to end has been accepted, and the move is about to be removed. */
 enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
 
 struct move_state {
     char remote[META_REMOTE_NAME_MAX + 1];
     uint64_t started_ms, switched_ms;
-    /* If true, each pass over the old store also removes from this store the
-     * versions that were deleted in the old store. The field is true only if
-     * the bucket was empty when the move started, because otherwise the bucket
-     * might hold objects from earlier moves. */
+    /* If true, versions that are deleted in the old store are also removed from
+     * this store. This stops once the clients have been switched to this store.
+     * The field is true only if the bucket was empty when the move started. A
+     * bucket that was not empty might hold objects from earlier moves, which
+     * must not be removed. */
     bool mirrors;
     uint64_t first_erasure; /* store/moves/move_erased.h */
     /* How many bytes per second the jobs may read from the old store. 0 means
@@ -109,11 +112,13 @@ struct move_state {
     uint64_t rate;
     enum move_order order;
     bool force;
-    /* The current scan of the old store's bucket, and the previous scan. */
+    /* @pass is the current scan of the old store's bucket, and @last is the
+     * most recent scan that finished. */
     struct move_walk pass, last;
     struct move_walk proof;
-    /* True if the comparison with the old store (the "proof") also reads and
-     * compares the bytes of every version. */
+    /* A proof is a scan that compares this bucket with the old store. If this
+     * field is true, the proof also reads and compares the data of every
+     * version. */
     bool proof_bytes;
     /* The old store's URL at the time when the proof was started. A proof is a
      * scan that compares this bucket with the old store. */
@@ -147,17 +152,21 @@ void move_walk_restart(struct move_walk *w);
  * and is not pausing. */
 bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
 /* Records the operator's request @order and restarts the current pass over the
- * old store. The request takes effect when the restarted pass has finished.
- * @away is the number of bytes that are still only in the old store. Returns
- * ERR_PRECONDITION, with the reason, if the move is not ready for the
- * request. */
+ * old store. The request takes effect when the restarted pass has finished,
+ * except that a forced MOVE_END does not wait for the pass. @away is the number
+ * of bytes that are still only in the old store. Returns ERR_PRECONDITION, with
+ * the reason, if the move is not ready for the request. */
 int move_state_order(struct move_state *s, enum move_order order, bool force,
                      uint64_t away, struct err *err);
-/* Marks the running pass as finished, and schedules the next one. If the
- * operator has asked to switch the clients or to end the move, that request
- * takes effect now, provided that the pass had no failure or the request was
- * forced. A request to end the move takes effect only if, in addition, no bytes
- * are left to fetch from the old store. @away is the number of those bytes. */
+/* Marks the running pass over the old store as finished, and schedules the next
+ * pass. @away is the number of bytes that remain to be fetched from the old
+ * store.
+ *
+ * The function also handles the operator's pending request, if there is one. A
+ * request to switch the clients takes effect if the pass had no failure or the
+ * request was forced. A request to end the move has the same condition, and
+ * also requires @away to be 0. A request that does not take effect is
+ * dropped. */
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms);
 
 #endif

@@ -24,30 +24,33 @@ struct meta_bucket;
 #define REPLICA_ID_HEADER "x-amz-godwit-version-id"
 #define REPLICA_ETAG_HEADER "x-amz-godwit-etag"
 /* This header says that the request's body is already encrypted with SSE-C (see
- * sse_make_sealed). Its name begins with x-amz-server-side-encryption so that a
- * server that does not know the header refuses the request. */
+ * sse_make_sealed). The header's name deliberately begins with
+ * x-amz-server-side-encryption. Because of that prefix, a server that does not
+ * know the header refuses the request instead of ignoring the header. */
 #define REPLICA_SEALED_HEADER "x-amz-server-side-encryption-godwit-sealed"
 /* This header carries the checksum to store with the replica, in the form
  * "x-amz-checksum-crc32:VALUE". */
 #define REPLICA_CHECKSUM_HEADER "x-amz-godwit-checksum"
-/* Requests of a two-way replication link carry this header. Its value is
- * normally REPLICA_BOTH. If the link belongs to a site group (clusters that
- * replicate all their buckets to each other), the value is the name of the
- * bucket's owner, or META_ROOT_USER if root owns the bucket. */
+/* This header marks a request as part of two-way replication. Its value is
+ * normally REPLICA_BOTH. A site group (a set of clusters that replicate all
+ * their buckets to each other) sends the name of the bucket's owner instead, so
+ * that buckets with the same name but different owners never exchange objects.
+ * If root owns the bucket, that name is META_ROOT_USER. */
 #define REPLICA_LINK_HEADER "x-amz-godwit-link"
 #define REPLICA_BOTH "*"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
-/* When a request replicates a change to an existing version, the receiver
- * answers with one of these two bodies to say whether it knows that version. */
+/* These are the two response bodies for a request that replicates a change to
+ * an existing version. The receiver sends REPLICA_KNOWN if it knows the
+ * version, and REPLICA_UNKNOWN if it does not. */
 #define REPLICA_KNOWN "known\n"
 #define REPLICA_UNKNOWN "unknown\n"
 #define REPLICA_NAME_MAX 64
 
 /* Returns the site id, the number that identifies this cluster's @bucket in
- * replication. The id is at least 2. If a bucket is deleted and created again,
- * it gets a new id. Its replication partners then treat it as a different site,
- * so they also send it the versions that were first written to the deleted
+ * replication. The id is at least 2. A bucket that is deleted and created again
+ * gets a new id, so its replication partners treat it as a new site. This lets
+ * the new bucket receive even the versions that originated in the deleted
  * bucket. */
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket);
@@ -61,10 +64,11 @@ bool replica_name_parse(const char *text, struct command_replica *out);
  * so it must stay valid while @out is in use. Returns false if @id is not a
  * valid version id. */
 bool replica_keep_id(const char *id, struct command_replica *out);
-/* Fills @out with the identity of a replicated version whose sender is not a
- * Godwit bucket but another kind of store, such as MinIO. @here is the site id
- * (see replica_site) of the receiving bucket. Returns false if @id or
- * @modified_ms is invalid. */
+/* Use this function when a replicated version arrives from a store other than
+ * Godwit, such as MinIO. It fills @out with the values that identify the
+ * version, based on its S3 version id @id and its modification time. @here is
+ * the site id (see replica_site) of the receiving bucket. Returns false if @id
+ * or @modified_ms is invalid. */
 bool replica_foreign(uint64_t here, const char *id, uint64_t modified_ms,
                      struct command_replica *out);
 

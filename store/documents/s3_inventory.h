@@ -19,8 +19,9 @@ struct err;
 #define S3_INVENTORY_ID_MAX 64
 /* The most inventory configurations that a bucket may have, as on AWS. */
 #define S3_INVENTORIES_MAX 1000
-/* The longest destination prefix. It leaves room for the rest of the keys of an
- * inventory report's objects. */
+/* The maximum length of the key prefix under which inventory reports are
+ * written. The limit leaves room in each key for the text that follows the
+ * prefix. */
 #define S3_INVENTORY_PREFIX_MAX 800
 
 /* The optional fields of an inventory report, in the order of their columns. */

@@ -49,8 +49,9 @@ struct s3_replication_rule {
 };
 
 #define S3_REPLICATION_RATE_MIN 1024
-/* A configuration may use the elements <Godwit> and <ReplicaKmsKeyID> only if
- * all servers support at least this format number (meta/format.h). */
+/* The version of the cluster's data format (meta/format.h) that the elements
+ * <Godwit> and <ReplicaKmsKeyID> require. A replication configuration may use
+ * these elements only if all servers support at least this version. */
 #define S3_REPLICATION_FORMAT 8
 
 struct s3_link_options {
@@ -62,11 +63,11 @@ struct s3_link_options {
      * of clusters that replicate all their buckets to each other
      * (store/sites/site_state.h). */
     bool group;
-    /* In a site group of three clusters, the clusters replicate to each other
-     * in a ring, and a bucket has a second replication queue for the previous
-     * cluster in the ring. This field names the remote (the registered store)
-     * to which that queue is sent. It is "" if the replication link is not part
-     * of such a ring. */
+    /* This field is used only in a site group of three clusters, which
+     * replicate to each other in a ring. Each cluster queues its changes for
+     * both the next and the previous cluster in the ring. The field holds the
+     * name under which the previous cluster is registered as a remote store.
+     * Outside such a ring, it is "". */
     char previous[META_REMOTE_NAME_MAX + 1];
     /* The replication rate limit in bytes per second. 0 means no limit. */
     uint64_t rate;
@@ -81,9 +82,9 @@ struct s3_replication {
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when replication was set up for the bucket */
-    /* A scan of the bucket finds the objects that are older than the
-     * replication rules, so that they are replicated too. This field is the id
-     * of that scan, or 0 if no scan is needed. */
+    /* If a rule asks to replicate existing objects, the bucket must be scanned
+     * to find them. This field is the id of that scan, or 0 if no scan is
+     * needed. */
     uint64_t walk;
     bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
@@ -102,9 +103,9 @@ bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
 
-/* Objects that are older than the replication rules are added to the
- * replication queue @queue by a scan of the bucket. This function returns the
- * id of that scan, or 0 if the queue needs no scan. */
+/* Returns the id of the bucket scan that adds existing objects to the
+ * replication queue @queue, or 0 if that queue needs no scan. Existing objects
+ * are those that were written before the replication rules were set. */
 uint64_t s3_replication_walk(const struct s3_replication *r,
                              enum meta_queue_kind queue);
 
@@ -136,10 +137,12 @@ const struct s3_replication_rule *s3_replication_rule_of(
     size_t tags_len);
 /* Returns true if the deletion of a version of @key must be replicated. The
  * function checks only the rules' key prefixes and not their tag filters,
- * because the deleted version no longer has tags. Pass true for @erased if an
- * erasure request removed the version. In that case every rule with a matching
- * prefix counts, even a disabled one, because that rule may have replicated the
- * version earlier. */
+ * because the deleted version no longer has tags.
+ *
+ * Pass true for @erased if the version was removed by a request to erase data.
+ * Such a deletion is replicated if the prefix of any rule matches @key. This
+ * includes disabled rules, because they may have replicated the version while
+ * they were enabled. */
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased);
 

@@ -34,8 +34,9 @@ void xml_close(struct buf *b, const char *name);
 void xml_text(struct buf *b, const char *name, const char *text);
 void xml_u64(struct buf *b, const char *name, uint64_t v);
 void xml_bool(struct buf *b, const char *name, bool v);
-/* Appends a time in whole seconds, as S3 does, because clients compare it with
- * Last-Modified. */
+/* Appends an element @name that holds a time in ISO 8601 format. As in S3, the
+ * time is rounded down to whole seconds, because clients compare it with the
+ * Last-Modified header, which has no fractions of a second. */
 void xml_time(struct buf *b, const char *name, uint64_t time_ms);
 void xml_escape(struct buf *b, const char *text, size_t len);
 /* Appends <name>"etag"</name>, with the quotes escaped as S3 does. */

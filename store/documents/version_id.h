@@ -1,7 +1,8 @@
-/* version_id.h: parses and formats S3's version ids. Clients identify a version
- * by its id, which is a string. The catalogue identifies it by a 64-bit
- * integer, called the version's *name*. meta/command/version_name.h explains
- * how ids map to names.
+/* version_id.h: parses and formats S3's version ids. Clients identify an object
+ * version by its version id, which is a string. The catalogue uses a 64-bit
+ * integer instead, which the code calls the version's *name*.
+ * meta/command/version_name.h explains how the strings are mapped to the
+ * integers.
  *
  * Threads: any.
  */
@@ -19,10 +20,10 @@
  * version. If the id is invalid, returns false and sets *@why to the reason. */
 bool version_id_parse(const char *text, uint64_t *which, const char **why);
 bool version_id_valid(const char *text);
-/* Formats @version, the 64-bit number by which the catalogue identifies a
- * version, as an S3 version id. The bit META_VERSION_MARKER is ignored. The id
- * is always computed from @version, even for a version that came from another
- * store and kept its original id. Requests can use either id for such a
+/* Converts @version, the catalogue's 64-bit number for a version, to an S3
+ * version id. The bit META_VERSION_MARKER is ignored. A version that was copied
+ * from another store may also have the id that it had there, but this function
+ * always returns the computed id. Requests can use either id for such a
  * version. */
 const char *version_id_text(uint64_t version, char out[VERSION_ID_TEXT]);
 /* Returns the version id that clients see. @id is the id stored with the
