@@ -8,7 +8,7 @@
  *
  *     cluster_open      loads the keys and opens the cluster port
  *     meta_open         takes the results of cluster_net and cluster_server
- *     cluster_start     starts the network and the background thread
+ *     cluster_start     starts the network and the background threads
  *     ...
  *     cluster_stop      stops all traffic
  *     (stop workers)    waits for any worker that is still handling a join
@@ -16,7 +16,8 @@
  *     cluster_close
  *
  * Threads: call these functions from one thread, at startup and shutdown. The
- * cluster runs one background thread of its own, called the keeper.
+ * module runs two background threads of its own. The keeper thread tracks the
+ * other servers, and the mover thread moves shards between drives.
  */
 #ifndef GODWIT_CLUSTER_CLUSTER_H
 #define GODWIT_CLUSTER_CLUSTER_H
@@ -124,10 +125,10 @@ const char *cluster_address(const struct cluster *c);
  * catalogue after losing its own copy. Call this before cluster_start. */
 bool cluster_founds(const struct cluster *c);
 
-/* Updates the table of drives (cluster_use_drives) with the other servers'
- * drives, as listed in the registry @r. Call this function before opening the
- * object store with the layout in @r. Any thread may call this after
- * cluster_use_drives. */
+/* Copies the other servers' drives from the registry @r into this server's
+ * table of drives. The table must already have been set with
+ * cluster_use_drives. Call this function before opening the object store with
+ * the layout that @r holds. Any thread may call it. */
 void cluster_learn_drives(struct cluster *c, const struct meta_registry *r);
 /* Gives the cluster the table of local and remote drives. The cluster then
  * updates the table whenever the registry changes. Call this before
@@ -152,13 +153,15 @@ struct cluster_root_keys {
      * key. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
-/* Installs the callbacks. Call it before cluster_start. */
+/* Installs the callbacks that read and store this server's root keys. Call this
+ * function before cluster_start. */
 void cluster_use_root_keys(struct cluster *c,
                            const struct cluster_root_keys *keys);
-/* Sends a new root key and the current one to every other server with the role
- * gateway or meta, and waits for the answers. The list of servers comes from
- * the registry, and *@revision is set to the registry's revision. If a server
- * does not accept the keys, the error message names that server. */
+/* Sends @keys, which holds a new root key and the current root key, to every
+ * other server with the role gateway or meta, and waits for the answers. The
+ * function takes the list of servers from the registry, and sets *@revision to
+ * the revision of the registry that it used. If a server does not accept the
+ * keys, the error message names that server. */
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
                             uint64_t *revision, struct err *err);
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
@@ -254,15 +257,17 @@ int cluster_issue_https(struct cluster *c, const struct buf *request,
 int cluster_issue_device(struct cluster *c, const void *request,
                          size_t request_len, uint64_t number, struct buf *cert,
                          struct err *err);
-/* Signs a device policy of at most PKI_PEM_MAX bytes; see pki_sign_policy. */
+/* Signs a device policy with the key of the cluster's CA (see pki_sign_policy).
+ * The policy may have at most PKI_PEM_MAX bytes. */
 int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
                         struct buf *signature, struct err *err);
 
 /* ---- tokens, for the command line and the admin API ---- */
 
 /* Creates a join token that can be used @uses times before @expires_ms. The
- * caller wipes and frees *@out. @by is the requester for the audit log, or
- * NULL. The function can return:
+ * token is returned in *@out, which the caller must wipe and free. @by says who
+ * requested the token, for the audit log, and may be NULL. The function can
+ * return:
  * - ERR_BAD_INPUT if a value exceeds its limit
  *   (meta/command/command_cluster.h);
  * - ERR_PRECONDITION while the cluster is being founded;
@@ -271,8 +276,9 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);
-/* Creates a token that is valid for @for_ms, and appends the admin API's JSON
- * response to @out. The caller wipes @out. */
+/* Creates a join token that is valid for @for_ms milliseconds. The function
+ * appends the token to @out, as the JSON response that the admin API returns.
+ * The caller must wipe @out after use, because the token is a secret. */
 int cluster_token_json(struct cluster *c, uint64_t for_ms, uint32_t uses,
                        const char *note, const struct command_actor *by,
                        struct buf *out, struct err *err);

@@ -5,7 +5,8 @@
  * not know which shards are still being rebuilt. cluster_remove_server checks
  * for such shards separately.
  *
- * Threads: any thread except the cluster's own may call this. The call blocks.
+ * Threads: cluster_forecast blocks. Any thread may call it, except the cluster
+ * module's own background threads (cluster.h).
  */
 #ifndef GODWIT_CLUSTER_FORECAST_H
 #define GODWIT_CLUSTER_FORECAST_H

@@ -79,8 +79,9 @@ int identity_ca_take(struct identity *id, const struct buf *cert,
  * key if that is missing. */
 int identity_https_request(struct identity *id, struct buf *request,
                            struct err *err);
-/* Stores the HTTPS certificate. Returns ERR_BAD_INPUT if it is not an HTTPS
- * certificate for this key. */
+/* Stores @cert as this server's HTTPS certificate. Returns ERR_BAD_INPUT if
+ * @cert is not an HTTPS certificate, or does not match this server's HTTPS
+ * key. */
 int identity_https_accept(struct identity *id, const struct buf *cert,
                           struct err *err);
 /* Creates the key and certificate request for a join, and stores them durably.

@@ -5,10 +5,11 @@
  * no such server or drive, and can also return ERR_PRECONDITION or
  * ERR_UNAVAILABLE. The error message gives the reason.
  *
- * @by is the requester for the audit log. It is NULL if the store acts by
- * itself.
+ * The parameter @by says who requested the action, for the audit log. It is
+ * NULL if Godwit started the action automatically.
  *
- * Threads: any thread except the cluster's own may call these. The calls block.
+ * Threads: the calls block. Any thread may make them, except the cluster
+ * module's own background threads (cluster.h).
  */
 #ifndef GODWIT_CLUSTER_OPERATE_H
 #define GODWIT_CLUSTER_OPERATE_H
@@ -44,10 +45,10 @@ int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
 enum cluster_remove {
     /* Remove the server or drive only if it has been drained and is empty. */
     CLUSTER_REMOVE_EMPTY,
-    /* Remove the server or drive although it still has shards, and rebuild
-     * those shards from the shards on other drives. The removal is refused if
-     * too few shards are left for the rebuild. The removal is also refused if
-     * the server or drive is healthy and is not being drained. */
+    /* Remove the server or drive even if it still holds shards. Those shards
+     * are then rebuilt from the shards on other drives. The removal is refused
+     * if too few shards are left for the rebuild. A healthy server or drive can
+     * be removed in this way only if it is being drained. */
     CLUSTER_REMOVE_GONE,
     /* Remove the server or drive even if too few shards are left to rebuild its
      * data. */
@@ -116,7 +117,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);
 
-/* This struct summarises the layout. It also says which failures the data would
+/* A summary of the layout. It includes how many failures the data would
  * survive, given the current state of the drives. */
 struct cluster_layout {
     uint32_t epoch, groups;
