@@ -15,7 +15,7 @@
  *
  * Source: J. Bloemer et al., "An XOR-Based Erasure-Resilient Coding Scheme",
  * ICSI TR-95-048 (Cauchy matrices).
- * Threads: any, also at once on the same codec.
+ * Threads: any. Several threads may use the same codec at the same time.
  */
 #ifndef GODWIT_ERASURE_CODEC_H
 #define GODWIT_ERASURE_CODEC_H
@@ -33,8 +33,9 @@ struct codec;
  * freed. */
 const struct codec *codec_get(unsigned pieces, unsigned m);
 
-/* Returns the codec for k data shards in @l local groups with @g global parity
- * shards. The numbers must form a valid policy (geometry.h) with m = l + g. */
+/* Returns the codec for a local reconstruction code with @k data shards, @l
+ * local groups and @g global parity shards. The numbers must form a valid
+ * erasure code (geometry.h), with m = l + g. */
 const struct codec *codec_get_local(unsigned k, unsigned l, unsigned g);
 
 /* Returns the right codec for a chunk of this shape. */

@@ -45,8 +45,9 @@ struct durability_input {
     double replace_after_s;
     double years;
     uint64_t seed;
-    /* Called periodically with the fraction that has been simulated. Returning
-     * false ends the simulation with ERR_CLOSED. May be NULL. */
+    /* An optional callback that the simulation calls periodically. @share is
+     * the fraction of the simulation that is complete. If the callback returns
+     * false, the simulation ends with ERR_CLOSED. */
     bool (*go_on)(void *arg, double share);
     void *arg;
 };
@@ -60,14 +61,14 @@ struct durability {
     /* The expected number of data losses per placement group per year. It is 0
      * if there were too few failures to estimate it. */
     double loss_rate;
-    /* The number of failures over which @loss_rate was extrapolated rather than
-     * simulated. The simulation looks for placement groups that are one failure
-     * away from losing data. If any group reached that state, this field is 0.
-     * Otherwise it is the number of additional failures that the worst-hit
-     * group would have needed to reach that state. */
+    /* Says how much of @loss_rate was extrapolated rather than simulated. It is
+     * 0 if, during the simulation, some placement group came within one failure
+     * of losing data. Otherwise it is the number of further failures that would
+     * have brought the worst-hit group to that point. */
     unsigned calculated;
     double rebuilt_bytes, read_bytes, copied_bytes;
-    /* The mean and the longest time until a lost slot was rebuilt. */
+    /* The mean and the maximum time, in seconds, from the loss of a slot until
+     * its shards were rebuilt. */
     double missing_mean_s, missing_max_s;
     /* These two fields measure the cost of adding one node to the cluster.
      * @growth is the fraction of all slots that move to another drive.

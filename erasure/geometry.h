@@ -79,7 +79,8 @@ int ec_policy_parse(const char *text, struct ec_policy *out, struct err *err);
 char *ec_policy_text(struct ec_policy policy, char *out);
 
 bool ec_policy_same(struct ec_policy a, struct ec_policy b);
-/* Returns true if all fields are within their bounds. */
+/* Returns true if the numbers k, m and l in @policy form a valid erasure
+ * code. */
 bool ec_policy_is_valid(struct ec_policy policy);
 
 /* Returns how many shards a chunk can lose without losing data, whichever

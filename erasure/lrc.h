@@ -49,8 +49,8 @@ struct err;
 
 /* The shards to read in order to rebuild the wanted ones. */
 struct lrc_plan {
-    /* A bit mask of the fewest shards that must be read. It includes none of
-     * the wanted shards. */
+    /* A bit mask of the shards to read. It is the smallest set that is
+     * sufficient, and includes none of the shards that are to be rebuilt. */
     uint32_t read;
     unsigned reads;
     /* True if each wanted shard can be rebuilt from its local group alone, as

@@ -97,8 +97,8 @@ struct map_zones {
     /* The label that the drives must have, or "" if they are selected by
      * zone. */
     char label[MAP_LABEL_MAX + 1];
-    /* True if the map has reserved the drives with the label @label, in which
-     * case it uses only those drives. If this field is false, @label does not
+    /* True if this map uses only the drives with the label @label, and keeps
+     * maps without a label off those drives. If false, the label does not
      * restrict which drives the map may use. */
     bool reserves;
 };
@@ -137,8 +137,8 @@ void map_copy(const struct placement_map *map, struct placement_map *out);
 unsigned map_slots(const struct placement_map *map); /* n */
 
 void map_encode(const struct placement_map *map, struct buf *out);
-/* Decodes any known version. Returns ERR_VERSION for an unknown one, and
- * ERR_CORRUPT for an invalid map. */
+/* Decodes an encoded map of any known format version. Returns ERR_VERSION for
+ * an unknown version, and ERR_CORRUPT for an invalid map. */
 int map_decode(const void *p, size_t len, struct placement_map *out,
                struct err *err);
 

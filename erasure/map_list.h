@@ -71,7 +71,8 @@ int map_list_change(struct map_list *l, map_list_edit *edit, void *arg,
 void map_list_free(struct map_list *l); /* make it empty */
 
 void map_list_encode(const struct map_list *l, struct buf *out);
-/* Decodes any known version, with the errors of map_decode. */
+/* Decodes an encoded list of any known format version. Returns ERR_VERSION for
+ * an unknown version, and ERR_CORRUPT for an invalid list. */
 int map_list_decode(const void *p, size_t len, struct map_list *out,
                     struct err *err);
 

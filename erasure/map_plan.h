@@ -44,7 +44,10 @@ struct err;
 #define MAP_SLACK_PERCENT 2
 
 struct map_plan {
-    struct map_move *moves; /* sorted by wave, urgency, group and slot */
+    /* The moves, sorted by wave (the round of the plan in which they are made).
+     * Within a wave, moves off lost drives come first, then moves off draining
+     * drives, then the rest. Ties are sorted by group and slot. */
+    struct map_move *moves;
     size_t count;
     uint32_t waves;
     /* The number of moves that take a slot off a draining, lost or unknown
@@ -67,8 +70,9 @@ int map_make(struct ec_policy policy, uint32_t groups,
              const struct map_drive *drives, size_t count,
              struct placement_map *out, struct err *err);
 
-/* Plans the moves that adapt @map to @drives. Returns the errors of
- * map_shares_new. */
+/* Plans the slot moves that are needed to rebalance @map over the current
+ * @drives. Returns ERR_UNAVAILABLE if no drive is usable, ERR_BAD_INPUT if a
+ * drive id is invalid or appears twice, and ERR_LIMIT for too many drives. */
 int map_plan(const struct placement_map *map, const struct map_drive *drives,
              size_t count, struct map_plan *out, struct err *err);
 void map_plan_free(struct map_plan *plan);

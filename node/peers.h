@@ -48,8 +48,8 @@ struct peers_net_options {
      * 0 means PEERS_LOST_MS. */
     uint64_t lost_ms;
 };
-/* Uses @n, which must be running and stay valid, to reach other servers. Call
- * it once. */
+/* Sets the network over which @p reaches other servers. @n must be running and
+ * must stay valid. Call this function only once. */
 void peers_use_net(struct peers *p, struct net *n,
                    const struct peers_net_options *options);
 /* Stops sending requests to other servers. */
@@ -120,12 +120,10 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
 
-/* Looks up a shard on @drive.
- *
- * The following applies to peers_stat, peers_verify and peers_list. If the
- * drive is remote, the call blocks until the drive's server answers. The call
- * returns ERR_NOT_FOUND if the shard is missing, and ERR_IO if the drive is
- * unknown or has failed. */
+/* Looks up a shard on @drive. If the drive is remote, the call blocks until the
+ * drive's server answers. It returns ERR_NOT_FOUND if the shard is missing, and
+ * ERR_IO if the drive is unknown or has failed. peers_verify and peers_list
+ * block and report errors in the same way. */
 int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
 /* Reads a whole shard, checks every block, and describes the shard in *@out.

@@ -6,12 +6,16 @@
  * worker. Expired requests are not started, and a put with a wrong checksum is
  * refused.
  *
- * Only cluster members are served. A drive that is not local gives
- * ERR_UNAVAILABLE. Besides the errors of shard_store.h, a reply can be
- * ERR_BAD_INPUT, ERR_CORRUPT or ERR_VERSION (malformed request), ERR_MISMATCH
- * (wrong body), ERR_DENIED (the caller is not a member), ERR_TIMEOUT (the
- * request has expired), ERR_BUSY (see the limits below) or ERR_CLOSED (the
- * server is stopping).
+ * Only cluster members are served. A reply can carry any error of
+ * shard_store.h, or one of these:
+ *
+ *   - ERR_UNAVAILABLE if the drive is not on this server;
+ *   - ERR_BAD_INPUT, ERR_CORRUPT or ERR_VERSION if the request is malformed;
+ *   - ERR_MISMATCH if the body does not match its checksum;
+ *   - ERR_DENIED if the caller is not a cluster member;
+ *   - ERR_TIMEOUT if the request has expired;
+ *   - ERR_BUSY if one of the limits defined below is reached;
+ *   - ERR_CLOSED if the server is stopping.
  *
  * To shut down, call shard_server_stop, net_close, shard_server_free.
  *
@@ -27,12 +31,14 @@ struct net;
 struct peers;
 struct shard_server;
 
-/* The most bytes of puts that may be queued for all drives together. */
+/* The maximum total size, in bytes, of the puts that are queued for all drives
+ * together. */
 #define SHARD_SERVER_PUTS_MAX ((size_t)256 << 20)
 /* The maximum total size, in bytes, of the puts that are queued for one drive.
  * This limit keeps one hung drive from blocking the others. */
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
-/* The most bytes of buffers that gets may use at one time. */
+/* The maximum total size, in bytes, of the buffers that get requests may use at
+ * one time. */
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 #define SHARD_SERVER_VERIFIERS 2
 #define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies */

@@ -73,10 +73,9 @@ struct shard_store_options {
     uint64_t scrub_interval_ms;
     /* The rate limit of compaction. 0 means 64 MiB/s. */
     uint64_t compact_bytes_per_s;
-    /* The threshold, in bytes, at which batches of writes count as large; 0
-     * means 32 KiB. While the moving average of the batch size is at or above
-     * this threshold, the store does not pre-fill new segment files with
-     * zeros. */
+    /* The store normally pre-fills new segment files with zeros, which speeds
+     * up small writes. It skips that step while its batches of writes average
+     * at least this many bytes (a moving average). 0 means 32 KiB. */
     uint64_t bulk_bytes;
     /* The file operations to use, which must stay valid. NULL means the
      * system's own. */

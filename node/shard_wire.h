@@ -117,7 +117,8 @@ struct shard_page {
     struct shard_info *shards; /* @count elements */
 };
 void shard_page_encode(const struct shard_page *l, struct buf *out);
-/* Decodes a page into @shards, which has room for @max entries. */
+/* Decodes the reply to a LIST request into @out. The listed shards are stored
+ * in the array @shards, which has room for @max entries. */
 int shard_page_decode(const void *p, size_t len, struct shard_info *shards,
                       uint16_t max, struct shard_page *out, struct err *err);
 

@@ -46,8 +46,8 @@ void drives_serve(struct drives *d, struct net *n);
  * requests to remote drives. Call it after closing the object store and before
  * net_close. @d may be NULL. */
 void drives_stop(struct drives *d);
-/* Closes the drives. Call it after closing the object store and the net. @d may
- * be NULL. */
+/* Closes the drives. Call it after closing the object store and after
+ * net_close. @d may be NULL. */
 void drives_close(struct drives *d);
 
 size_t drives_count(const struct drives *d);
@@ -63,8 +63,9 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 /* Returns true if the folder of drive @id was found empty, as after its disk
  * was replaced, and cannot be used until drives_permit is called. */
 bool drives_asks(struct drives *d, uint16_t id);
-/* Call this when the folder of drive @id was found empty. It allows that folder
- * to be initialized as a drive with the id @as. @as may equal @id. */
+/* Allows the empty folder of drive @id to be initialized as a new drive. Call
+ * it when the folder was found empty (drives_asks). The new drive gets the id
+ * @as, which may be the same as @id. */
 void drives_permit(struct drives *d, uint16_t id, uint16_t as);
 /* Records whether drive @id has been removed from the cluster. */
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);

@@ -44,8 +44,9 @@
 struct err;
 struct object_store;
 
-/* Deletes every shard of a run. Shards on unreachable drives remain as orphans.
- * Returns ERR_CORRUPT for an invalid manifest. */
+/* Deletes every shard that @manifest refers to. Shards on unreachable drives
+ * are left behind as orphans, which garbage collection removes later. Returns
+ * ERR_CORRUPT for an invalid manifest. */
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
 
@@ -54,8 +55,9 @@ int object_delete(struct object_store *s, const void *manifest, size_t len,
  * used space. The call does not block. */
 bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes);
 
-/* Returns true if this server has an open put that writes the run with the id
- * @hi, @lo (manifest.h). The call does not block. */
+/* Returns true if this server has an open put for the given run (the chunks of
+ * one upload). @hi and @lo are the two halves of the run's id (manifest.h). The
+ * call does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
 /* Deletes orphans (shards that no manifest refers to) from all local drives,

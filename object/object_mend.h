@@ -54,9 +54,8 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
 
-/* Describes where shards may still have to be rebuilt. For each placement
- * group, it lists the slots that may lack shards even though the slot's drive
- * is up. */
+/* The rebuilding that may still be outstanding. For each placement group, this
+ * struct lists the slots whose drive is up but may still lack some shards. */
 struct object_owed {
     uint32_t count; /* number of placement groups */
     /* For each placement group, a bit mask of the slots that may lack shards.

@@ -4,8 +4,8 @@
  *
  *     1. the mover (cluster/mover.c) copies the slot's shards to the new drive,
  *        where nobody looks for them yet. If the old drive is gone, there is
- *        nothing to copy: the new drive's server rebuilds them after step 3
- *        (object_mend.h);
+ *        nothing to copy, and the new drive's server rebuilds the shards after
+ *        step 3 (object_mend.h);
  *     2. the mover proposes the new layout. It is accepted only if neither the
  *        layout nor the registry of servers and drives has changed since the
  *        move was planned;
@@ -23,12 +23,13 @@
  *
  * Step 4 has a known race. Two servers with different layouts may each regard
  * their own copy of a shard as a stray, and both delete it at the same moment.
- * Then the shard is missing until the job "mender" or a read rebuilds it. To
- * make this unlikely, the job "strays" fetches the newest layout before each
- * scan of the drives.
+ * The shard is then missing until it is rebuilt, either by a read or by the
+ * background job "mender". To make the race unlikely, the background job
+ * "strays", which performs step 4, fetches the newest layout before each scan
+ * of the drives.
  *
- * Threads: any, but only one at a time in object_settle. Calls may block until
- * they time out.
+ * Threads: any, but only one thread at a time may call object_settle. Calls may
+ * block until they time out.
  */
 #ifndef GODWIT_OBJECT_OBJECT_MOVE_H
 #define GODWIT_OBJECT_OBJECT_MOVE_H
@@ -57,9 +58,9 @@ int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,
                      struct object_copied *out, struct err *err);
 
-/* A move in progress: @slot of placement group @group is being copied to
- * @drive. The layout does not assign the slot to that drive yet, but the copies
- * must not be removed as misplaced shards (strays). */
+/* A move in progress: the shards in slot @slot of placement group @group are
+ * being copied to @drive. The layout does not assign the slot to that drive
+ * yet, so the copies look misplaced, but they must not be deleted. */
 struct object_arrival {
     uint32_t group;
     uint16_t drive;

@@ -40,10 +40,11 @@ struct object_put_how {
      * uses. Such a put may use the drives' reserved free space
      * (shard_store.h). */
     bool frees;
-    /* Identifies the zones or labelled drives to which the shards are
-     * restricted (see struct map_zones in erasure/map.h), or is 0 for no
-     * restriction. The put fails with ERR_UNAVAILABLE if this server does not
-     * yet know any placement groups on those drives. */
+    /* Restricts the shards to certain zones or labelled drives. The value is
+     * the hash that identifies those drives (see struct map_zones in
+     * erasure/map.h), or 0 for no restriction. The put fails with
+     * ERR_UNAVAILABLE if this server does not yet know any placement groups on
+     * those drives. */
     uint32_t realm;
 };
 

@@ -19,8 +19,8 @@ struct pace {
     uint64_t due_us; /* when the next byte may be sent */
 };
 
-/* Records that @bytes were sent. Returns how many microseconds to wait from
- * @now_us before sending more. */
+/* Records that the caller has sent @bytes bytes. Returns how many microseconds
+ * the caller must wait before it sends more. @now_us is the current time. */
 uint64_t pace_take(struct pace *p, uint64_t bytes, uint64_t now_us);
 
 #endif
