@@ -87,7 +87,9 @@ void broker_url_free(struct broker_url *u);
 int broker_url_check_login(const struct broker_url *u, bool has_password,
                            struct err *err);
 
-/* Returns the scheme, such as "kafka", which also names the sender program. */
+/* Returns the URL scheme of a kind of broker, such as "kafka". The scheme is
+ * also part of the name of the program that sends events to such a broker, as
+ * in godwit-send-kafka. */
 const char *broker_url_scheme(enum broker_kind kind);
 /* Returns "NAME:PORT" or "[ADDRESS]:PORT". The caller frees it. */
 char *broker_url_address(const struct broker_host *host);

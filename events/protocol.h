@@ -63,11 +63,13 @@ void protocol_batch_clear(struct protocol_batch *b);
 
 /* ---- the contents of frames ---- */
 
-/* Encodes a hello. @password is NULL if there is none. The caller wipes
- * @out. */
+/* Encodes the "hello" frame, which gives the sender program the broker's URL
+ * and password. @password is NULL if there is none. The caller must wipe @out
+ * after use, because it may contain the password. */
 void protocol_put_hello(struct buf *out, const char *url, const char *password);
-/* Decodes a hello. The caller frees *@url and *@password. Returns ERR_VERSION
- * for another protocol version, and ERR_CORRUPT for a malformed frame. */
+/* Decodes the "hello" frame, which holds the broker's URL and password. The
+ * caller frees *@url and *@password. Returns ERR_VERSION for another protocol
+ * version, and ERR_CORRUPT for a malformed frame. */
 int protocol_get_hello(const struct buf *frame, char **url, char **password,
                        struct err *err);
 
@@ -79,9 +81,10 @@ int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
 
 void protocol_put_reply(struct buf *out, size_t confirmed, const char *error);
 /* Decodes the reply to a batch of @count messages. Returns ERR_CORRUPT if the
- * reply breaks the rules at the top of this file. If the sender reports an
- * error, the function still sets *@confirmed, and returns ERR_UNAVAILABLE with
- * the sender's message as one line of ASCII. */
+ * reply breaks the rules at the top of this file. If the sender program reports
+ * an error, the function still sets *@confirmed, and returns ERR_UNAVAILABLE.
+ * The error message is then the sender's own message, converted to one line of
+ * ASCII. */
 int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
                        struct err *err);
 

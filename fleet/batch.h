@@ -1,6 +1,7 @@
 /* batch.h: the request that carries many small objects from a device.
  *
- * The body of POST /-/edge/v1/batch, little-endian:
+ * A batch is the body of POST /-/edge/v1/batch. All integers are little-endian.
+ * The body starts with these fields:
  *
  *     offset  size  field
  *          0     4  magic "GWEB"
@@ -12,20 +13,32 @@
  *         16     8  device time when the batch was sent, ms since 1970
  *         24     4  CRC32C of bytes 0 to 23
  *
- *     S times  u16 length (1 to BATCH_SEGMENT_MAX), bytes, u32 CRC32C of both
- *     N times  u32 length of the head, head, u32 CRC32C of both,
- *              the object's bytes, u32 CRC32C of them
+ * The S segment headers (explained below) come next. Each is stored as:
  *
- *     head     u64 sequence, from 1, at least the floor
- *              u64 device time, ms since 1970
- *              u32 length of the object's bytes
- *              u8 flags, u8 class
- *              u8 segment: which header, from 0 (only with BATCH_SEALED)
- *              u8 M, count of metadata pairs, at most BATCH_META_MAX
- *              text bucket (none: the one the device was enrolled for),
- *              text key, text content type or none, M times text name, text
- *              value
- *     text     u16 length with its NUL (0: none), bytes, NUL
+ *     u16 length (1 to BATCH_SEGMENT_MAX), the header's bytes,
+ *     u32 CRC32C of the length and the bytes
+ *
+ * The N objects follow. Each is stored as:
+ *
+ *     u32 length of the head, the head, u32 CRC32C of the length and the head,
+ *     the object's bytes, u32 CRC32C of the object's bytes
+ *
+ * The head describes the object, and has these fields:
+ *
+ *     u64   sequence number (at least 1, and not below the floor)
+ *     u64   device time, ms since 1970
+ *     u32   length of the object's bytes
+ *     u8    flags
+ *     u8    class
+ *     u8    index of the segment header, from 0 (used only with BATCH_SEALED)
+ *     u8    M, count of metadata pairs, at most BATCH_META_MAX
+ *     text  bucket (if absent, the bucket that the device was enrolled for)
+ *     text  key
+ *     text  content type (may be absent)
+ *     M pairs of texts, each a metadata name and its value
+ *
+ * A text is a u16 length, the bytes and a NUL. The length includes the NUL, and
+ * a length of 0 means that the text is absent.
  *
  * A sealed (encrypted) object is an envelope as in crypto/seal.h. Several
  * envelopes can have the same segment header, so the batch lists these headers
@@ -34,11 +47,12 @@
  *
  * The response body is:
  *
- *     answer   0  4  magic "GWBA"
- *              4  4  N
- *              8  9N u64 sequence, u8 status (enum batch_status), for each
- *                    object in the order of the request
- *                 4  CRC32C of all preceding bytes
+ *     offset  size  field
+ *          0     4  magic "GWBA"
+ *          4     4  N, count of objects
+ *          8    9N  for each object, in the order of the request:
+ *                   u64 sequence number, u8 status (enum batch_status)
+ *       8+9N     4  CRC32C of all preceding bytes
  *
  * Threads: only one thread at a time may use a writer or a reader.
  */
@@ -69,7 +83,9 @@ struct err;
 
 enum batch_flag {
     BATCH_DELETE = 1, /* deletes the key; the object has no bytes */
-    BATCH_SEALED = 2, /* the bytes are a sealed envelope (crypto/seal.h) */
+    /* The object is encrypted, and its bytes have the envelope format that
+     * crypto/seal.h describes. */
+    BATCH_SEALED = 2,
 };
 #define BATCH_FLAGS_KNOWN (BATCH_DELETE | BATCH_SEALED)
 

@@ -78,8 +78,8 @@ struct edge_policy_class {
     uint64_t deadline_ms; /* 0: none */
 };
 
-/* The smallest data budget that a policy may set, in bytes. It is enough for a
- * few connections. */
+/* The lowest traffic limit that a policy may set for a device, in bytes. It is
+ * enough for the device to connect a few times. */
 #define EDGE_DATA_MIN ((uint64_t)64 << 10)
 #define EDGE_DATA_RESERVED 10 /* percent, by default */
 
@@ -145,9 +145,9 @@ struct edge_policy {
 void edge_policy_init(struct edge_policy *p);
 void edge_policy_free(struct edge_policy *p);
 
-/* Parses the JSON that the operator wrote. Returns ERR_BAD_INPUT with the
- * field's name ("classes.3.deadline: ..."), or ERR_LIMIT if a limit is
- * exceeded. */
+/* Parses a policy from the JSON that the operator wrote. Returns ERR_BAD_INPUT
+ * for an invalid policy, with a message that names the wrong field, as in
+ * "classes.3.deadline: ...". Returns ERR_LIMIT if a limit is exceeded. */
 int edge_policy_read(const void *json, size_t len, struct edge_policy *out,
                      struct err *err);
 

@@ -23,9 +23,12 @@ struct buf;
 
 struct habit {
     uint64_t since_ms; /* time of the first report; 0 if none */
-    /* Longest gap between reports in the week of the last report. */
+    /* The longest gap between two reports during the week in which the device
+     * last reported. */
     uint64_t gap_ms;
-    uint64_t earlier_gap_ms; /* longest gap in the week before that */
+    /* The longest gap between two reports during the week before the one that
+     * @gap_ms covers. */
+    uint64_t earlier_gap_ms;
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

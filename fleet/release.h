@@ -64,10 +64,12 @@ bool release_is_newer(const char *a, const char *b);
 
 /* Returns the entry of release_archs that equals @name, or NULL. */
 const char *release_arch(const char *name);
-/* Returns the architecture of an ELF program, or NULL if that is not in
+/* Returns the processor architecture that the ELF executable in @program was
+ * built for. Returns NULL if the architecture is not listed in
  * release_archs. */
 const char *release_arch_of(const void *program, size_t len);
-/* Returns the architecture that this program was built for, or NULL. */
+/* Returns the processor architecture that the running program was built for.
+ * Returns NULL if the architecture is not listed in release_archs. */
 const char *release_own_arch(void);
 
 /* Returns true if @device takes part in a rollout to @percent percent of the

@@ -5,14 +5,21 @@
  * read a member's contents, but tells the caller the offset at which they
  * begin.
  *
- *     block    512 bytes: a header, or a member's bytes padded with zeros
- *     header   name 100, mode 8, uid 8, gid 8, size 12, mtime 12, checksum 8,
- *              type 1, link 100, "ustar" 6, version 2, user 32, group 32,
- *              device 16, prefix 155, rest
- *     type     0, NUL, 7: a file; 5: a folder;
- *              x, g: pax records ("LEN key=value LF") for the next member,
- *              or for all; L, K: GNU's long name, long link
- *     end      two blocks of zeros, or the end of the input
+ * An archive consists of 512-byte blocks. Each member has a header block,
+ * followed by its contents, which are padded with zeros to a whole block. The
+ * archive ends with two blocks of zeros, or at the end of the input.
+ *
+ * A header has these fields, with their sizes in bytes: name (100), mode (8),
+ * uid (8), gid (8), size (12), mtime (12), checksum (8), type (1), link (100),
+ * "ustar" (6), version (2), user (32), group (32), device (16), prefix (155).
+ * The rest of the block is unused.
+ *
+ * The field "type" says what the member is:
+ *
+ *   - '0', '7' or NUL is a file, and '5' is a folder;
+ *   - 'x' holds pax records ("LEN key=value LF") for the next member, and 'g'
+ *     holds pax records for all members;
+ *   - 'L' holds a GNU long name, and 'K' a GNU long link name.
  *
  * Source: POSIX.1-2017, pax, ustar Interchange Format; GNU tar manual, Basic
  * Tar Format.

@@ -26,8 +26,8 @@ struct err;
 #define ACL_GRANTS_MAX 100 /* AWS's limit per list */
 #define ACL_NAME_MAX 128   /* maximum length of a user's name */
 
-/* Permissions as bits. A grant has one of the values in ACL_PERMISSIONS_TABLE.
- */
+/* The permissions that an ACL can grant, as bit flags. Each grant holds one of
+ * the values that ACL_PERMISSIONS_TABLE lists. */
 enum acl_permission {
     ACL_READ = 1,
     ACL_WRITE = 2,

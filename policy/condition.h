@@ -35,10 +35,13 @@ bool condition_ip_within(const struct condition_ip *net,
  * request. It holds the result of the last key lookup, and the last IP address
  * that was parsed. The caller must zero it before the first use. */
 struct condition_cache {
-    const char *ip_text; /* the last address parsed, or NULL */
+    /* The text of the IP address that was parsed most recently, or NULL. */
+    const char *ip_text;
     bool ip_good;
     struct condition_ip ip;
-    const char *key; /* the last key looked up, and the result of that lookup */
+    /* @key is the name of the condition key that was looked up most recently,
+     * and @found is the result of that lookup. */
+    const char *key;
     const struct iam_key *found;
 };
 
@@ -47,11 +50,11 @@ struct condition_cache {
 const struct iam_key *condition_key(const struct iam_request *q,
                                     const char *name);
 
-/* Returns the root user's second ARN (@q->root_as_user) if the request comes
- * from root and @value is the requester's ARN (@q->principal). Otherwise it
- * returns NULL. @value is a value from the request's context. If the result is
- * not NULL, the caller must test the condition against both ARNs, so that a
- * policy can name root by either one. */
+/* A policy can name the root user by either of two ARNs, and this function
+ * supplies the second one. @value is a value from the request's context. If it
+ * is the requester's ARN (the pointer @q->principal) and the requester is root,
+ * the function returns @q->root_as_user. The caller must then test the
+ * condition against both ARNs. In all other cases the function returns NULL. */
 const char *condition_other(const struct iam_request *q, const char *value);
 
 /* Compiles a condition. @operator is a name such as

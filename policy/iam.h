@@ -106,9 +106,9 @@ int iam_read_all(enum iam_kind kind, const char *bucket,
                  struct iam_policy **out, struct err *err);
 /* Compiles @text as the new policy of @bucket. Unlike iam_read, this function
  * refuses misspelt actions and unknown kinds of principal, because they would
- * never match a request. The argument @there holds the bucket's current policy.
- * If @text is identical to the current policy, the function skips these extra
- * checks. */
+ * never match a request. It skips these extra checks if @text is identical to
+ * the bucket's current policy, which the caller passes in the parameter
+ * @there. */
 int iam_read_new(const char *bucket, struct iam_text there,
                  struct iam_text text, struct iam_policy **out,
                  struct err *err);

@@ -4,12 +4,15 @@
  * loaded with iam_read, which does not apply these rules, so a policy that was
  * once accepted stays valid.
  *
- * There are two rules. Each non-empty Sid must be unique. Some issuers, such as
- * GitHub, give a token to anyone. If a role trusts such an issuer, the role's
- * trust policy must have a condition on the token's subject.
+ * There are two rules:
  *
- * Source: AWS "IAM JSON policy elements: Sid". Bucket policies are exempt,
- * because S3 accepts duplicate Sids.
+ *   1. Each non-empty Sid (statement id) must be unique. Bucket policies are
+ *      exempt, because S3 accepts duplicate Sids.
+ *   2. If a role trusts an identity provider that issues tokens to anyone, such
+ *      as GitHub, the role's trust policy must have a condition on the token's
+ *      subject.
+ *
+ * Source: AWS "IAM JSON policy elements: Sid".
  * Threads: any.
  */
 #ifndef GODWIT_POLICY_IAM_CHECK_H

@@ -110,8 +110,8 @@ struct store_rule {
     struct store_words openers;
     /* An upload must name one of these purposes, unless the list is empty. */
     struct store_words purposes;
-    /* True if the part of each object key after the prefix must be encrypted (a
-     * sealed name, see docs/SEAL.md). */
+    /* True if object keys must be encrypted. This applies to the part of each
+     * key that follows the rule's prefix (a sealed name, see docs/SEAL.md). */
     bool names_sealed;
     enum store_telling telling;
     /* When a version reaches the age @recode_ms, it is rewritten with the
@@ -136,10 +136,10 @@ struct store_policy {
     struct store_zones data;
     uint32_t realm;
     /* The zones in which the cluster's servers are allowed to run. An empty
-     * list allows any zone. The policy has three lists of zones, named
-     * "catalogue", "keys" and "repair", and this field holds the zones that all
-     * three allow. All three lists apply to every server, because every server
-     * has the whole catalogue and may take part in repairs. */
+     * list allows any zone. The policy document has three lists of zones, named
+     * "catalogue", "keys" and "repair". This field is their intersection,
+     * because every server has the whole catalogue and may take part in
+     * repairs, and so must satisfy all three lists. */
     struct store_zones servers;
     /* The name of the metadata field that identifies the person whose data an
      * object contains (the data subject), or NULL. */
@@ -180,7 +180,8 @@ struct store_care {
     uint32_t versions;
     const struct store_rule *versions_by;
 };
-/* Combines the rules for @key. If @p is NULL, no rule applies. */
+/* Finds all rules whose prefix matches @key, and stores their combined effect
+ * in @out. If @p is NULL, no rule applies. */
 void store_policy_care(const struct store_policy *p, const void *key,
                        size_t key_len, struct store_care *out);
 
