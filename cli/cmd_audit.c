@@ -257,9 +257,9 @@ static int each_line(const struct options *o,
             done = point && number >= end;
         }
         if (rc == 0 && !done && p.after == before) {
-            rc =
-                err_set(err, ERR_CORRUPT, "the log ends before checkpoint %llu",
-                        (unsigned long long)end);
+            rc = err_set(err, ERR_CORRUPT,
+                         "the audit log ends before it reaches checkpoint %llu",
+                         (unsigned long long)end);
         }
     }
     buf_free(&p.page);
@@ -318,7 +318,7 @@ static int check_file(struct audit_check *c, const char *path, struct err *err)
         const char *plain = text_file_trim(line, &len);
         rc = memcmp(line, "\xff\xfe", 2) == 0 /* PowerShell's '>' */
                  ? err_set(err, ERR_BAD_INPUT,
-                           "is UTF-16: save the file as UTF-8")
+                           "the file is UTF-16; save it as UTF-8")
                  : audit_check_line(c, plain, len, err);
     }
     if (rc == 0 && ferror(f)) {
@@ -375,8 +375,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     printf("\n");
     if (o->key.count == 0) {
         printf(
-            "no --key was given: compare the key above with the one that "
-            "`godwit audit level` shows\n");
+            "no --key was given, so compare the signing key above with the "
+            "store's key, which `godwit audit level` shows\n");
     }
     if (c.lost > 0) {
         printf(
@@ -490,8 +490,9 @@ const struct cli_command cli_audit = {
     "ls | export FILE | verify [FILE] | level [none|denied|writes|all]",
     "read and verify the audit log",
     "The log always records configuration changes. The level selects which "
-    "requests it also records: none; denied (the default); writes, which adds "
-    "allowed requests that change something; or all.\n\n"
+    "requests it also records. \"none\" records no requests, and \"denied\" "
+    "(the default) records denied requests. \"writes\" also records allowed "
+    "requests that change something, and \"all\" records every request.\n\n"
     "Each entry contains the hash of the previous one, and the servers sign "
     "checkpoints. So verify detects entries that were removed, changed or "
     "moved. verify reads the log in the store, or a FILE made by export. "

@@ -52,15 +52,17 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
     CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
-            "Number of objects to read, replace or delete. The default depends "
-            "on --size. If you omit this option, a put test of small objects "
-            "replaces none: every request writes a new key."),
+            "Number of objects that the test reads, overwrites or deletes. The "
+            "default depends on --size. By default, a put test with small "
+            "objects writes a new key with every request."),
     CLI_ROW(struct options, "bucket", STRING, bucket, "godwit-bench", 0, 0,
             "NAME", "Bucket to use; created if missing."),
     CLI_ROW(struct options, "threads", UINT, threads, "1", 1, LOAD_THREADS_MAX,
             "N", "Number of threads that send requests."),
     CLI_ROW(struct options, "unsigned", BOOL, unsigned_requests, NULL, 0, 0,
-            NULL, "Do not sign requests, for servers such as nginx."),
+            NULL,
+            "Do not sign requests. Use this to measure a plain HTTP server "
+            "such as nginx."),
     CLI_ROW(
         struct options, "payload", STRING, payload, "unsigned", 0, 0, "KIND",
         "Whether the signature of a PUT covers its body: unsigned or sha256."),

@@ -143,7 +143,7 @@ static int run(int argc, char **argv)
 const struct cli_command cli_bucket = {
     "bucket",
     "show|set [options] BUCKET",
-    "show and set how a bucket stores its bytes",
+    "show and set a bucket's erasure code and compression",
     "show prints a bucket's erasure code and compression. set changes them for "
     "new objects. Existing objects are rewritten in the background, and show "
     "reports the progress.",

@@ -29,9 +29,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Read objects whose names are sealed (encrypted) with the first "
-            "identity in FILE. On the command line, give the object names in "
-            "plain text."),
+            "Read objects whose names are sealed (encrypted). Give the names "
+            "in plain text; the command seals them with the first identity "
+            "(private key) in FILE to find the objects."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -47,7 +47,7 @@ static int to_stdout(void *arg, const void *p, size_t len, struct err *err)
             continue;
         }
         if (n < 0) {
-            return err_errno(err, "write to standard output");
+            return err_errno(err, "could not write to standard output");
         }
         at += n;
         len -= (size_t)n;

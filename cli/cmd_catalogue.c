@@ -32,7 +32,7 @@ static const struct config_row table[] = {
             "The data folder of the local server. Without it, backup and "
             "shrink use the server at --endpoint."),
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
-            "backup: write this new file."),
+            "backup: write the backup to this new file."),
     CLI_ROW(struct options, "from", STRING, from, NULL, 0, 0, "FILE",
             "restore: the backup."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
@@ -209,7 +209,7 @@ static int restore(const struct options *o, struct err *err)
             "voter\n",
             cli_time(r.made_ms, made), (unsigned long long)r.applied);
         if (r.aside != NULL) {
-            printf("the previous catalogue is now %s\n", r.aside);
+            printf("the previous catalogue was moved to %s\n", r.aside);
         }
         if (r.member) {
             printf(
@@ -248,7 +248,7 @@ static int recover(const struct options *o, struct err *err)
         printf(
             "recovered up to log entry %llu, including %llu entries that were "
             "not applied yet; this server is the only voter\n"
-            "the previous catalogue is now %s\n"
+            "the previous catalogue was moved to %s\n"
             "on each other remaining server: stop it, run godwit catalogue "
             "rejoin --data DIR --yes, and start it\n",
             (unsigned long long)r.applied, (unsigned long long)r.log_unread,
@@ -271,7 +271,8 @@ static int rejoin(const struct options *o, struct err *err)
         rc = store_catalogue_rejoin(o->data, &aside, err);
     }
     if (rc == 0) {
-        printf("the previous catalogue is now %s; start the server\n", aside);
+        printf("the previous catalogue was moved to %s; start the server\n",
+               aside);
     }
     free(aside);
     return rc;

@@ -37,12 +37,13 @@ static const struct config_row table[] = {
             "that time, the data is still readable if you restore a backup of "
             "the catalogue. Default: 7d."),
     CLI_ROW(struct options, "read-max", STRING, read_max, NULL, 0, 0, "BYTES",
-            "add: once a server has read this much from the remote in a day "
-            "(UTC), it refuses new reads. Default: 0, no limit."),
+            "add: how many bytes each server may read from the remote per day "
+            "(UTC). A server that has reached this limit refuses new reads. "
+            "Default: 0 (no limit)."),
     CLI_ROW(struct options, "check-every", STRING, check_every, NULL, 0, 0,
             "TIME",
-            "add: how often the remote is compared with the catalogue. "
-            "Default: 7d."),
+            "add: how often to check that the class's data at the remote "
+            "matches the catalogue. Default: 7d."),
     CLI_ROW(struct options, "piece-bytes", STRING, piece_bytes, NULL, 0, 0,
             "BYTES",
             "add: objects larger than this are stored at the remote in pieces "
@@ -144,8 +145,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } changes[] = {{"add", "POST", "/-/classes", NULL},
                    {"rm", "DELETE", "/-/classes", NULL},
                    {"empty", "POST", "/-/classes/empty",
-                    "The class's objects are being moved out; godwit class ls "
-                    "shows the state."},
+                    "The objects are being moved out of this storage class; "
+                    "godwit class ls shows its state."},
                    {"check", "POST", "/-/classes/check",
                     "The remote is being compared with the catalogue; godwit "
                     "class ls shows what is missing."}};
@@ -191,9 +192,9 @@ const struct cli_command cli_class = {
     "header x-amz-storage-class refer to a class by its name. Repeat add to "
     "reopen a closed class, or to change a class's settings; its erasure code "
     "and location cannot be changed.\n\n"
-    "check compares a remote's bucket with the catalogue now. It deletes any "
-    "of the class's data at the remote that the catalogue does not refer to "
-    "and that is older than --keep. Do not run check on a copy of a store.\n\n"
+    "check compares the class's data at the remote with the catalogue now. "
+    "Data that the catalogue does not refer to is deleted if it is older than "
+    "--keep. Do not run check on a copy of a store.\n\n"
     "empty closes a class to new objects, and moves its objects out in the "
     "background. rm removes a class that is empty.",
     table,

@@ -163,8 +163,8 @@ static int copy_single(const struct options *o, struct copy *c,
         (strcmp(from, "-") == 0 && strcmp(base_name(i.to), "-") == 0 &&
          c->direction == COPY_UP && strcmp(to, i.to) != 0)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "%s: the target cannot be named after this source; give "
-                     "the target's full name",
+                     "%s: cannot derive a name for the copy from this source; "
+                     "give the target's full name",
                      from);
     }
     if (rc == 0 && c->direction == COPY_DOWN && strcmp(i.to, "-") != 0) {
@@ -254,8 +254,10 @@ static int check_named(const char *way, const char *what, bool in_store,
     if (in_store || (profile == NULL && endpoint == NULL)) {
         return 0;
     }
-    return err_set(err, ERR_BAD_INPUT, "--%s-%s: %s does not begin with s3://",
-                   way, profile != NULL ? "profile" : "endpoint", what);
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "--%s-%s: cannot be used, because %s does not begin with s3://", way,
+        profile != NULL ? "profile" : "endpoint", what);
 }
 
 static int open_stores(const struct options *o, bool from, bool to,
@@ -460,8 +462,8 @@ const struct cli_command cli_cp = {
     "Copy files to objects, objects to files, or objects to objects. Objects "
     "are s3://BUCKET/KEY, and '-' is standard input or output. If TARGET is a "
     "folder or a bucket, or ends in '/', the source's name is appended. With "
-    "--recursive, the contents of one SOURCE go below TARGET; several sources "
-    "each keep their own name there.\n\n"
+    "--recursive and one SOURCE, its contents are copied directly into TARGET. "
+    "With several sources, each is copied into TARGET under its own name.\n\n"
     "Large files are sent in parts. After an interruption, the same command "
     "resumes where it stopped; --no-clobber skips what exists. With "
     "--recursive, links to files are followed, links to folders are not, and "

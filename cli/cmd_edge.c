@@ -182,10 +182,10 @@ static int enroll(const struct edge_options *o, const char *name,
                        "the device's name");
     }
     if (o->names != NULL && o->json) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--names cannot be used with --json, because the "
-                       "server's JSON lacks the part of the enrolment code "
-                       "that holds the key for sealing names");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--names cannot be used with --json: the enrolment code in the "
+            "server's JSON would not include the key for sealing object names");
     }
     rc = read_prefix(o, name, &prefix, err);
     if (rc != 0) {
@@ -572,8 +572,8 @@ static void print_policy(const char *d, uint64_t now_ms)
             printf("%s: %s\n", name, refused);
         }
         if (redact != NULL) {
-            printf("%s: its bucket's policy also redacts %.*s\n", name,
-                   (int)redact_len, redact);
+            printf("%s: the policy of the device's bucket also redacts %.*s\n",
+                   name, (int)redact_len, redact);
         }
         printf("%.*s\n", (int)len, policy);
     }
@@ -675,11 +675,12 @@ static int act_alone(const struct edge_options *o, const char *verb,
         return edge_update_offer(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
-        return has_terms(o) ? err_set(err, ERR_BAD_INPUT,
-                                      "a group's enrolment code uses the "
-                                      "group's bucket, prefix and recipients: "
-                                      "set these with godwit edge group")
-                            : edge_group_code(o, err);
+        return has_terms(o)
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "devices that enrol with a group's code get the "
+                             "group's bucket, prefix and recipients; set these "
+                             "with godwit edge group instead")
+                   : edge_group_code(o, err);
     }
     if (o->group != NULL && strcmp(verb, "remove") == 0) {
         return remove_group(o, err);

@@ -98,7 +98,8 @@ static int read_asked(const struct options *o, const struct cli_target *t,
     }
     if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
-                       "--subject and --device need a whole bucket: s3://%s",
+                       "--subject and --device apply to a whole bucket; give "
+                       "s3://%s without a key",
                        t->bucket);
     }
     if (o->subject != NULL && (equals == o->subject || *o->subject == '\0')) {
@@ -152,8 +153,8 @@ static void print_dry_run(const char *json)
     }
     if (json_u64(json, "moves") > 0) {
         printf(
-            "would stop `godwit move` from copying matching versions that are "
-            "still in the old store\n");
+            "would also prevent `godwit move` from copying these objects' "
+            "versions from the old store\n");
     }
 }
 
@@ -186,7 +187,7 @@ static void print_unclean(const char *e)
 {
     char *aside = json_text(e, "aside");
 
-    printf(", traces remain on server");
+    printf(", but traces of the erased objects remain on server");
     for (size_t i = 0; i < json_count(e, "unclean"); i++) {
         printf(" %llu", strtoull(json_item(e, "unclean", i), NULL, 10));
     }
@@ -227,7 +228,7 @@ static void print_state(const char *e)
         printf(": %llu on hold, %llu retained", (unsigned long long)held,
                (unsigned long long)retained);
         if (until > 0) {
-            printf(" (the first until %s)", cli_time(until, time));
+            printf(" (the earliest retention ends %s)", cli_time(until, time));
         }
     } else if (strcmp(state, "done") == 0 && !json_true(e, "clean")) {
         print_unclean(e);
@@ -583,12 +584,13 @@ static int verify(const struct options *o, const char *path, struct err *err)
         char *kind = json_text((char *)payload.data, "godwit");
         jws_key_text(key, text);
         if (strcmp(kind, "erasure receipt") != 0) {
-            rc = err_set(err, ERR_BAD_INPUT, "is not a receipt");
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "the file is not an erasure receipt");
         } else if (o->key != NULL && strcmp(o->key, text) != 0) {
-            rc = err_set(
-                err, ERR_MISMATCH,
-                "it is signed by %s, which is not the key given with --key",
-                text);
+            rc = err_set(err, ERR_MISMATCH,
+                         "the receipt is signed by %s, which is not the key "
+                         "given with --key",
+                         text);
         }
         free(kind);
     }

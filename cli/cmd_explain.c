@@ -164,7 +164,7 @@ static void print_lost(const char *json)
         printf("  version %s, %llu bytes: %s%s\n", version,
                (unsigned long long)json_u64(v, "bytes"), why,
                json_true(v, "silent")
-                   ? "; an unreachable drive may still have it"
+                   ? "; the data may still exist on an unreachable drive"
                    : "");
         free(key);
         free(version);

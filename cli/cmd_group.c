@@ -20,7 +20,8 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
             "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
-            ". It is added to the members' own policies."),
+            ". The group's policy applies in addition to each member's own "
+            "policies."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
             "policy: remove the policy."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,

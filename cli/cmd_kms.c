@@ -144,10 +144,10 @@ const struct cli_command cli_kms = {
     "ls | create|rotate|disable|enable NAME | root [rotate]",
     "create and rotate encryption keys",
     "An upload that uses aws:kms selects one of the store's master keys by "
-    "name. The key \"s3\" is used for AES256, and for aws:kms without a key "
-    "name. \"kms rotate\" adds a version of a key. New objects use that "
-    "version, and existing objects stay readable with the older ones. While a "
-    "key is disabled, its objects cannot be read or written.\n\n"
+    "name. Uploads that use AES256, or aws:kms without a key name, get the key "
+    "named \"s3\". \"kms rotate\" adds a version of a key. New objects use "
+    "that version, and existing objects stay readable with the older ones. "
+    "While a key is disabled, its objects cannot be read or written.\n\n"
     "Master keys are stored in the catalogue, encrypted with the root key. The "
     "server reads the root key from master.key, or from the source given by "
     "--master-key. \"kms root\" shows the state of the root key, and \"kms "

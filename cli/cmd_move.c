@@ -44,8 +44,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "With switch, proceed even if some versions could not be copied. "
             "With end, skip the final check of the old store, and do not wait "
-            "for Expires headers and checksums that have not been copied yet; "
-            "they are lost."),
+            "until all Expires headers and checksums have been copied. Those "
+            "that have not been copied are lost."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
@@ -178,9 +178,10 @@ static int show_status(struct run *r, const char *bucket, struct err *err)
 static int refuse_failures(const char *move, struct err *err)
 {
     move_report_lines(move, "last.problems");
-    return err_set(err, ERR_IO,
-                   "%llu versions have failed; try again, or use --force",
-                   (unsigned long long)json_u64(move, "last.failed"));
+    return err_set(
+        err, ERR_IO,
+        "%llu versions could not be copied; try again, or use --force",
+        (unsigned long long)json_u64(move, "last.failed"));
 }
 
 static int finish_switch(const struct run *r, const char *bucket,
@@ -240,7 +241,8 @@ static int finish_prove(const struct run *r, const char *bucket,
     if (rc == 0 && r->o->bytes &&
         (!json_true(move, "proof_bytes") || json_u64(move, "proof.away") > 0)) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "not all bytes were compared; try again");
+                     "not all bytes were compared between the two stores; run "
+                     "prove --bytes again");
     }
     buf_free(&token);
     free(path);
@@ -387,7 +389,7 @@ static int keep_key(const struct run *r, struct err *err)
         char *key = json_text((char *)json.data, "access_key");
         printf("key %s: %s\n", key,
                json_true((char *)json.data, "added")
-                   ? "is now an access key of root"
+                   ? "is now a root access key of this store"
                    : "works here already");
         free(key);
     }

@@ -47,7 +47,7 @@ static void print_end(const char *v, const char *kept)
     if (json_true(v, "due")) {
         printf("at the next lifecycle run");
     } else if (strcmp(kept, "hold") == 0) {
-        printf("when the hold has ended");
+        printf("when the legal hold has ended");
     } else {
         printf("after %s", cli_time(ends > until ? ends : until, time));
     }
@@ -117,7 +117,7 @@ static void print_explained(const char *json)
 {
     size_t rules = json_count(json, "rules");
 
-    printf(rules > 0 ? "rules:" : "no rule applies to it\n");
+    printf(rules > 0 ? "rules:" : "no rule applies to this object\n");
     for (size_t i = 0; i < rules; i++) {
         const char *r = json_item(json, "rules", i);
         char *name = json_text(r, "name"), *sealing = json_text(r, "sealing");
@@ -389,7 +389,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(verb, "template") == 0) {
         return rest == 3 ? print_template(argv[2], argv[3], err)
                          : err_set(err, ERR_BAD_INPUT,
-                                   "template needs a name and a bucket");
+                                   "template needs two arguments: a template "
+                                   "name and a bucket");
     }
     if (rest > 2) {
         return err_set(err, ERR_BAD_INPUT, "too many arguments for %s", verb);

@@ -71,23 +71,24 @@ static const struct config_row table[] = {
     FLAG("keys", keys,
          "Let people who sign in through this provider create access keys for "
          "themselves. --no-keys suspends the existing keys."),
-    CLI_ROW(
-        struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
-        "TIME",
-        "How long to wait for an answer. Default: 4s, or 10s for a directory."),
+    CLI_ROW(struct options, "timeout", DURATION, timeout_ms, NULL, 1000, 60000,
+            "TIME",
+            "How long to wait for the provider to answer. Default: 4s, or 10s "
+            "for an LDAP directory."),
     CLI_ROW(struct options, "recheck", DURATION, recheck_ms, NULL, 1000, 300000,
             "TIME",
-            "How often to check that signed-in people are still in the "
+            "How often to check that signed-in people still exist in the LDAP "
             "directory. Default: 5m."),
     TEXT("claim", claim, "CLAIM=VALUE",
-         "map, unmap: match tokens whose claim has this value, which may end "
-         "in *."),
+         "map, unmap: match the tokens in which CLAIM equals VALUE. VALUE may "
+         "end in the wildcard *."),
     TEXT("group", group, "DN",
          "map, unmap: match the members of this LDAP group."),
     TEXT("user", user, "DN|NAME",
          "For map and unmap, a person's DN; for test, a login name."),
     TEXT("attach", attach, "LIST",
-         "map: managed policies of root's account, or " READY_POLICY_NAMES "."),
+         "map: the policies to grant. Name managed policies of root's account, "
+         "or " READY_POLICY_NAMES "."),
     TEXT("token-file", token_file, "FILE", "test: the token."),
     TEXT("password-file", password_file, "FILE", "test: the user's password."),
     FLAG("json", json, "ls, test: print all details as JSON."),
@@ -353,8 +354,8 @@ static int map(const struct options *o, const char *which, bool removes,
     if (removes ? o->attach != NULL
                 : o->attach == NULL || !o->attach[strspn(o->attach, ", ")]) {
         return err_set(err, ERR_BAD_INPUT, "%s",
-                       removes ? "unmap removes a whole rule, and takes no "
-                                 "--attach"
+                       removes ? "unmap does not accept --attach, because it "
+                                 "always removes the whole rule"
                                : "--attach is needed");
     }
     match = o->group != NULL  ? mem_printf("group=%s", o->group)
@@ -449,10 +450,10 @@ const struct cli_command cli_provider = {
     "make this command trust Godwit's own certificate, use "
     "$GODWIT_CA_BUNDLE.\n\n"
     "map gives policies to the people who have a claim or are in a group, and "
-    "unmap removes such a rule. People who match no rule cannot sign in, "
-    "except to a role that trusts the provider. test checks a token, a "
-    "directory or one of its users, and shows the claims, groups and policies, "
-    "or the check that fails.\n\n"
+    "unmap removes such a rule. People who match no rule cannot sign in, but "
+    "they can still assume a role that trusts the provider. test checks a "
+    "token, a directory, or a user of a directory. It shows the resulting "
+    "claims, groups and policies, or says which check failed.\n\n"
     "You can give an issuer's URL instead of NAME. To give a name to a "
     "provider that was created through the IAM API, use set NAME --oidc URL.",
     table,

@@ -215,11 +215,11 @@ static int remove_target(const struct options *o, struct s3_client *c,
     if (rc == 0 && o->bucket) {
         rc = s3_client_delete_bucket(c, t->bucket, err);
         if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
-            err_set(
-                err, rc,
-                "the bucket still has old versions (`godwit ls --versions`); "
-                "`godwit erase s3://%s --recursive` removes them",
-                t->bucket);
+            err_set(err, rc,
+                    "the bucket still has old versions; list them with `godwit "
+                    "ls --versions`, or remove them with `godwit erase s3://%s "
+                    "--recursive`",
+                    t->bucket);
         }
     }
     if (rc == ERR_NO_BUCKET && o->force) {

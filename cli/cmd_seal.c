@@ -32,11 +32,12 @@ static const struct config_row seal_table[] = {
     CLI_ROW(struct seal_options, "recipient", LIST, recipients, NULL, 0, 0,
             "AGE1...", "A public key that can open the file; -r for short."),
     CLI_ROW(struct seal_options, "output", STRING, output, NULL, 0, 0, "FILE",
-            "Default: the file's name with " SUFFIX " or " SUFFIX_AGE "."),
+            "The file to write. Default: the input file's name plus " SUFFIX
+            " or " SUFFIX_AGE "."),
     CLI_ROW(struct seal_options, "algorithm", STRING, algorithm, "aes-256-gcm",
             0, 0, "NAME", "aes-256-gcm, or chacha20-poly1305."),
     CLI_ROW(struct seal_options, "age", BOOL, age, NULL, 0, 0, NULL,
-            "Write a standard age file, for any age tool."),
+            "Write a standard age file, which any age tool can decrypt."),
     CLI_ROW(struct seal_options, "compress", BOOL, compress, NULL, 0, 0, NULL,
             "Compress with zstd first; the sealed file's size then reveals "
             "something about the content."),
@@ -54,7 +55,8 @@ static const struct config_row open_table[] = {
             "File with the identities to decrypt with, from godwit identity "
             "create."),
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
-            "Default: the name without " SUFFIX " or " SUFFIX_AGE "."),
+            "The file to write. Default: the input file's name without " SUFFIX
+            " or " SUFFIX_AGE "."),
     CLI_ROWS_END,
 };
 

@@ -378,7 +378,7 @@ static const char *add_object(struct copy *c, const struct s3_object *o,
     /* What is copied later would be the copy. */
     if (within_bucket(c) && text_starts(path, prefix)) {
         free(path);
-        return "would overwrite another source object";
+        return "the copy would overwrite another source object";
     }
     add_item(c, mem_strdup(o->key), path, o->size, NULL);
     return NULL;

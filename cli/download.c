@@ -92,7 +92,8 @@ static int open_part(struct job *j, struct err *err)
             return err_errno(err, "%s", j->part_path);
         }
         if (flock(j->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-            return err_set(err, ERR_LOCKED, "%s: another process is writing it",
+            return err_set(err, ERR_LOCKED,
+                           "%s: another process is writing this file",
                            j->part_path);
         }
         /* Who had it may have given it its name just now. */
@@ -241,7 +242,7 @@ const char *download_name(const char *relative, char **path)
     }
     if (*last == '\0' || strcmp(last, ".") == 0) {
         buf_free(&b);
-        return "is not a valid file name";
+        return "the key is not a valid file name";
     }
     *path = (char *)buf_take(&b, &len);
     return NULL;

@@ -142,7 +142,7 @@ static void print_offers(const struct edge_options *o, const char *json)
     if (o->json) {
         fputs(json, stdout);
     } else if (offer == NULL) {
-        printf("%s offers no update\n", o->group);
+        printf("no update is offered to the group %s\n", o->group);
     } else {
         printf("%-7s %-10s %5s %8s %8s %8s %8s  %s\n", "ARCH", "VERSION",
                "SHARE", "DEVICES", "SELECTED", "UPDATED", "FAILED", "RELEASE");

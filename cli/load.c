@@ -630,13 +630,13 @@ static int make_body(struct load *load, struct err *err)
     load->body_fd = memfd_create("godwit-bench", MFD_CLOEXEC);
     if (load->body_fd < 0 ||
         ftruncate(load->body_fd, (off_t)load->body_file) != 0) {
-        return err_errno(err, "allocate the request body");
+        return err_errno(err, "could not allocate the request body");
     }
     load->body = mmap(NULL, load->body_file, PROT_READ | PROT_WRITE, MAP_SHARED,
                       load->body_fd, 0);
     if (load->body == MAP_FAILED) {
         load->body = NULL;
-        return err_errno(err, "allocate the request body");
+        return err_errno(err, "could not allocate the request body");
     }
     if (o->op != LOAD_PUT && o->op != LOAD_MIXED) {
         return 0; /* no body is sent, so its pages are never touched */

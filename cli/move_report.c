@@ -117,11 +117,13 @@ int move_report_proof(const struct buf *token, const char *key, struct err *err)
     kind = json_text(text, "godwit");
     text_hex(signer, sizeof signer, hex);
     if (strcmp(kind, "move proof") != 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "is not the proof of a move");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the file is not a proof made by godwit move prove");
     } else if (key != NULL && !text_ieq(key, hex)) {
         rc = err_set(
             err, ERR_MISMATCH,
-            "it is signed by %s, which is not the key given with --key", hex);
+            "the proof is signed by %s, which is not the key given with --key",
+            hex);
     } else {
         print_proof(text, hex);
         if (!json_true(text, "complete")) {

@@ -100,8 +100,8 @@ bool move_settings(const struct move_bucket *b)
             rc = put_setting(b, rows[i].sub, document, &err);
         } else if (rc == 0 && rows[i].mark != NULL &&
                    strstr(document, rows[i].mark) != NULL) {
-            rc = err_set(&err, ERR_UNSUPPORTED, "configure it with %s",
-                         rows[i].how);
+            rc = err_set(&err, ERR_UNSUPPORTED,
+                         "configure this setting with %s", rows[i].how);
         }
         if (rc != 0) {
             err_wrap(&err, rc, "%s: %s was not copied", b->name, rows[i].sub);
@@ -124,9 +124,13 @@ int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err)
         if (rc == 0 && document[0] != '\0' && bring) {
             rc = put_setting(b, "lifecycle", document, err);
         } else if (rc == 0 && document[0] != '\0') {
-            printf("%s: only %s has lifecycle rules\n", b->name, b->remote);
+            printf(
+                "%s: the lifecycle rules at the remote %s have not been copied "
+                "to this store\n",
+                b->name, b->remote);
         }
     }
     free(document);
-    return rc != 0 ? err_wrap(err, rc, "lifecycle was not copied") : 0;
+    return rc != 0 ? err_wrap(err, rc, "the lifecycle rules were not copied")
+                   : 0;
 }

@@ -166,12 +166,12 @@ def test_no_copy_replaces_another_of_the_same_command(server, raw, tmp):
     done = server.cli("cp", "-r", "s3://cli-self/a", "s3://cli-self/",
                       check=False)
     assert done.returncode == 1
-    assert b"a/a/x: not copied: would overwrite another" in done.stderr
+    assert b"a/a/x: not copied: the copy would overwrite another" in done.stderr
     assert raw.get("cli-self", "a/x").body == b"a/x"
     assert raw.get("cli-self", "x").body == b"a/x"
     done = server.cli("cp", "-r", "s3://cli-self", tmp, check=False)
     assert done.returncode == 1
-    assert b"note/: not copied: is not a valid file name" in done.stderr
+    assert b"note/: not copied: the key is not a valid file name" in done.stderr
     assert b"mark/" not in done.stderr
 
 

@@ -132,8 +132,8 @@ def test_stores_that_are_not_named_well_are_refused(stores, tmp):
             (("--from-profile", "none", "s3://a/k", tmp),
              "no section [none]"),
             (("--from-profile", "old", tmp, "s3://b/k"),
-             "--from-profile: SOURCE does not begin with s3://"),
+             "--from-profile: cannot be used, because SOURCE does not begin with s3://"),
             (("--to-endpoint", new.endpoint, "s3://b/k", tmp),
-             "--to-endpoint: TARGET does not begin with s3://")):
+             "--to-endpoint: cannot be used, because TARGET does not begin with s3://")):
         done = godwit("cp", *words)
         assert done.returncode in (1, 2) and why in done.stderr, done.stderr

@@ -332,7 +332,7 @@ def test_what_is_asked_wrongly_is_refused_by_name(store, s3, bucket):
     for arguments, said in (
             ((f"s3://{bucket}",), "--recursive"),
             (("s3://",), "bucket"),
-            ((f"s3://{bucket}/k", "--subject", "a=b"), "need a whole bucket"),
+            ((f"s3://{bucket}/k", "--subject", "a=b"), "apply to a whole bucket"),
             ((f"s3://{bucket}", "--subject", "ab"), "identifies the data subject"),
             ((f"s3://{bucket}", "--subject", "A B=c"), "field"),
             ((f"s3://{bucket}/k", "--version", "zz"), "version id"),

@@ -118,7 +118,7 @@ def test_a_template_is_a_valid_policy(tmp_path, name, asks):
 @pytest.mark.parametrize("arguments, reason", [
     (["template", "nothing", "abc"], "records|expiring"),
     (["template", "records", 'a"bc'], "a bucket name"),
-    (["template", "records"], "a name and a bucket"),
+    (["template", "records"], "a template name and a bucket"),
     (["check", "one", "two"], "too many arguments")])
 def test_wrong_arguments_print_no_policy(arguments, reason):
     done = run_godwit("policy", *arguments)

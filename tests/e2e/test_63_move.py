@@ -525,7 +525,7 @@ def test_failures_are_shown_and_stop_nothing_else(from_fake):
     with refused(503):
         read(move.s3, "wrong")
     move.wait(lambda s: move.new.metrics()["godwit_move_failed"] == 4)
-    assert "3 versions have failed" in move("switch", ok=False)
+    assert "3 versions could not be copied" in move("switch", ok=False)
     assert move.prove(ok=False)["missing"] == 3
 
     old.before = lambda *_: 503
@@ -750,7 +750,7 @@ def test_only_root_keeps_the_key_of_the_remote(from_fake):
     assert move.s3.list_buckets()["Buckets"] == []
     move.new.cli("user", "remove", "ada")
 
-    assert "key old-key: is now an access key of root" in move("start", "--keep-key")
+    assert "key old-key: is now a root access key" in move("start", "--keep-key")
     assert "works here already" in move("start", "--keep-key")
     move.look()
     assert read(move.new.client(key, secret), "a") == b"1"

@@ -248,7 +248,7 @@ static void keys_are_files_within_their_folder(void **state)
     }
     for (size_t i = 0; i < COUNT(folders); i++) {
         assert_string_equal(download_name(folders[i], &name),
-                            "is not a valid file name");
+                            "the key is not a valid file name");
     }
 }
 
