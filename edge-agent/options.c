@@ -34,20 +34,23 @@ const struct config_row agent_table[] = {
      "Receive syslog messages at udp://ADDR:PORT, tcp://ADDR:PORT or the path "
      "of a socket, and store them below syslog/."},
     {"syslog-remote", CONFIG_BOOL, AT(sources.syslog_remote), NULL, 0, 0, NULL,
-     "Allow --syslog addresses other than loopback. Anybody who reaches them "
-     "can write."},
+     "Allow --syslog addresses other than loopback. Anybody who can reach such "
+     "an address can send messages, which the agent stores."},
     {"lines-wait", CONFIG_DURATION, AT(sources.wait_ms), "10s", 10, 86400000,
      "TIME",
      "Collect the lines of each --tail, --command or --syslog source for this "
      "long, then store them as one object."},
     {"lines-count", CONFIG_UINT, AT(sources.count), "1000", 1, 100000, "N",
-     "Store a source's collected lines as soon as there are this many."},
+     "Store the lines of a --tail, --command or --syslog source as one object "
+     "as soon as this many have been collected."},
     {"lines-size", CONFIG_SIZE, AT(sources.size), "64KiB", 1, INTAKE_SMALL,
      "SIZE",
-     "Store a source's collected lines as soon as they reach this size."},
+     "Store the lines of a --tail, --command or --syslog source as one object "
+     "as soon as they add up to this size."},
     {"lines-class", CONFIG_UINT, AT(sources.class_id), "5", 0,
      SPOOL_CLASSES - 1, "N",
-     "The class (priority) of the objects that hold collected lines."},
+     "The priority class of the objects that hold lines from --tail, --command "
+     "or --syslog."},
     {"recipient", CONFIG_LIST, AT(recipient), NULL, 0, 0, "age1...",
      "Encrypt (seal) objects for this public key before writing them to the "
      "disk."},
@@ -82,8 +85,9 @@ const struct config_row agent_table[] = {
      "Compress before sealing, if that saves at least a sixteenth of the size. "
      "Cannot be combined with --format age."},
     {"mqtt", CONFIG_STRING, AT(mqtt), NULL, 0, 0, "URL",
-     "Store messages from this broker: mqtt://127.0.0.1:1883, or with TLS "
-     "mqtts://HOST[:8883]. Each is acknowledged once it is durable."},
+     "Store messages from this MQTT broker, such as mqtt://127.0.0.1:1883, or "
+     "mqtts://HOST[:8883] for TLS. Each message is acknowledged once it is "
+     "stored durably."},
     {"mqtt-topic", CONFIG_LIST, AT(mqtt_topic), NULL, 0, 0, "FILTER",
      "Topics to subscribe to, such as sensors/#. A message's topic becomes "
      "part of its object key."},
@@ -142,12 +146,14 @@ const struct config_row agent_table[] = {
      "Allow a gateway, S3 endpoint or MQTT broker on another machine without "
      "TLS. For tests only."},
     {"newest-first", CONFIG_BOOL, AT(newest_first), NULL, 0, 0, NULL,
-     "Deliver the newest first within a class, not the oldest."},
+     "Within each priority class, deliver the newest objects first instead of "
+     "the oldest."},
     {"rate", CONFIG_SIZE, AT(rate), NULL, 0, 0, "SIZE",
-     "Limit delivery to this many bytes per second; 0: no limit."},
+     "Limit delivery to this many bytes per second; 0 means no limit."},
     {"data-day", CONFIG_SIZE, AT(data_day), NULL, 0, 0, "SIZE",
-     "Stop delivering after this much traffic in a day (UTC). The last tenth "
-     "is reserved for class 9, the highest priority. 0: no limit."},
+     "Stop delivering after this much traffic in a day (UTC). The last 10% of "
+     "this budget is reserved for objects of class 9, the highest priority. 0 "
+     "means no limit."},
     {"data-month", CONFIG_SIZE, AT(data_month), NULL, 0, 0, "SIZE",
      "Like --data-day, but for a calendar month."},
     {"hours", CONFIG_STRING, AT(hours), NULL, 0, 0, "FROM-TO",

@@ -275,7 +275,8 @@ static int read_rate(struct edge_policy *p, const struct json_node *n,
 {
     if (!take_size(n, 0, INT64_MAX, &p->rate)) {
         return bad(err, n->name,
-                   "must be bytes per second, such as 64K, or 0 for no limit");
+                   "must be a number of bytes per second, such as 64K, or 0 "
+                   "for no limit");
     }
     p->rate_said = true;
     return 0;

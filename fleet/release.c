@@ -80,7 +80,7 @@ int release_parse(const char *line, struct release *out, struct err *err)
     free(copy);
     if (!ok) {
         return err_set(err, ERR_BAD_INPUT,
-                       "is not a release made by godwit edge sign");
+                       "this is not a release file made by godwit edge sign");
     }
     *out = r;
     return 0;

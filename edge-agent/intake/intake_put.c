@@ -170,8 +170,8 @@ int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
     in->budget.refused++;
     return err_set(err, ERR_BUSY,
                    "today's flash budget (%llu bytes of disk writes) is used "
-                   "up; the agent now accepts only objects of priority classes "
-                   "that have space reserved in the spool",
+                   "up; the agent now accepts an object only if its priority "
+                   "class has reserved space in the spool",
                    (unsigned long long)in->budget.per_day);
 }
 

@@ -120,7 +120,9 @@ int intake_envelope_open(struct intake *in, uint64_t id,
     int code = spool_get(in->spool, id, &o, &text, err);
 
     if (code == 0 && o.kind != SPOOL_OBJECT) {
-        code = err_set(err, ERR_NOT_FOUND, "a deleted object has no content");
+        code = err_set(
+            err, ERR_NOT_FOUND,
+            "this spool entry records a deletion, so it has no content");
     }
     if (code == 0 && (o.flags & SPOOL_FLAG_ENVELOPE) == 0) {
         code = spool_segment_of(in->spool, id, &sequence, &header, err);

@@ -57,7 +57,7 @@ static int give_up(struct redact_stream *r, int code, const struct err *why,
         /* The parser's message may quote the content, and this is logged. */
         err_set(&r->why, code, "%s",
                 code == ERR_LIMIT ? "a JSON value is too large or too deep"
-                                  : "it is not valid JSON");
+                                  : "the content is not valid JSON");
     }
     buf_append(out, r->value.data, r->value.len);
     buf_clear(&r->value);

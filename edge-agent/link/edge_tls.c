@@ -235,8 +235,9 @@ int edge_tls_trust_present(struct edge_tls_trust *t, const char *cert_path,
         return code;
     }
     if (mbedtls_pk_check_pair(&t->cert.pk, &t->key, random_bytes, NULL) != 0) {
-        return err_set(err, ERR_BAD_INPUT, "%s: is not the key of %s", key_path,
-                       cert_path);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: this key does not match the certificate %s",
+                       key_path, cert_path);
     }
     CHECK(mbedtls_ssl_conf_own_cert(&t->config, &t->cert, &t->key) == 0);
     return 0;
@@ -314,8 +315,8 @@ static const char *why_refused(uint32_t flags)
         const char *why;
     } rows[] = {
         {MBEDTLS_X509_BADCERT_NOT_TRUSTED,
-         "its certificate is not signed by the trusted CA: it is an impostor, "
-         "or belongs to another cluster"},
+         "its certificate is not signed by the trusted CA, so the server is an "
+         "impostor, or belongs to another cluster"},
         {MBEDTLS_X509_BADCERT_CN_MISMATCH,
          "its certificate does not name the host of the gateway's URL"},
         {MBEDTLS_X509_BADCERT_EXPIRED,
@@ -443,7 +444,7 @@ int edge_tls_handshake(struct edge_tls *s, enum edge_tls_want *want,
         mbed == MBEDTLS_ERR_SSL_BAD_CERTIFICATE ||
         (mbed == 0 && !s->trust->anybody && s->flags != 0)) {
         return err_set(err, ERR_DENIED,
-                       "the server failed authentication as the gateway: %s",
+                       "could not verify that the server is the gateway: %s",
                        why_refused(s->flags));
     }
     return mbed == 0 ? 0 : broken(mbed, err);
@@ -512,9 +513,10 @@ int edge_tls_peer_find(struct edge_tls *s,
             return 0;
         }
     }
-    return err_set(err, ERR_DENIED,
-                   "the server does not present the CA that the enrolment code "
-                   "names: it is an impostor, or belongs to another cluster");
+    return err_set(
+        err, ERR_DENIED,
+        "the server's CA certificate does not match the enrolment code, so the "
+        "server is an impostor, or belongs to another cluster");
 }
 
 /* ---- keys and certificates ---- */

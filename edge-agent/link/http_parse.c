@@ -250,7 +250,7 @@ static int status_line(char *line, struct http_head *h, bool *newer,
     if (strlen(line) < 12 || !text_u64_n(line + 9, 3, &n) || n < 100 ||
         n > 599 || (line[12] != ' ' && line[12] != '\0') ||
         !is_clean(line, true)) {
-        return bad(status, 0, err, "the answer has no status");
+        return bad(status, 0, err, "the answer has no valid HTTP status code");
     }
     *newer = line[7] == '1';
     *status = (int)n;
@@ -328,10 +328,12 @@ static int line_byte(struct http_chunks *c, char byte, bool *whole,
     }
     if (cr || (byte != '\r' && byte != '\t' &&
                ((unsigned char)byte < 0x20 || byte == 0x7f))) {
-        return err_set(err, ERR_BAD_INPUT, "a line of the body is malformed");
+        return err_set(err, ERR_BAD_INPUT,
+                       "a chunk-size or trailer line in the body is malformed");
     }
     if (c->line_len == sizeof c->line) {
-        return err_set(err, ERR_LIMIT, "a line of the body is too long");
+        return err_set(err, ERR_LIMIT,
+                       "a chunk-size or trailer line in the body is too long");
     }
     c->line[c->line_len++] = byte;
     return 0;

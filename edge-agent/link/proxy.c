@@ -132,11 +132,11 @@ static int take_socks(struct tunnel *t, struct buf *out, bool *open,
                 t->in.len >= 6 + (in[3] == IPV4   ? 4u
                                   : in[3] == IPV6 ? 16u
                                                   : 1u + in[4]);
-        return in[1] == 0
-                   ? 0
-                   : err_set(err, ERR_UNAVAILABLE,
-                             "the proxy did not connect (SOCKS5 reply %u)",
-                             in[1]);
+        return in[1] == 0 ? 0
+                          : err_set(err, ERR_UNAVAILABLE,
+                                    "the proxy could not connect to the server "
+                                    "(SOCKS5 reply %u)",
+                                    in[1]);
     }
     if (t->step == METHOD && in[1] == BY_PASSWORD &&
         t->proxy->user[0] != '\0') {

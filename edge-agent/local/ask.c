@@ -77,7 +77,8 @@ static int send_body(int fd, const struct ask *a, struct err *err)
             return err_errno(err, "read");
         }
         if (n == 0) {
-            return err_set(err, ERR_IO, "the file became shorter");
+            return err_set(err, ERR_IO,
+                           "the file became shorter while it was being sent");
         }
         code = send_all(fd, run, (size_t)n, err);
         left -= (uint64_t)n;

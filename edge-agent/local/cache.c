@@ -147,7 +147,7 @@ static int read_folder(struct cache *c, struct err *err)
         if (fd >= 0) {
             close(fd);
         }
-        return err_errno(err, "read the cache's folder");
+        return err_errno(err, "could not read the cache's folder");
     }
     for (struct dirent *e; (e = readdir(dir)) != NULL;) {
         uint8_t id[ID];
@@ -242,7 +242,7 @@ static int read_more(struct cache_read *r, struct err *err)
     uint8_t *sealed = mem_alloc(RUN);
     ssize_t n = read(r->fd, sealed, RUN);
     size_t made = 0;
-    int code = n < 0 ? err_errno(err, "read the cache") : 0;
+    int code = n < 0 ? err_errno(err, "could not read the cache") : 0;
 
     buf_reserve(&r->text, SEAL_OPEN_UPDATE_MAX(RUN) + SEAL_CHUNK);
     if (n > 0) {
@@ -398,7 +398,7 @@ static int flush(struct cache_write *w, struct err *err)
     while (at < w->sealed.len) {
         ssize_t n = write(w->fd, w->sealed.data + at, w->sealed.len - at);
         if (n <= 0) {
-            return err_errno(err, "write to the cache");
+            return err_errno(err, "could not write to the cache");
         }
         at += (size_t)n;
     }
@@ -468,7 +468,7 @@ int cache_write_open(struct cache *c, const char *name, size_t len,
     fd = openat(c->folder, TEMPORARY, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
                 0600);
     if (fd < 0) {
-        return err_errno(err, "open a file in the cache");
+        return err_errno(err, "could not open a file in the cache");
     }
     make_room(c, room_for(info->size));
     w = mem_alloc(sizeof *w);
@@ -525,7 +525,7 @@ int cache_write_commit(struct cache_write *w, struct err *err)
         }
         if (renameat(c->folder, TEMPORARY, c->folder, file_of(w->id, file)) !=
             0) {
-            code = err_errno(err, "rename a file in the cache");
+            code = err_errno(err, "could not rename a file in the cache");
         } else {
             add(c, w->id, on_disk(w->bytes), ++c->clock);
         }

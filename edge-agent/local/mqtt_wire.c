@@ -152,9 +152,9 @@ const char *mqtt_refusal(uint8_t code)
 {
     static const char *const rows[] = {
         "accepted",
-        "it does not support MQTT 3.1.1",
-        "it rejects the client identifier",
-        "it is not available",
+        "MQTT 3.1.1 is not supported",
+        "the client identifier was rejected",
+        "the MQTT service is not available",
         "wrong user or password",
         "not authorized",
     };

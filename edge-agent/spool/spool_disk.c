@@ -119,7 +119,9 @@ static int disk_sync_dir(void *data, struct err *err)
 {
     const struct folder *f = data;
 
-    return fsync(f->fd) == 0 ? 0 : err_errno(err, "spool: fsync of the folder");
+    return fsync(f->fd) == 0
+               ? 0
+               : err_errno(err, "spool: fsync of the folder failed");
 }
 
 static int disk_segments(void *data, uint32_t *count, struct err *err)

@@ -114,7 +114,8 @@ int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
     int code;
 
     if (slot >= s->slot_count || at > s->segment - SPOOL_RECORD) {
-        return err_set(err, ERR_CORRUPT, "a position is outside the spool");
+        return err_set(err, ERR_CORRUPT,
+                       "a record's position is outside the spool");
     }
     code = read_at(s, slot, at, fixed, sizeof fixed, err);
     return code == 0 ? spool_record_peek(fixed, s->segment - at,

@@ -112,9 +112,9 @@ static int decide(const struct strays *s, enum backlog_fate fate,
     if (s->count > 0 && fate == BACKLOG_ASK) {
         return err_set(err, ERR_PRECONDITION,
                        "this device holds %llu objects outside %.80s, and the "
-                       "cluster would refuse them. Repeat the command, with "
-                       "the same code, and add --backlog move to deliver them "
-                       "to the new prefix, or --backlog drop to discard them",
+                       "cluster would refuse them. Repeat the command with the "
+                       "same code. Add --backlog move to deliver them to the "
+                       "new prefix, or --backlog drop to discard them",
                        s->count, s->to);
     }
     return s->too_long == 0 ? 0

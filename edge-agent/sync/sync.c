@@ -307,9 +307,9 @@ void sync_copied(struct sync *s, uint64_t id)
 {
     s->copied = true;
     sync_failed(s,
-                "this device's sequence number %llu was already used for "
-                "another object in the cluster, so the data folder was copied "
-                "or restored; enrol the device again",
+                "the cluster already has another object with this device's "
+                "sequence number %llu, which means that the data folder was "
+                "copied or restored; enrol the device again",
                 (unsigned long long)id);
     s->memory.sequence = INT64_MAX; /* check_spool refuses it */
     sync_remember(s, true);

@@ -193,7 +193,7 @@ static void finish(struct sync *s)
         }
         u->restarted = true;
     } else if (enter(s, UPDATE_TRIAL)) {
-        log_line(LOG_INFO, "stopping for an update", "version",
+        log_line(LOG_INFO, "stopping the agent to start an update", "version",
                  u->state.next.version, NULL);
         u->offered = false;
         raise(SIGTERM);

@@ -117,7 +117,8 @@ static void become_agent(struct launcher *l, const struct release *r,
         return;
     }
     log_line(LOG_INFO,
-             l->on_trial ? "starting an update on trial" : "starting an update",
+             l->on_trial ? "starting an update for its trial run"
+                         : "starting an update",
              "version", r->version, NULL);
     path = update_program_path(l->o->data, r);
     setenv(UPDATE_VARIABLE, r->version, 1);

@@ -230,8 +230,9 @@ int update_judge(const struct update_options *o, const struct release *r,
                  const char *running, struct err *err)
 {
     if (!is_signed(o->keys, r)) {
-        return err_set(err, ERR_DENIED,
-                       "the release is not signed by an --update-key");
+        return err_set(
+            err, ERR_DENIED,
+            "the release is not signed by any key given with --update-key");
     }
     if (r->arch != release_own_arch()) {
         return err_set(err, ERR_DENIED, "the release is for %s processors",

@@ -232,7 +232,7 @@ def test_a_failed_update_goes_back_to_the_last_good_one(store, member, owner,
     assert store.metrics()["godwit_devices_update_failed"] >= 1
 
     def trials():
-        return device.text().count('on trial" version=3')
+        return device.text().count('for its trial run" version=3')
 
     assert trials() == 1
     offer(store, "back", bad)
@@ -311,7 +311,8 @@ def test_wrong_commands_are_refused(store, owner, tmp_path):
         out = store.cli("edge", *arguments, "--ca", store.tls_ca, check=False)
         assert out.returncode != 0 and reason in out.stderr.decode(), arguments
     assert not (tmp_path / "out").exists()
-    assert edge(store, "update", "--group", "wrong") == "wrong offers no update\n"
+    assert edge(store, "update", "--group", "wrong") == (
+        "no update is offered to the group wrong\n")
     assert "--update-key: must be" in util.run(
         EDGE, "run", "--data", str(tmp_path / "d"), "--update-key", AGE,
         check=False).stdout
@@ -358,7 +359,7 @@ def test_a_stolen_gateway_runs_no_code(gateway, make_device, owner, tmp_path,
         "bytes": owner.line(program.replace(b"0", b"1"), "2")}[forgery], program)
     device = make_device("--update-key", owner.public)
     assert reason in error_of(device)
-    assert programs_of(device) == [] and "on trial" not in device.text()
+    assert programs_of(device) == [] and "for its trial run" not in device.text()
 
 
 def test_updates_are_off_without_a_key(gateway, make_device, owner):
@@ -398,7 +399,7 @@ def test_a_trial_ends_even_if_each_start_brings_the_device_down(
     device, _ = start_offered(make_device, gateway, owner,
                               compiled(tmp_path / "bad", HANGS))
     for starts in range(1, 6):
-        wait(lambda: device.text().count("on trial") == starts)
+        wait(lambda: device.text().count("for its trial run") == starts)
         assert state_of(device)["starts"] == starts
         if starts == 1:  # being stopped is no failure
             device.process.send_signal(signal.SIGTERM)
