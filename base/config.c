@@ -140,7 +140,7 @@ static int out_of_bounds(const struct config_row *row, const char *shown,
     struct buf bound = {0};
 
     print_bound(&bound, row, low ? row->min : row->max);
-    err_set(err, ERR_BAD_INPUT, "%s: \"%s\" is %s, which is %s", shown, value,
+    err_set(err, ERR_BAD_INPUT, "%s: \"%s\" is %s of %s", shown, value,
             low ? "below the minimum" : "above the maximum",
             (const char *)bound.data);
     buf_free(&bound);

@@ -294,7 +294,8 @@ int s3_client_list_objects(struct s3_client *c, const struct s3_list *l,
     }
     rc = call_and_walk(c, &k, take_page, &listing, err);
     if (rc == 0 && !listing.is_listing) {
-        rc = err_set(err, ERR_CORRUPT, "response: is not a listing");
+        rc = err_set(err, ERR_CORRUPT,
+                     "the response is not a listing of objects");
     }
     if (rc == 0 && !page_whole(&p)) {
         rc = err_set(err, ERR_CORRUPT, "response: an object has no key");
@@ -411,7 +412,7 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
     /* A store that ignores "?versions" answers with a listing of objects. */
     if (!l->is_listing) {
         return err_set(err, ERR_UNSUPPORTED,
-                       "response: is not a listing of versions");
+                       "the response is not a listing of versions");
     }
     for (size_t i = 0; i < v->count; i++) {
         if (v->items[i].key == NULL || v->items[i].version == NULL) {

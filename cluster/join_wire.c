@@ -172,12 +172,12 @@ static int decode_drives(struct wire_reader *r, struct join_answer *a,
     uint16_t count = get_u16(r);
 
     if (!wire_ok(r) || count > JOIN_DRIVES_MAX) {
-        return bad("answer to join", "drives", err);
+        return bad("join response", "drives", err);
     }
     for (; a->drive_count < count; a->drive_count++) {
         a->drives[a->drive_count] = get_u16(r);
     }
-    return wire_ok(r) ? 0 : bad("answer to join", "drives", err);
+    return wire_ok(r) ? 0 : bad("join response", "drives", err);
 }
 
 static int decode_servers(struct wire_reader *r, struct join_answer *a,
@@ -186,7 +186,7 @@ static int decode_servers(struct wire_reader *r, struct join_answer *a,
     uint16_t count = get_u16(r);
 
     if (!wire_ok(r) || count > JOIN_SERVERS_MAX) {
-        return bad("answer to join", "servers", err);
+        return bad("join response", "servers", err);
     }
     a->servers = mem_calloc(count > 0 ? count : 1, sizeof *a->servers);
     for (; a->server_count < count; a->server_count++) {
@@ -194,7 +194,7 @@ static int decode_servers(struct wire_reader *r, struct join_answer *a,
         s->id = get_u32(r);
         s->address = get_text(r, JOIN_ADDRESS_MAX);
         if (s->address == NULL) {
-            return bad("answer to join", "address", err);
+            return bad("join response", "address", err);
         }
     }
     return 0;
@@ -209,13 +209,13 @@ static int decode_more(struct wire_reader *r, struct join_answer *a,
         a->partitions = get_u16(r);
         if (a->partitions < (r->left > 0 ? 1 : 2) ||
             a->partitions > META_PARTITIONS_MAX) {
-            return bad("answer to join", "partitions", err);
+            return bad("join response", "partitions", err);
         }
     }
     if (r->left > 0 && !get_keys(r, &a->keys[1])) {
-        return bad("answer to join", "previous keys", err);
+        return bad("join response", "previous keys", err);
     }
-    return wire_done(r) ? 0 : bad("answer to join", "end", err);
+    return wire_done(r) ? 0 : bad("join response", "end", err);
 }
 
 static int decode_answer(struct wire_reader *r, struct join_answer *a,
@@ -225,7 +225,7 @@ static int decode_answer(struct wire_reader *r, struct join_answer *a,
 
     if (get_u8(r) != JOIN_VERSION) {
         return err_set(err, ERR_VERSION,
-                       "answer to join: unknown protocol version");
+                       "the join response has an unknown protocol version");
     }
     a->server = get_u32(r);
     get_pem(r, &a->ca_cert);
@@ -235,7 +235,7 @@ static int decode_answer(struct wire_reader *r, struct join_answer *a,
     if (!get_keys(r, &a->keys[0]) || a->server == 0 ||
         a->master_key.len % ROOT_KEY != 0 ||
         a->master_key.len > (size_t)ROOT_KEYS_MAX * ROOT_KEY) {
-        return bad("answer to join", "identity", err);
+        return bad("join response", "identity", err);
     }
     rc = decode_drives(r, a, err);
     if (rc == 0) {

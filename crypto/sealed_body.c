@@ -90,7 +90,7 @@ static int check_head(const uint8_t *p, size_t len, struct err *err)
 {
     if (len < SEALED_BODY_HEAD + PRIM_TAG) {
         return err_set(err, ERR_BAD_INPUT,
-                       "body: is too short to be encrypted");
+                       "body: is too short to be valid encrypted data");
     }
     return p[CIPHER_AT] < CIPHERS
                ? 0

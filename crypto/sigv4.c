@@ -168,7 +168,7 @@ enum sigv4_status sigv4_parse_payload(const char *text, struct sigv4_auth *a,
     }
     if (!text_unhex(text, strlen(text), a->payload_sha256, 32)) {
         err_set(err, 0,
-                "x-amz-content-sha256 must be %s, a streaming form, or a "
+                "x-amz-content-sha256 must be %s, a STREAMING-* value, or a "
                 "SHA-256 in hex",
                 UNSIGNED);
         return SIGV4_BAD_PAYLOAD;

@@ -408,8 +408,8 @@ static int check(const struct durability_input *in, struct err *err)
     if ((uint64_t)in->zones * in->nodes * in->drives + in->drives >
         PLACEMENT_DRIVES_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "the simulation supports at most %d drives, including "
-                       "the drives of one extra server that it adds",
+                       "too many drives: the simulation adds one server to the "
+                       "cluster, and supports at most %d drives in total",
                        PLACEMENT_DRIVES_MAX);
     }
     return 0;

@@ -187,7 +187,7 @@ static const char *decode_groups(struct wire_reader *r, unsigned drives,
         g->realm = map->zones.realm;
         newest = g->epoch > newest ? g->epoch : newest;
         if (g->id != i) {
-            return "the groups are not in order";
+            return "the placement groups are not in order";
         }
         if (g->epoch == 0) {
             return "a placement group has the invalid epoch 0";
@@ -285,8 +285,8 @@ int map_apply(struct placement_map *map, const struct map_move *move,
 
     if (move->group >= map->count || move->slot >= map_slots(map)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "there is no slot %u of group %u: the map has %u groups "
-                       "of %u slots",
+                       "there is no slot %u in placement group %u: the map has "
+                       "%u groups of %u slots",
                        move->slot, move->group, map->count, map_slots(map));
     }
     if (move->to == PLACEMENT_NO_DRIVE) {
@@ -295,10 +295,10 @@ int map_apply(struct placement_map *map, const struct map_move *move,
     }
     g = &map->groups[move->group];
     if (g->slots[move->slot] != move->from) {
-        return err_set(err, ERR_PRECONDITION,
-                       "slot %u of group %u is on drive %u, not on %u",
-                       move->slot, move->group, g->slots[move->slot],
-                       move->from);
+        return err_set(
+            err, ERR_PRECONDITION,
+            "slot %u of placement group %u is on drive %u, not on %u",
+            move->slot, move->group, g->slots[move->slot], move->from);
     }
     g->slots[move->slot] = move->to;
     g->epoch++;

@@ -134,8 +134,8 @@ static int too_few(struct ec_policy policy, const struct map_zones *z,
     }
     return err_set(err, ERR_PRECONDITION,
                    "existing objects use the erasure code %s, which needs %u "
-                   "drives%s; drives reserved for a storage class do not "
-                   "count, so only %zu would be left",
+                   "drives%s, but only %zu would be left (not counting drives "
+                   "reserved for a storage class)",
                    code, needed, z->realm != 0 ? " in its zones" : "", usable);
 }
 

@@ -194,8 +194,10 @@ static int await_ack(struct broker *b, uint64_t deadline_ms, uint64_t *number,
     int rc;
 
     if (status == NATS_NO_RESPONDERS) {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "subject %s: no JetStream stream stores it", b->subject);
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "subject %s: no JetStream stream is configured for this subject",
+            b->subject);
     }
     if (status != NATS_OK) { /* a missing permission is reported separately */
         rc = check(status, err);

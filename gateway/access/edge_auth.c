@@ -265,7 +265,8 @@ bool edge_reply_refused(struct request *r, int code)
     if (code == ERR_MISMATCH && is_delivery(r) &&
         request_header(r, MARK) != NULL) {
         reply_error(r, S3_PreconditionFailed,
-                    "another object was delivered with this " SEQUENCE);
+                    "the device has already delivered a different object with "
+                    "the same " SEQUENCE);
         reply_header(r, EDGE_CONFLICT, "%s", request_header(r, SEQUENCE));
         return true;
     }

@@ -22,8 +22,8 @@ int own_keys_check(const struct request *r, struct err *err)
                ? person_keys_check(r->store, &s->claims, err)
                : err_set(err, ERR_DENIED,
                          "this request must be signed with temporary "
-                         "credentials that come from signing in through an "
-                         "identity provider and have no session policy");
+                         "credentials. Get them by signing in through an "
+                         "identity provider, without a session policy");
 }
 
 bool own_keys_authorize(struct request *r, const char *action)

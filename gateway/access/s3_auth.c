@@ -226,8 +226,8 @@ static bool take_headers(struct request *r)
         }
         if (request_header_bad(q->name, q->value) != NULL) {
             reply_error(r, S3_InvalidArgument,
-                        "the query parameter %.64s is used in place of a "
-                        "header, but is not a valid header",
+                        "the query parameter %.64s is treated as a header, but "
+                        "contains a character that is not allowed in a header",
                         q->name);
             return false;
         }

@@ -81,10 +81,9 @@ int user_keys_check(struct request *r, const char *access_key,
             META_ACCESS_KEY_MIN, META_ACCESS_KEY_MAX);
     }
     if (session_key_is(access_key)) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "access key: " SESSION_KEY_PREFIX
-            "... is a prefix that is reserved for temporary credentials");
+        return err_set(err, ERR_BAD_INPUT,
+                       "access key: " SESSION_KEY_PREFIX
+                       " is reserved as the prefix of temporary access keys");
     }
     if (check_secret(secret_key, err) != 0) {
         return ERR_BAD_INPUT;
@@ -135,10 +134,9 @@ static int check_terms(const struct request *r, const char *user,
     }
     if (own_ms != 0 && user_keys_is_caller(r, user) &&
         (terms->expires_ms == 0 || terms->expires_ms > own_ms)) {
-        return err_set(
-            err, ERR_DENIED,
-            "the access key that signed this request has an expiry time, so it "
-            "cannot give its own user a key that would outlive it");
+        return err_set(err, ERR_DENIED,
+                       "a key for your own user must expire no later than the "
+                       "access key that signed this request");
     }
     key_terms_write(terms, text);
     return text->len <= META_KEY_TERMS_MAX

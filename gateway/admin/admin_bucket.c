@@ -208,7 +208,7 @@ static bool judge_settings(struct request *r, const struct meta_bucket *b)
     }
     if (asked == 0) {
         reply_error(r, S3_InvalidArgument,
-                    "the request names no setting to change");
+                    "the request does not specify any setting to change");
     }
     return asked > 0;
 }

@@ -270,8 +270,8 @@ static int prepare(struct store *store, const struct storage_class *c,
     if (rc == ERR_NOT_FOUND && map_label_is_valid(c->zones)) {
         struct err zone = *err;
         err_set(err, rc,
-                "drives: no drive has the label %s (see godwit drive label), "
-                "and %s",
+                "drives: no drive has the label %s (see `godwit drive label`), "
+                "and the value cannot be used as a zone name either: %s",
                 c->zones, zone.text);
     }
     return rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION ? ERR_BUCKET_STATE

@@ -46,10 +46,11 @@ static int read_group(struct store *store, const struct json_node *body,
         rc = device_name_check("name", *name, err);
     }
     if (rc == 0 && t->prefix[0] == '\0') {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "prefix: required for a device group; without a prefix, a "
-                     "device could write to any folder of the bucket by taking "
-                     "that folder's name");
+        rc =
+            err_set(err, ERR_BAD_INPUT,
+                    "prefix: a device group needs a prefix. Each device writes "
+                    "below PREFIX/NAME/ and chooses its own NAME, so without a "
+                    "prefix it could write to any folder of the bucket");
     }
     if (rc == 0 && t->names) {
         rc = err_set(err, ERR_BAD_INPUT,

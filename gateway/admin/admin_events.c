@@ -109,7 +109,7 @@ static bool read_optional(struct request *r, const struct json_node *root,
     const struct json_node *n = json_tree_member(root, name);
 
     if (n != NULL && n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
-        reply_error(r, S3_InvalidArgument, "%s: it must be a string", name);
+        reply_error(r, S3_InvalidArgument, "%s: must be a string", name);
         return false;
     }
     *out = n != NULL ? n->text : NULL;

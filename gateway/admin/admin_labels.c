@@ -112,7 +112,8 @@ int admin_label_drives(struct request *r, char *warning, struct err *err)
 
     if (label == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "label: is missing; an empty one removes the label");
+                       "label: this parameter is required; to remove a drive's "
+                       "label, give an empty value");
     }
     rc = parse_ids(drives != NULL ? drives : "", &ids, &count, err);
     rc = rc == 0 ? labels_set(r->store, ids, count, label, warning, err) : rc;

@@ -93,7 +93,8 @@ static void register_process(struct store *store)
                       "objects, catalogue and logs.",
                       process_written_bytes, store);
     metric_counter_fn("godwit_peers_sent_bytes_total", NULL,
-                      "Bytes sent to other servers of the cluster, before TLS.",
+                      "Bytes sent to other servers of the cluster, not "
+                      "counting TLS overhead.",
                       peers_sent_bytes, store);
 }
 
@@ -273,7 +274,7 @@ static void take_fleet(struct store *store, struct sample *s)
     X(repairs_waiting, metric_gauge_fn, object,                                \
       "Shards waiting to be rebuilt.", s->object.repairs_waiting)              \
     X(chunks_lost, metric_gauge_fn, object,                                    \
-      "Chunks that cannot be read: too many shards are gone.",                 \
+      "Chunks that cannot be read because too many shards are missing.",       \
       s->object.chunks_lost)                                                   \
     X(repairs_dropped_total, metric_counter_fn, object,                        \
       "Number of repairs that were dropped because the queue was full; the "   \
@@ -333,10 +334,11 @@ static void take_fleet(struct store *store, struct sample *s)
       "Bytes that devices report as not yet delivered.",                       \
       s->fleet.backlog_bytes)                                                  \
     X(devices_shed_objects, metric_gauge_fn, fleet,                            \
-      "Objects that devices report having dropped before delivery.",           \
+      "Objects that devices dropped from their queues without delivering "     \
+      "them.",                                                                 \
       s->fleet.shed_objects)                                                   \
     X(devices_rejected_objects, metric_gauge_fn, fleet,                        \
-      "Objects that devices report having refused to accept.",                 \
+      "Objects that devices rejected instead of queueing them for delivery.",  \
       s->fleet.rejected_objects)                                               \
     X(devices_damaged_objects, metric_gauge_fn, fleet,                         \
       "Objects that devices report as lost to disk damage.",                   \

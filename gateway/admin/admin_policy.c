@@ -318,10 +318,10 @@ static bool is_inside(struct request *r, const struct store_policy *policy)
     buf_char(&names, '\0');
     if (n > 0) {
         reply_error(r, S3_PreconditionFailed,
-                    "residency: restricting \"catalogue\", \"keys\" or "
-                    "\"repair\" requires all servers to be in the listed "
-                    "zones. Outside those zones: server%s%s. Drain and remove "
-                    "the servers outside, or restrict only \"data\"",
+                    "residency: to restrict \"catalogue\", \"keys\" or "
+                    "\"repair\", all servers must be in the listed zones. This "
+                    "is not true of server%s%s. Drain and remove those "
+                    "servers, or restrict only \"data\"",
                     n > 1 ? "s" : "", (const char *)names.data);
     }
     buf_free(&names);

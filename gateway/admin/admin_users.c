@@ -510,8 +510,8 @@ void admin_user_remove(struct request *r)
     /* Removing the account ann twice must not remove the user /ann. */
     if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL) {
         rc = err_set(&err, ERR_NOT_FOUND,
-                     "%s: there is no such account; to remove the user with "
-                     "this name from root's account, specify %s",
+                     "%s: there is no such account; root's account has a user "
+                     "with this name, which you can remove by specifying %s",
                      name, row);
     } else if (rc == 0 && provider_is_internal(row)) {
         rc = err_set(&err, ERR_NOT_FOUND, "%s: there is no such user", name);

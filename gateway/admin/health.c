@@ -55,7 +55,7 @@ static void judge_service(struct judging *j, const struct health_facts *f)
 {
     add(j, "ready", fail_if(f->unready != NULL),
         f->removed ? "this server was removed from the cluster; stop it"
-                   : "see the server's log for what the server is waiting for",
+                   : "check the server's log to find out why it is not ready",
         "%s", f->unready != NULL ? f->unready : "serves requests");
     if (f->leader_known && f->no_room != NULL) {
         add(j, "catalogue", f->unwritten ? HEALTH_FAILING : HEALTH_WARNING,
@@ -102,8 +102,8 @@ static void judge_data(struct judging *j, const struct health_facts *f)
         add(j, "data", warn_if(f->slots_homeless > 0),
             "add a zone, server or drive, because there are too few for the "
             "erasure code",
-            "all data is readable; %llu shards await repair, and %llu "
-            "placement group slots have no drive to move to",
+            "all data is readable; %llu shards are waiting to be rebuilt, and "
+            "%llu placement group slots have no drive to move to",
             (unsigned long long)f->repairs_waiting,
             (unsigned long long)f->slots_homeless);
     }

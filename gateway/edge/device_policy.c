@@ -285,7 +285,7 @@ static int try_change(struct request *r, const struct meta_device *d,
 static int too_busy(struct err *err)
 {
     return err_set(err, ERR_BUSY,
-                   "other requests keep changing the same devices");
+                   "other requests are changing the same devices; try again");
 }
 
 int device_policy_change(struct request *r, const char *device,

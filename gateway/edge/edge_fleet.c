@@ -161,8 +161,8 @@ static int read_piece(struct request *r, const struct device_offer *o,
         bytes > RELEASE_PIECE_MAX || offset > o->release.size ||
         bytes > o->release.size - offset) {
         return err_set(err, ERR_RANGE,
-                       "offset, bytes: must select a range of 1 to %u bytes "
-                       "within the program",
+                       "offset, bytes: these parameters must select a range of "
+                       "1 to %u bytes within the update's program file",
                        RELEASE_PIECE_MAX);
     }
     return device_offer_fetch(r->store, o, offset, (size_t)bytes, out, err);

@@ -270,7 +270,9 @@ static int associate(struct iam_record *record, void *arg, struct err *err)
         if (there != NULL) {
             iam_list_remove(&record->attached, there);
         } else if (!iam_list_put(&record->attached, p->text, "")) {
-            return err_set(err, ERR_LIMIT, "policies: too many are attached");
+            return err_set(err, ERR_LIMIT,
+                           "policies: the user or group would have too many "
+                           "policies attached");
         }
         minio_put_item(&a->changed, p->name);
     }

@@ -33,8 +33,9 @@ static int mark(struct iam_record *record, void *disabled, struct err *err)
     return !*(bool *)disabled || iam_list_put(&record->about, IAM_DISABLED, "")
                ? 0
                : err_set(err, ERR_LIMIT,
-                         "status: cannot be stored, because the user or group "
-                         "has too many tags");
+                         "status: the user or group cannot be disabled, "
+                         "because it has so many tags that its record has no "
+                         "room for the status");
 }
 
 static int set_status(struct minio_call *c, const struct iam_sort *kind,

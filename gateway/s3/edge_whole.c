@@ -58,7 +58,8 @@ static int open_part(struct source *s, struct err *err)
     }
     free(parts);
     if (count == 0 || s->part.number != s->w->parts[s->next].number) {
-        return err_set(err, ERR_NO_UPLOAD, "a part no longer exists");
+        return err_set(err, ERR_NO_UPLOAD,
+                       "a part of the multipart upload no longer exists");
     }
     if (s->sealed && !sse_part_key(s->upload_key, s->part.check, s->part_key)) {
         return err_set(err, ERR_CORRUPT,

@@ -186,8 +186,9 @@ static int move_bytes(const struct source *s, struct s3_move *m,
         return s3_move_bytes(m, err);
     }
     if (!away_wait_begin(m->store)) {
-        return err_set(err, ERR_BUSY,
-                       "too many copies are reading from remotes; try again");
+        return err_set(
+            err, ERR_BUSY,
+            "too many copy requests are reading from remote stores; try again");
     }
     rc = s3_move_bytes(m, err);
     away_wait_end(m->store);

@@ -203,7 +203,8 @@ void s3_put_inventory(struct request *r)
         reply_error(r, e, "%s", err.text);
     } else if (strcmp(id, c.id) != 0) {
         reply_error(r, S3_InvalidArgument,
-                    "Id: must be the same as the parameter id");
+                    "Id: the value in the XML body must match the query "
+                    "parameter \"id\"");
     } else if (destination_fits(r, &c)) {
         change(r, id, &document);
     }

@@ -316,8 +316,8 @@ bool s3_link_may_delete(struct request *r)
         reply_err(r, rc, &err);
     } else if (owed > 0) {
         reply_error(r, S3_BucketNotEmpty,
-                    "the bucket's last deletions have not reached the other "
-                    "sites yet; try again later");
+                    "recent deletions in the bucket have not been replicated "
+                    "to the other sites yet; try again later");
     }
     return rc == 0 && owed == 0;
 }

@@ -44,7 +44,8 @@ bool s3_sse_new_replica(struct request *r, const struct sse_how *upload,
 
     if (!may_be_sealed(r, upload)) {
         return refuse(
-            r, REPLICA_SEALED_HEADER ": is only for replicas of SSE-C objects");
+            r, REPLICA_SEALED_HEADER
+            ": this header is allowed only when replicating an SSE-C object");
     }
     if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key)) {
         return false;

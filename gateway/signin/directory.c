@@ -520,8 +520,8 @@ int directory_fit(const struct record_row *p,
         if (of_group && who->groups_cut) {
             return err_set(
                 err, ERR_DENIED,
-                "the directory did not list all groups of %.128s because there "
-                "are too many, but a sign-in rule needs the complete list",
+                "%.128s is in so many groups that the directory did not list "
+                "them all, so the sign-in rules for groups cannot be checked",
                 who->name);
         }
         dn = dn_canonical(rule.value);

@@ -289,10 +289,11 @@ static int take_console(const struct json_node *body, struct record_row *p,
         n != NULL ? n->kind == JSON_TRUE : had || p->stored.policy == NULL;
 
     if (n != NULL && wanted && !possible) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "console: sign-in to the console requires a provider "
-                       "with a name and a client id. It is not available for "
-                       "GitHub, Google or a provider with the jwks setting");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "console: sign-in to the console requires a provider with a name "
+            "and a client id. GitHub, Google and providers with the \"jwks\" "
+            "setting cannot be used for it");
     }
     if (wanted && possible) {
         return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);

@@ -136,8 +136,9 @@ static int check_person(struct recheck *c, struct directory *d,
     } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
                person_revise(p, person, (const char *)grant.data)) {
         log_end("ending a person's sessions", p, person,
-                rc == 0 ? "a sign-in rule no longer matches the person"
-                        : err->text);
+                rc == 0
+                    ? "the person no longer matches one of the sign-in rules"
+                    : err->text);
         store_row(c, person);
     }
     buf_free(&grant);
@@ -296,8 +297,8 @@ static bool leads(void *arg)
 static const struct job_kind recheck_job = {
     JOB_NAME("recheck"),
     .purpose =
-        "ends the sessions and keys of people who were removed from their LDAP "
-        "directory",
+        "revokes the sessions and access keys of people who were removed from "
+        "their LDAP directory",
     .place = JOB_LEADER,
     .always = true,
     .open = recheck_open,

@@ -87,7 +87,7 @@ def test_nats(server):
         refuses(server, "nats", [
             *nats.bad_logins("Authorization Violation", "SSL", "mismatch"),
             (nats.url().replace("s3.events", "s3.other"), PASSWORD,
-             "subject s3.other: no JetStream stream stores it"),
+             "subject s3.other: no JetStream stream is configured for this subject"),
             (nats.url().replace("s3.events", "s3.tiny"), PASSWORD,
              "subject s3.tiny: message size exceeds maximum")])
         crashes(server, nats)

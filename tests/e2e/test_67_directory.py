@@ -151,7 +151,7 @@ def test_nobody_signs_in_with_only_some_of_their_groups(store, raw, office):
     office.add(person("joiner"), *(group(f"g{i}", person_dn("joiner"))
                                    for i in range(SIZE_LIMIT + 1)))
     rule(store, person_dn("joiner"), "readwrite", "--user")
-    assert "did not list all groups" in refusal(by_password(raw, "joiner"))[1]
+    assert "did not list them all" in refusal(by_password(raw, "joiner"))[1]
     store.cli("provider", "unmap", "office", "--group", group_dn("READERS"))
     assert session(raw, "joiner").may() == "get put"
 

@@ -177,11 +177,13 @@ static void each_wrong_field_is_refused_by_name(void **state)
         {2, 11, 1, ERR_CORRUPT,
          "placement map: the number of placement groups does not match the "
          "map's length"},
-        {2, 12, 1, ERR_CORRUPT, "placement map: the groups are not in order"},
+        {2, 12, 1, ERR_CORRUPT,
+         "placement map: the placement groups are not in order"},
         {2, 16, 0, ERR_CORRUPT,
          "placement map: a placement group has the invalid epoch 0"},
         {1, 3, 5, ERR_CORRUPT, "placement map: a slot has no drive"},
-        {1, 9, 1, ERR_CORRUPT, "placement map: the groups are not in order"},
+        {1, 9, 1, ERR_CORRUPT,
+         "placement map: the placement groups are not in order"},
     };
     struct placement_map m = small_map(3), out;
 
@@ -243,14 +245,16 @@ static void a_move_that_does_not_fit_changes_nothing(void **state)
     } cases[] = {
         {{3, 0, 0, 1, 0},
          ERR_BAD_INPUT,
-         "there is no slot 0 of group 3: the map has 3 groups of 3 slots"},
+         "there is no slot 0 in placement group 3: the map has 3 groups of 3 "
+         "slots"},
         {{0, 3, 0, 1, 0},
          ERR_BAD_INPUT,
-         "there is no slot 3 of group 0: the map has 3 groups of 3 slots"},
+         "there is no slot 3 in placement group 0: the map has 3 groups of 3 "
+         "slots"},
         {{0, 0, 0, 65535, 0}, ERR_BAD_INPUT, "65535 is not the id of a drive"},
         {{1, 2, 4, 7, 0},
          ERR_PRECONDITION,
-         "slot 2 of group 1 is on drive 5, not on 4"},
+         "slot 2 of placement group 1 is on drive 5, not on 4"},
     };
     struct placement_map m = small_map(3), before;
 

@@ -176,8 +176,8 @@ static void other_objects_need_enough_drives(void **state)
     assert_int_equal(reserve(w, &cold, 1), ERR_PRECONDITION);
     assert_string_equal(w->err.text,
                         "existing objects use the erasure code 4+2, which "
-                        "needs 6 drives; drives reserved for a storage class "
-                        "do not count, so only 5 would be left");
+                        "needs 6 drives, but only 5 would be left (not "
+                        "counting drives reserved for a storage class)");
 }
 
 static void a_removed_class_blocks_nothing(void **state)
