@@ -194,7 +194,7 @@ static int read_database(struct meta_backup *b, void *p, size_t size, size_t *n,
     ssize_t got = pread(b->fd, p, size, (off_t)b->plain_at);
 
     if (got <= 0) {
-        return got < 0 ? err_errno(err, "read a copy of the catalogue")
+        return got < 0 ? err_errno(err, "cannot read the copy of the catalogue")
                        : err_set(err, ERR_IO,
                                  "the copy of the catalogue is truncated");
     }

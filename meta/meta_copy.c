@@ -102,7 +102,7 @@ static int digest_file(const struct meta_copy *c, int fd, uint64_t *size,
     if (meta_readers_ended(c->m->readers)) {
         return err_set(err, ERR_CLOSED, "the catalogue is closing");
     }
-    return n < 0 ? err_errno(err, "read the catalogue's copy") : 0;
+    return n < 0 ? err_errno(err, "cannot read the copy of the catalogue") : 0;
 }
 
 static int make_source(struct meta_copy *c, struct err *err)

@@ -346,14 +346,14 @@ static bool on_ready(struct link *l)
     char text[80];
 
     if (l->peer != NULL && l->peer->id != 0 && server != l->peer->id) {
-        snprintf(text, sizeof text, "this address belongs to server %u",
-                 server);
+        snprintf(text, sizeof text,
+                 "a different server (%u) answers at this address", server);
         link_fail(l, text);
         return false;
     }
     if (server != 0 && l->peer != NULL && peer_is_forbidden(l->net, server)) {
         atomic_fetch_add(&l->net->refused, 1);
-        link_fail(l, "it was removed from the cluster");
+        link_fail(l, "the server was removed from the cluster");
         return false;
     }
     l->state = LINK_OPEN;

@@ -119,7 +119,7 @@ static void on_end_links(struct loop_call *call)
     struct err why;
 
     err_set(&why, 0, "%s",
-            e->forbidden ? "it was removed from the cluster"
+            e->forbidden ? "the server was removed from the cluster"
                          : "the server's address has changed");
     for (struct list_node *node = links->next; node != links;) {
         struct link *l = LIST_OF(node, struct link, node);

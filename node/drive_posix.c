@@ -75,8 +75,9 @@ static int posix_space(void *data, const char *dir, uint64_t *free_bytes,
     int status = full_if_read_only(fs_space(dir, free_bytes, size_bytes, err));
 
     (void)data;
-    return status == 0 ? 0
-                       : err_wrap(err, status, "get the free space of %s", dir);
+    return status == 0
+               ? 0
+               : err_wrap(err, status, "cannot get the free space of %s", dir);
 }
 
 static int posix_rename(void *data, const char *dir, const char *from,

@@ -175,7 +175,8 @@ void shard_client_get(const struct shard_route *r, struct shard_get *get)
     if (get->length < 1 || get->offset >= SHARD_BYTES_MAX ||
         get->length > SHARD_BYTES_MAX - get->offset) {
         struct err err;
-        err_set(&err, ERR_RANGE, "drive %u: invalid shard range %u+%u",
+        err_set(&err, ERR_RANGE,
+                "drive %u: invalid shard range (offset %u, length %u)",
                 (unsigned)r->drive, (unsigned)get->offset,
                 (unsigned)get->length);
         get->done(get, ERR_RANGE, &err);

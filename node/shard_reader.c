@@ -344,7 +344,8 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     if (!is_within(get, &f)) {
         unref(s, f.g);
         return err_set(err, ERR_RANGE,
-                       "drive %u: range %u+%u is outside a shard of %u bytes",
+                       "drive %u: the range at offset %u with length %u is "
+                       "outside a shard of %u bytes",
                        (unsigned)s->drive, (unsigned)get->offset,
                        (unsigned)get->length, (unsigned)f.e.length);
     }

@@ -217,8 +217,8 @@ static int take_list(const uint8_t *p, struct shard_ask *a, struct err *err)
     }
     if (a->from_start && (a->key.hi | a->key.lo | a->key.slot) != 0) {
         return bad(a->verb,
-                   "a listing from the start requires an all-zero key, but got "
-                   "a nonzero key with slot",
+                   "a listing from the beginning must have an all-zero start "
+                   "key; the slot in this request's key is",
                    a->key.slot, err);
     }
     return check_zero(p + 7, 1, a->verb, err);

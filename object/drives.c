@@ -90,7 +90,8 @@ static int add(struct drives *d, const char *path, uint16_t id, uint16_t permit,
     int rc;
 
     if (d->count == DRIVES_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "drive: at most %d drives",
+        return err_set(err, ERR_BAD_INPUT,
+                       "drive: a server may have at most %d drives",
                        DRIVES_MAX);
     }
     o.path = path;

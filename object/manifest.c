@@ -80,8 +80,8 @@ static const char *judge(const struct manifest *m, uint8_t version,
         return "the number of data or parity shards is out of range";
     }
     if (!ec_policy_is_valid(m->policy)) {
-        return "the local groups do not fit the numbers of data and parity "
-               "shards";
+        return "the number of local parity groups is not valid for these "
+               "numbers of data and parity shards";
     }
     least = (size_t)m->count * (plain ? CHUNK_BYTES : PACKED_CHUNK_BYTES);
     if (m->count < 1 || m->count > MANIFEST_CHUNKS_MAX ||

@@ -133,9 +133,10 @@ struct object_put *object_put_open_as(struct object_store *s,
     p->store = s;
     p->how = *how;
     if (range->realm != how->realm) {
-        p->status = err_set(&p->err, ERR_UNAVAILABLE,
-                            "this server does not know of any placement group "
-                            "in the bucket's allowed zones yet");
+        p->status =
+            err_set(&p->err, ERR_UNAVAILABLE,
+                    "this server does not yet know of a placement group in the "
+                    "zones where the bucket may store data");
     }
     p->manifest.policy = range->policy;
     p->manifest.group = choose_group(s, range);

@@ -461,7 +461,9 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
     int count = __builtin_popcount(have);
 
     if (count >= r->shape.pieces) { /* of local groups: not the right ones */
-        return err_set(err, rc, "the %d readable shards are not sufficient: %s",
+        return err_set(err, rc,
+                       "%d shards can be read, but this combination of shards "
+                       "cannot reconstruct the chunk: %s",
                        count, why);
     }
     return err_set(err, rc, "only %d of the %u required shards can be read: %s",

@@ -45,7 +45,7 @@ static bool fail(struct reader *r, const char *why)
         r->rc = err_set(
             r->err, ERR_BAD_INPUT, "JSON: line %zu, column %zu: %s", line,
             r->at - start + 1,
-            odd ? "a no-break space instead of an ordinary space" : why);
+            odd ? "found a no-break space instead of an ordinary space" : why);
     }
     return false;
 }
@@ -156,7 +156,7 @@ static bool read_string(struct reader *r, const char **out)
             return true;
         }
         if ((unsigned char)c < 0x20) {
-            return fail(r, "a control character in a string");
+            return fail(r, "a string contains a control character");
         }
         if (c == '\\') {
             char e = peek(r);

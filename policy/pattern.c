@@ -43,7 +43,7 @@ static int add_var(struct pattern *p, const char *s, size_t len,
         if (end - from < 2 || *from != '\'' || end[-1] != '\'') {
             return err_set(
                 err, ERR_BAD_INPUT,
-                "the default of a variable must be in single quotes");
+                "a policy variable's default value must be in single quotes");
         }
         dflt = mem_strndup(from + 1, (size_t)(end - from) - 2);
     }

@@ -27,10 +27,10 @@ static int take_field(const struct json_node *n, const struct json_place *at,
                       char **out, struct err *err)
 {
     if (n->kind != JSON_STRING || !metadata_name_ok(n->text)) {
-        return json_refuse(
-            err, at,
-            "must be a metadata name of a-z 0-9 - _ . with at most %d bytes",
-            METADATA_NAME_MAX);
+        return json_refuse(err, at,
+                           "must be a metadata name of at most %d bytes, using "
+                           "only a-z, 0-9, '-', '_' and '.'",
+                           METADATA_NAME_MAX);
     }
     *out = mem_strdup(n->text);
     return 0;
@@ -191,15 +191,17 @@ static int read_recipients(void *out, const struct json_node *n,
 
     if (n->kind != JSON_ARRAY || n->count == 0 ||
         n->count > STORE_POLICY_RECIPIENTS_MAX) {
-        return json_refuse(err, at,
-                           "must be an array of 1 to %d public keys, age1...",
-                           STORE_POLICY_RECIPIENTS_MAX);
+        return json_refuse(
+            err, at,
+            "must be an array of 1 to %d public keys in age format (age1...)",
+            STORE_POLICY_RECIPIENTS_MAX);
     }
     for (const struct json_node *i = n->first; i != NULL; i = i->next) {
         const struct json_place here = {at, NULL, r->recipient_count};
         if (i->kind != JSON_STRING ||
             seal_recipient_parse(i->text, &recipient, NULL) != 0) {
-            return json_refuse(err, &here, "must be a public key, age1...");
+            return json_refuse(err, &here,
+                               "must be a public key in age format (age1...)");
         }
         seal_recipient_id(&recipient, r->recipients[r->recipient_count++]);
     }
@@ -387,8 +389,10 @@ static int read_rule(struct store_policy *p, const struct json_node *n,
     }
     for (size_t i = 0; i + 1 < p->count; i++) {
         if (strcmp(p->rules[i].name, r->name) == 0) {
-            return json_refuse(err, at, "rules[%zu] already has the name %s", i,
-                               r->name);
+            return json_refuse(
+                err, at,
+                "the name of rules[%zu] is also %s; rule names must be unique",
+                i, r->name);
         }
     }
     return 0;

@@ -35,11 +35,11 @@ int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
     meta_db_done(s->db, STMT_RUN_GET);
     if (r->there && !is_sound(r)) {
         rc = err_set(s->err, ERR_CORRUPT,
-                     "run %016llx%016llx: has %llu references, which "
-                     "contradicts its state (%s)",
+                     "run of chunks %016llx%016llx: has %llu references, but "
+                     "is %s as garbage",
                      (unsigned long long)r->hi, (unsigned long long)r->lo,
                      (unsigned long long)r->refs,
-                     r->garbage != 0 ? "garbage" : "not garbage");
+                     r->garbage != 0 ? "marked" : "not marked");
     }
     return rc;
 }
@@ -137,10 +137,10 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
         return rc;
     }
     if (!r.there || r.refs == 0) {
-        return err_set(
-            s->err, ERR_CORRUPT,
-            "run %016llx%016llx: is referenced, but has no reference count",
-            (unsigned long long)r.hi, (unsigned long long)r.lo);
+        return err_set(s->err, ERR_CORRUPT,
+                       "run of chunks %016llx%016llx: is referenced, but has "
+                       "no reference count",
+                       (unsigned long long)r.hi, (unsigned long long)r.lo);
     }
     r.refs--;
     if (r.refs == 0) {
@@ -168,8 +168,8 @@ int apply_run_forget(struct step *s, const uint8_t *manifest)
     }
     if (r.refs != 0) {
         return err_set(s->err, ERR_CORRUPT,
-                       "run %016llx%016llx: cannot be deleted, because it "
-                       "still has %llu references",
+                       "run of chunks %016llx%016llx: cannot be deleted, "
+                       "because it still has %llu references",
                        (unsigned long long)r.hi, (unsigned long long)r.lo,
                        (unsigned long long)r.refs);
     }

@@ -155,7 +155,7 @@ int audit_check_line(struct audit_check *c, const char *line, size_t len,
 
     if (rc == 0 && (l.kind == AUDIT_LINE_HEAD) != (c->lines == 0)) {
         rc = err_set(err, ERR_CORRUPT,
-                     c->lines == 0 ? "is not the header of an audit log"
+                     c->lines == 0 ? "the first line is not an audit log header"
                                    : "unexpected second header");
     }
     if (rc == 0) {
@@ -187,11 +187,10 @@ int audit_check_end(struct audit_check *c, struct err *err)
                        "removed, or the export is incomplete");
     }
     if (c->base != c->cut) {
-        return err_set(
-            err, ERR_CORRUPT,
-            "the log begins after entry %llu, but only entries up to %llu are "
-            "recorded as expired, so entries were removed",
-            (unsigned long long)c->base, (unsigned long long)c->cut);
+        return err_set(err, ERR_CORRUPT,
+                       "entries were removed: the log begins after entry %llu, "
+                       "but only entries up to %llu are recorded as expired",
+                       (unsigned long long)c->base, (unsigned long long)c->cut);
     }
     return 0;
 }

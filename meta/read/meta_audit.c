@@ -240,9 +240,11 @@ int meta_audit_check_on(struct meta_db *db, struct err *err)
     }
     if (rc == 0 &&
         (number != state.number || memcmp(hash, state.hash, AUDIT_HASH) != 0)) {
-        rc = err_set(
-            err, ERR_CORRUPT, "audit log: it ends at entry %llu, not at %llu",
-            (unsigned long long)number, (unsigned long long)state.number);
+        rc = err_set(err, ERR_CORRUPT,
+                     "audit log: its last entry (%llu) does not match the "
+                     "recorded end of the log (entry %llu)",
+                     (unsigned long long)number,
+                     (unsigned long long)state.number);
     }
     return rc;
 }

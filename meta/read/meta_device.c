@@ -360,7 +360,8 @@ static int check_mark(struct meta_db *db, const struct command_more *delivery,
     if (meta_read_step(db, s, &rc, err) == 1 &&
         column_u64(s, 0) != delivery->mark) {
         rc = err_set(err, ERR_MISMATCH,
-                     "another object was delivered with this sequence number");
+                     "the device has already delivered a different object with "
+                     "this sequence number");
     }
     meta_db_done(db, STMT_MARK_GET);
     return rc;

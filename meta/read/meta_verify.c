@@ -595,13 +595,14 @@ static const struct {
      " (SELECT ifnull(sum(size), 0) FROM owed o WHERE o.bucket = l.bucket)"
      " UNION SELECT bucket, 0, 0 FROM owed WHERE bucket NOT IN"
      " (SELECT bucket FROM link)"},
-    {"a key's oldest waiting change is not the only one scheduled for "
-     "replication:",
+    {"wrong replication schedule for a key (only its oldest waiting change "
+     "should be scheduled):",
      "SELECT bucket, key FROM owed GROUP BY bucket, key"
      " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
      " OR min(version) <>"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
-    {"a small object and the index of its shared chunk do not agree:",
+    {"a small object's manifest disagrees with the list of objects in its "
+     "shared chunk:",
      "SELECT id AS body FROM body WHERE kind = 2"
      " AND hex(substr(content, 1, 1)) = '03' AND NOT EXISTS"
      " (SELECT 1 FROM bundled WHERE hi = run_hi(content)"
@@ -609,7 +610,8 @@ static const struct {
      " SELECT s.body FROM bundled s LEFT JOIN body b ON b.id = s.body"
      " WHERE b.kind IS NOT 2 OR run_hi(b.content) <> s.hi"
      " OR run_lo(b.content) <> s.lo"},
-    {"deleted bytes recorded for a shared chunk that does not exist:",
+    {"a count of deleted bytes is recorded for a shared chunk that does not "
+     "exist:",
      "SELECT hi, lo FROM hollow h WHERE NOT EXISTS"
      " (SELECT 1 FROM bundled b WHERE b.hi = h.hi AND b.lo = h.lo)"},
     {"an object is recorded as moved out of a shared chunk, but the chunk or "

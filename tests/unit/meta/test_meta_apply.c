@@ -354,7 +354,7 @@ static void a_run_is_garbage_exactly_when_nothing_names_it(void **state)
     command_object_put(&b.command, "b", "again", NULL, &content, "e", "at", 2,
                        2);
     finds_damage(&b, "UPDATE run SET garbage = 9 WHERE refs = 1",
-                 "1 references, but is garbage");
+                 "1 references, but is marked as garbage");
     finds_damage(&b, "UPDATE run SET refs = 0", "0 references, but is not");
     id = number(&b, "SELECT id FROM garbage");
     buf_clear(&b.command);

@@ -184,11 +184,11 @@ static void every_broken_reference_is_reported(void **state)
     broken(&db, "INSERT INTO link VALUES (1, 1, 0, 0, x'', 0)",
            "wrong count of changes that await replication");
     broken(&db, "DELETE FROM bundled",
-           "a small object and the index of its shared chunk");
+           "a small object's manifest disagrees with the list of objects");
     broken(&db, "UPDATE bundled SET body = body + 1",
-           "a small object and the index of its shared chunk");
+           "a small object's manifest disagrees with the list of objects");
     broken(&db, "INSERT INTO hollow VALUES (1, 2, 3, 4)",
-           "deleted bytes recorded for a shared chunk that does not exist");
+           "is recorded for a shared chunk that does not exist");
     broken(&db, "DELETE FROM run WHERE refs = 0",
            "a garbage entry refers to chunks");
     broken(&db, "DELETE FROM garbage", "not marked as garbage");

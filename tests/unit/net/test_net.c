@@ -275,7 +275,7 @@ static void a_peer_that_is_not_there_is_unavailable(void **state)
     assert_non_null(strstr(c.err.text, w->closed_port));
     net_peer(w->one, 9, net_address(w->two)); /* another answers there */
     assert_int_equal(net_call_wait(w->one, 9, &c), ERR_UNAVAILABLE);
-    assert_non_null(strstr(c.err.text, "belongs to server 2"));
+    assert_non_null(strstr(c.err.text, "a different server (2) answers"));
 }
 
 static void *kill_two(void *arg)

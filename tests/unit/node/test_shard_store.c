@@ -141,7 +141,8 @@ static void a_range_outside_the_shard_is_refused(void **state)
     assert_int_equal(shard_get_wait(store, key(1), 0, 101, out, &err),
                      ERR_RANGE);
     assert_string_equal(err.text,
-                        "drive 3: range 0+101 is outside a shard of 100 bytes");
+                        "drive 3: the range at offset 0 with length 101 is "
+                        "outside a shard of 100 bytes");
     assert_int_equal(shard_get_wait(store, key(1), 101, 1, out, NULL),
                      ERR_RANGE);
     assert_int_equal(shard_get_wait(store, key(1), 100, 0, out, NULL),

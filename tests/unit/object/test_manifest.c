@@ -350,9 +350,9 @@ static void each_condition_is_refused_by_name(void **state)
         {0, 0, 1, "version"},
         {0, 3, 1, "number of chunks"}, /* a slice is of one chunk */
         {0, 4, 1, "version"},
-        {3, 1, 1, "local groups"},
-        {3, 2, 1, "local groups"}, /* 4+2+0 */
-        {3, 255, 1, "local groups"},
+        {3, 1, 1, "local parity groups"},
+        {3, 2, 1, "local parity groups"}, /* 4+2+0 */
+        {3, 255, 1, "local parity groups"},
         {1, 0, 1, "data or parity shards is"},
         {1, 17, 1, "data or parity shards is"},
         {2, 7, 1, "data or parity shards is"},

@@ -177,9 +177,8 @@ static void more_losses_are_borne_when_they_leave_enough(void **state)
         rc = world_get_all(w, &b, i, &err);
         assert_int_equal(rc, rows[i].lost ? ERR_UNAVAILABLE : 0);
         if (rows[i].lost) {
-            assert_non_null(strstr(err.text,
-                                   "6 readable shards are "
-                                   "not sufficient"));
+            assert_non_null(
+                strstr(err.text, "6 shards can be read, but this combination"));
         } else {
             object_verify(w->objects, b.data, b.len, true, world_ignore, NULL);
             assert_int_equal(world_defects(w, &b), 0);

@@ -71,11 +71,12 @@ static void what_is_wrong_is_named_by_its_path(void **state)
                "rules: must be an array of 1 to 100 rules");
     is_refused("{\"version\":1,\"rules\":[{}]}",
                "rules[0]: every rule needs a name");
-    is_refused("{\"version\":1,\"rules\":[{\"name\":\"a\"},{\"name\":\"a\"}]}",
-               "rules[1]: rules[0] already has the name a");
+    is_refused(
+        "{\"version\":1,\"rules\":[{\"name\":\"a\"},{\"name\":\"a\"}]}",
+        "rules[1]: the name of rules[0] is also a; rule names must be unique");
     is_refused("{\"version\":1,\"subject\":\"Person\"}",
-               "subject: must be a metadata name of a-z 0-9 - _ . with at most "
-               "128 bytes");
+               "subject: must be a metadata name of at most 128 bytes, using "
+               "only a-z, 0-9, '-', '_' and '.'");
     is_refused("{\"version\":1,\"redact\":{\"json\":[\"gps\",3]}}",
                "redact.json[1]: must be a string of 1 to 128 bytes");
     a_rule_is_refused("\"colour\":1", "rules[1].colour: not known");
@@ -96,9 +97,10 @@ static void what_is_wrong_is_named_by_its_path(void **state)
     a_rule_is_refused("\"privacy\":{\"key\":\"k\"}",
                       "rules[1].privacy: \"key\" is allowed only if "
                       "\"sealing\" is \"cluster\"");
-    a_rule_is_refused(
-        "\"privacy\":{\"recipients\":[\"" RECIPIENT "\",\"age1x\"]}",
-        "rules[1].privacy.recipients[1]: must be a public key, age1...");
+    a_rule_is_refused("\"privacy\":{\"recipients\":[\"" RECIPIENT
+                      "\",\"age1x\"]}",
+                      "rules[1].privacy.recipients[1]: must be a public key in "
+                      "age format (age1...)");
 }
 
 static void the_most_is_told_that_any_rule_wants(void **state)
