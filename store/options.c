@@ -87,12 +87,12 @@ const struct config_row server_table[] = {
         "Pack concurrent uploads up to this size into shared chunks to save "
         "space; 0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",
-        "Region that signatures must name; by default any is accepted."),
+        "Region required in request signatures; by default any is accepted."),
     ROW("domain", STRING, domain, "", 0, 0, "NAME",
         "Also serve virtual-host style requests at BUCKET.NAME."),
     ROW("website-domain", LIST, website_domain, NULL, 0, 0, "NAME",
-        "Serve each bucket as a website at BUCKET.NAME. A bucket that is "
-        "called NAME is served at NAME itself."),
+        "Serve each bucket as a website at BUCKET.NAME. Requests for NAME "
+        "itself go to the bucket called NAME."),
     ROW("tls", STRING, tls, "off", 0, 0, "off|auto",
         "With auto, serve only HTTPS, using a certificate from the cluster's "
         "CA."),
@@ -158,8 +158,7 @@ const struct config_row server_table[] = {
     ROW("log-interval", DURATION, log_interval_ms, "5m", 100, DAY, "TIME",
         "How often access logs are delivered to their target buckets."),
     ROW("scrub-interval", DURATION, scrub_interval_ms, "30d", 0, 3650 * DAY,
-        "TIME",
-        "Period in which every shard is read and checked; 0 means never."),
+        "TIME", "Each shard is read and checked once per TIME; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
         "Minimum time a read waits for a slow drive before trying another "
         "drive."),

@@ -242,7 +242,8 @@ static void *sweep_open(void *arg, struct job *job)
     s->bytes = metric_gauge("godwit_away_bytes", NULL,
                             "Bytes of objects that are stored at remotes.");
     s->missing = metric_gauge("godwit_away_missing", NULL,
-                              "Objects and parts that a remote has lost.");
+                              "Objects and parts that are missing from the "
+                              "remote store they were moved to.");
     s->to_delete =
         metric_gauge("godwit_away_to_delete", NULL,
                      "Objects and parts at remotes that no version refers to.");

@@ -58,13 +58,13 @@ static int find_program(enum broker_kind kind, char **path, struct err *err)
         }
         free(candidate);
     }
-    return err_set(
-        err, ERR_NOT_FOUND,
-        PROGRAM
-        "%s is neither beside the server's program nor in " PACKAGE_FOLDER
-        "; install the package godwit-events on "
-        "every server, or run make events",
-        scheme);
+    return err_set(err, ERR_NOT_FOUND,
+                   PROGRAM
+                   "%s was not found in the folder of the godwit executable or "
+                   "in " PACKAGE_FOLDER
+                   "; install the package godwit-events on "
+                   "every server, or run make events",
+                   scheme);
 }
 
 int event_process_check(enum broker_kind kind, struct err *err)

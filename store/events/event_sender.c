@@ -325,8 +325,8 @@ static void note_trouble(struct lane *l, const struct err *err)
     metric_add(l->sender->failed, 1);
     snprintf(text, sizeof text, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
     if (strcmp(l->trouble, text) != 0 && !asked_to_stop(l->sender)) {
-        log_errf(LOG_WARN, "a target does not accept events", "%s: %s", l->name,
-                 text);
+        log_errf(LOG_WARN, "could not deliver events to a target", "%s: %s",
+                 l->name, text);
         tell(l, 0, text, NULL);
     }
 }

@@ -138,10 +138,10 @@ int person_claims(const struct record_row *p, const char *subject,
     struct session_grant *g = &out->grant;
 
     if (grant == NULL || grant[0] == '\0') {
-        return err_set(
-            err, ERR_DENIED,
-            "no sign-in rule of the provider %.64s grants %.128s a policy",
-            provider_label(p), login);
+        return err_set(err, ERR_DENIED,
+                       "the provider %.64s has no sign-in rule that grants a "
+                       "policy to %.128s",
+                       provider_label(p), login);
     }
     if (strlen(grant) >= sizeof g->items) {
         return err_set(err, ERR_DENIED,
@@ -224,7 +224,8 @@ static int check_generation(const struct store *store,
     if (rc == 0 && (*lasting ? generation > c->grant.generation
                              : now_ms > c->made_ms + PERSON_UNCONFIRMED_MS)) {
         rc = err_set(err, ERR_NOT_FOUND,
-                     "the directory no longer confirms this person's access");
+                     "this person's access could not be reconfirmed with the "
+                     "directory service");
     }
     return rc;
 }

@@ -207,7 +207,8 @@ int person_keys_begin(struct store *store, const struct session_claims *c,
 
     if (meta_format(store->meta) < PERSON_KEYS_FORMAT) {
         return err_set(err, ERR_UNSUPPORTED,
-                       "this needs all servers of the cluster to be upgraded");
+                       "this feature is unavailable until all servers of the "
+                       "cluster are upgraded");
     }
     rc = record_row_read(store, c->grant.provider, false, &p, err);
     if (rc == 0) {

@@ -274,7 +274,9 @@ int provider_check_claim(const struct record_row *p, const char *match,
     }
     star = strchr(equals, '*');
     if (star != NULL && star[1] != '\0') {
-        return err_set(err, ERR_BAD_INPUT, "* is allowed only at the end");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "the wildcard * is allowed only at the end of the value");
     }
     /* A prefix must contain the whole name of the repository's owner. */
     if (provider_is_public(p) &&

@@ -121,7 +121,7 @@ int record_row_command(const struct record_row *row, uint64_t time_ms,
     iam_record_write(&row->record, &text);
     if (text.len > META_USER_POLICY_MAX) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "its settings and rules would exceed %d KiB",
+                     "the settings and rules would exceed %d KiB",
                      META_USER_POLICY_MAX >> 10);
     } else if (old->policy == NULL) {
         command_user_put(out, old->name, true, text.data, text.len, time_ms);

@@ -62,7 +62,8 @@ static int read_header(struct web_token *t, struct err *err)
     return strcmp(algorithm, "RS256") == 0 || strcmp(algorithm, "ES256") == 0
                ? 0
                : err_set(err, ERR_BAD_INPUT,
-                         "alg: \"%.16s\" is refused, sign with RS256 or ES256",
+                         "alg: \"%.16s\" is not accepted; sign the token with "
+                         "RS256 or ES256",
                          algorithm);
 }
 

@@ -427,9 +427,9 @@ static void *bundles_open(void *arg, struct job *job)
 
     b->store = arg;
     b->job = job;
-    b->moved =
-        metric_counter("godwit_bundled_moved_total", NULL,
-                       "Objects moved out of partly deleted shared chunks.");
+    b->moved = metric_counter(
+        "godwit_bundled_moved_total", NULL,
+        "Objects moved out of shared chunks that also held deleted data.");
     return b;
 }
 

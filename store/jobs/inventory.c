@@ -329,7 +329,8 @@ static int postpone(void *arg, const struct buf *old, struct buf *out,
     if (!s3_inventory_find(old, p->entry->id, &e) ||
         e.due_ms != p->entry->due_ms || e.len != p->entry->len ||
         memcmp(e.document, p->entry->document, e.len) != 0) {
-        return err_set(err, ERR_NOT_FOUND, "the configuration has changed");
+        return err_set(err, ERR_NOT_FOUND,
+                       "the inventory configuration has changed");
     }
     e.due_ms = p->due_ms;
     s3_inventory_set(old, &e, out);

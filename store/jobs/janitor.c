@@ -183,8 +183,10 @@ static void round_of(struct janitor *j)
     }
     if (leader && job_goes_on(j->job) && now >= j->buckets_at_ms) {
         struct err err = {{0}};
-        complain("could not update the buckets in other partitions",
-                 meta_settle_buckets(j->store->meta, &err), &err);
+        complain(
+            "could not finish interrupted bucket changes in other catalogue "
+            "partitions",
+            meta_settle_buckets(j->store->meta, &err), &err);
         j->buckets_at_ms = now + BUCKETS_EVERY_MS;
     }
     if (leader && job_goes_on(j->job) && now >= j->uploads_at_ms) {

@@ -289,7 +289,7 @@ static void walk_begins(void *arg, uint64_t total)
     const struct walking *w = arg;
     char task[JOB_TASK_MAX];
 
-    snprintf(task, sizeof task, "applying the new rules of %s",
+    snprintf(task, sizeof task, "applying new expiry rules to %s",
              w->bucket->name);
     job_begin(w->lifecycle->job, task, total);
 }

@@ -610,8 +610,10 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages) {
         rc = note(r, b->name, p->rule, err);
-        log_errf(LOG_INFO, "recode", "%s now matches its storage settings",
-                 b->name);
+        log_errf(
+            LOG_INFO, "recode",
+            "the objects in bucket %s now match the bucket's storage settings",
+            b->name);
     }
     if (p->whole) {
         r->failures = 0;
@@ -730,7 +732,7 @@ static void recode_close(void *state)
 
 const struct job_kind recode_job = {
     JOB_NAME("recode"),
-    .purpose = "rewrites objects when their bucket gets another erasure code",
+    .purpose = "rewrites objects when their bucket's erasure code changes",
     .place = JOB_LEADER,
     .open = recode_open,
     .round = recode_round,

@@ -64,7 +64,8 @@ static void settle(struct strays *w, bool anyway)
     strays = object_settle(store->objects, ask_arrivals, w);
     w->settled_epoch = strays == 0 ? own : UINT32_MAX;
     if (strays > 0) {
-        log_errf(LOG_INFO, "strays", "%llu shards were moved to their drives",
+        log_errf(LOG_INFO, "strays",
+                 "%llu shards were moved to their assigned drives",
                  (unsigned long long)strays);
     }
 }

@@ -50,9 +50,9 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
                      "the store's time has jumped backwards: it is now %s, but "
                      "it had already reached %s",
                      agreed, latest);
-            return "new objects still get the later of these times as their "
-                   "timestamp. If the clocks are correct now, run godwit clock "
-                   "set-back; otherwise correct the clocks";
+            return "new objects are still stamped with the later time. If the "
+                   "clocks are correct now, run godwit clock set-back; "
+                   "otherwise correct the clocks";
         case TIME_OWN_AHEAD:
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, but the store's time is %s",
@@ -67,7 +67,8 @@ const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX])
             snprintf(says, TIME_SAYS_MAX,
                      "this machine's clock says %s, but the store's time is %s",
                      own, agreed);
-            return "correct this clock, or those of the other servers";
+            return "correct this machine's clock; if it is already right, "
+                   "correct the other servers' clocks";
         default:
             snprintf(says, TIME_SAYS_MAX, "the clocks agree");
             return "";

@@ -273,8 +273,8 @@ static int judge_etag(const struct link_transfer *t, const char *there,
     s3_info_free(&info);
     return tells_nothing ? 0
                          : err_set(err, ERR_MISMATCH,
-                                   "the other store received different data: "
-                                   "its ETag is %.80s, not %s",
+                                   "the other store's copy differs from the "
+                                   "data sent: its ETag is %.80s, not %s",
                                    there, here);
 }
 

@@ -268,10 +268,11 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
                   strcmp(rules.bucket, p->bucket) == 0;
 
     s3_replication_free(&rules);
-    return circle ? err_set(err, ERR_BUCKET_STATE,
-                            "this bucket has a replication link to the source "
-                            "bucket of its move; remove the link")
-                  : 0;
+    return circle
+               ? err_set(err, ERR_BUCKET_STATE,
+                         "this bucket replicates to the same bucket that it is "
+                         "being moved in from; remove the replication link")
+               : 0;
 }
 
 static int open_source(struct move_page *p, struct err *err)

@@ -330,8 +330,9 @@ static int ask_for(const struct move_source *s, const struct s3_version *v,
                                     move_source_id(v), &info, err);
 
     if (rc == ERR_BAD_INPUT) {
-        return err_wrap(err, rc,
-                        "cannot be read; it may be encrypted with SSE-C");
+        return err_wrap(
+            err, rc,
+            "the object cannot be read; it may be encrypted with SSE-C");
     }
     if (rc != 0) {
         return rc;

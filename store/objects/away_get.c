@@ -78,7 +78,8 @@ static int check_head(void *arg, const struct s3_info *info, struct err *err)
     char wanted[48];
 
     if (info->size != f->object_bytes) {
-        return err_set(err, ERR_MISMATCH, "it has %llu bytes instead of %llu",
+        return err_set(err, ERR_MISMATCH,
+                       "the remote's copy has %llu bytes instead of %llu",
                        (unsigned long long)info->size,
                        (unsigned long long)f->object_bytes);
     }

@@ -311,8 +311,8 @@ int away_delete_key(struct s3_client *client, const char *bucket,
         s3_info_free(&info);
     }
     return rc == 0 && more ? err_set(err, ERR_IO,
-                                     "the object was deleted from the remote "
-                                     "store, but still exists there")
+                                     "the remote store still has the object "
+                                     "after repeated delete requests")
                            : rc;
 }
 

@@ -61,8 +61,9 @@ int labels_set(struct store *store, const uint16_t *ids, size_t count,
 
     warning[0] = '\0';
     if (meta_format(store->meta) < LABELS_FORMAT) {
-        return err_set(err, ERR_PRECONDITION,
-                       "drive labels need all servers to be upgraded");
+        return err_set(
+            err, ERR_PRECONDITION,
+            "drive labels are unavailable until all servers are upgraded");
     }
     return layout_edit(store, set_labels, &w, false, err);
 }

@@ -157,12 +157,14 @@ bool layout_move(struct store *store, uint32_t *done_epoch,
         }
     }
     if (m.made > 0) {
-        log_errf(LOG_INFO, "layout", "%zu placement group slots have moved",
+        log_errf(LOG_INFO, "layout",
+                 "%zu slots of placement groups were moved to other drives",
                  m.made);
     }
     if (m.trouble.text[0] != '\0' && go_on(arg, 0)) {
-        log_errf(LOG_WARN, "could not move a placement group slot", "%s",
-                 m.trouble.text);
+        log_errf(LOG_WARN,
+                 "could not move a placement group's slot to another drive",
+                 "%s", m.trouble.text);
     }
     map_list_free(&maps);
     buf_free(&layout);

@@ -493,7 +493,8 @@ static int open_cluster(struct store *store, struct err *err)
     int rc = 0;
 
     if (p.count > CLUSTER_DRIVES_MAX) {
-        rc = err_set(err, ERR_BAD_INPUT, "drive: at most %d drives",
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "drive: a server may have at most %d drives",
                      CLUSTER_DRIVES_MAX);
     } else if (own && o->join != NULL && !store_is_member(o)) {
         rc = err_set(err, ERR_BAD_INPUT,

@@ -78,8 +78,8 @@ static int judge(const struct linked *l, struct err *err)
     }
     if (l->rules.count > 0 && !l->rules.options.group) {
         return err_set(err, ERR_PRECONDITION,
-                       "bucket %s: it is linked to %s; remove that link with "
-                       "godwit link rm",
+                       "bucket %s: already has a replication link to %s; "
+                       "remove that link with godwit link rm",
                        l->bucket.name, l->rules.remote);
     }
     return 0;

@@ -61,7 +61,7 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
             replace(load, member, GODWIT)
         eventually(lambda: upgraded(first) == [True, True, False])
         # The release could not read a layout with labels.
-        eventually(lambda: "need all servers to be upgraded" in
+        eventually(lambda: "until all servers are upgraded" in
                    first.cli("drive", "label", "hdd", "0").stderr)
         for member in (second, first):
             replace(load, member, released)

@@ -219,8 +219,8 @@ def test_a_missing_or_broken_sender_is_reported(tmp):
     try:
         refused = store.cli("event", "target", "add", "t", "--url",
                             "mqtt://127.0.0.1:1/t", check=False)
-        assert b"godwit-send-mqtt is neither beside the server's program " \
-            b"nor in /usr/lib/godwit; install the package godwit-events" \
+        assert b"godwit-send-mqtt was not found in the folder of the godwit " \
+            b"executable or in /usr/lib/godwit; install the package godwit-events" \
             in refused.stderr
         install("mqtt", 'exit $((3 + $# + ${#SOME_SECRET}))')
         install("nats", "echo nonsense >&0; exec sleep 600")

@@ -105,7 +105,7 @@ def test_a_refused_sign_in_is_explained(store, browser, issuer):
     open_console(browser, "?code=x&state=y")
     browser.sees("This sign-in was not started in this tab.")
     for issuer.person, words in ((None, "corp refused the sign-in: access_denied"),
-                                 ({"groups": ["guests"]}, "no sign-in rule of the provider corp")):
+                                 ({"groups": ["guests"]}, "the provider corp has no sign-in rule")):
         browser.press("Sign in with corp")
         browser.sees(words)
     assert browser.run("return sessionStorage.length") == 0

@@ -288,7 +288,7 @@ def test_another_code_for_what_shares_a_chunk(make_server):
     bodies = some("k", 96, (30000,))
     put_until_shared(s, bodies)
     s.cli("bucket", "set", "bkt", "--ec", "2+1")
-    eventually(lambda: "now matches its storage settings" in s.log(),
+    eventually(lambda: "now match the bucket's storage settings" in s.log(),
                timeout=180, what="the bucket is recoded")
     assert {explain(s, key)["chunks"][0]["ec"] for key in bodies} == {"2+1"}
     check_all(s, bodies)

@@ -776,7 +776,7 @@ def test_bad_requests_change_nothing(from_godwit):
     assert move.s3.list_buckets()["Buckets"] == []
     move.look()
     move.new.cli("link", "add", "photos", "old")
-    assert "remove the link" in move("switch", ok=False)
+    assert "remove the replication link" in move("switch", ok=False)
     move.new.cli("link", "rm", "photos")
     assert "from old" in refusal("prove", "other", "photos")
     assert move.new.cli("remote", "rm", "old", check=False).returncode == 1

@@ -82,7 +82,7 @@ def test_a_class_has_its_drives_to_itself(make_server):
     wait(lambda: holds(server, {4, 5, 6}) == 0 and holds(server, {0, 1, 2, 3}) == 24)
 
     server.restart()
-    since = server.log(1000).rpartition("slots have moved")[2]
+    since = server.log(1000).rpartition("were moved to other drives")[2]
     assert f'will be rebuilt" path={server.drive(6)}' not in since
 
     for i in range(6):
