@@ -349,7 +349,7 @@ static void print_device(const char *d, uint64_t now_ms)
     printf(
         "device        %s\n"
         "state         %s\n"
-        "writes to     s3://%s/%s\n",
+        "puts below    s3://%s/%s\n",
         name, state, bucket, prefix);
     if (*group != '\0') {
         printf("group         %s\n", group);

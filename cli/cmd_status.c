@@ -397,14 +397,12 @@ static bool print_status(const char *endpoint, const char *json)
         (unsigned long long)json_u64(json, "catalogue.objects"),
         (unsigned long long)json_u64(json, "catalogue.uploads"),
         (unsigned long long)json_u64(json, "catalogue.garbage"));
-    printf(
-        "           Raft index %llu, log size %s, database size %s (%s of it "
-        "is free)%s\n",
-        (unsigned long long)json_u64(json, "catalogue.applied_index"),
-        human(json, "catalogue.log_bytes", log_size),
-        human(json, "catalogue.database_bytes", db_size),
-        human(json, "catalogue.database_free_bytes", free_size),
-        json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
+    printf("           index %llu, log %s, database %s, of which %s free%s\n",
+           (unsigned long long)json_u64(json, "catalogue.applied_index"),
+           human(json, "catalogue.log_bytes", log_size),
+           human(json, "catalogue.database_bytes", db_size),
+           human(json, "catalogue.database_free_bytes", free_size),
+           json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
     printf("Memory     %s of %s for object data in transit\n",
            human(json, "memory.pool_used", used),
            human(json, "memory.pool_budget", budget));
