@@ -15,9 +15,9 @@
  *     meta_close
  *     cluster_close
  *
- * Threads: call these functions from one thread, at startup and shutdown. The
- * module runs two background threads of its own. The keeper thread tracks the
- * other servers, and the mover thread moves shards between drives.
+ * Threads: call the functions in the list above from one thread. The module
+ * runs two background threads of its own. The keeper thread tracks the other
+ * servers, and the mover thread moves shards between drives.
  */
 #ifndef GODWIT_CLUSTER_CLUSTER_H
 #define GODWIT_CLUSTER_CLUSTER_H

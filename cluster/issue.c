@@ -82,7 +82,8 @@ static int give(struct cluster *c, struct net_request *r, struct buf *cert,
     w.names = (const char *const *)names;
     if (!wire_done(&in) || w.kind < KIND_HTTPS || w.kind > KIND_POLICY ||
         (w.kind == KIND_DEVICE) != (w.device != 0)) {
-        rc = err_set(err, ERR_BAD_INPUT, "the request has an unknown version");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the request for a certificate or signature is malformed");
     } else {
         rc = issue_here(c, &w, cert, err);
     }

@@ -88,8 +88,9 @@ int cluster_find_zones(struct cluster *c, const struct cluster_zones *zones,
 
 /* Calls @edit to change the layout, and commits the result. Nothing is
  * committed if @edit changed nothing or if @look_only is set. If somebody else
- * changes the layout or the drives meanwhile, @edit is called again. Errors
- * come from @edit or from the catalogue. */
+ * changes the layout or the drives meanwhile, @edit is called again. Returns
+ * ERR_PRECONDITION if that happens 20 times. Other errors come from @edit or
+ * from the catalogue. */
 int cluster_edit_layout(struct cluster *c, map_list_edit *edit, void *arg,
                         bool look_only, struct err *err);
 

@@ -18,7 +18,8 @@ static int take(struct cluster *c, struct net_request *r, struct buf *answer,
     (void)answer;
     if (r->head_len != 2 * ROOT_KEY || c->root_keys.take == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "the request has an unknown version");
+                       "the request is malformed, or this server does not "
+                       "accept root keys");
     }
     return c->root_keys.take(c->root_keys.arg, r->head, err);
 }

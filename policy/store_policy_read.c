@@ -29,7 +29,8 @@ static int take_field(const struct json_node *n, const struct json_place *at,
     if (n->kind != JSON_STRING || !metadata_name_ok(n->text)) {
         return json_refuse(err, at,
                            "must be a metadata name of at most %d bytes, using "
-                           "only a-z, 0-9, '-', '_' and '.'",
+                           "only a-z, 0-9, '-', '_' and '.', and must not "
+                           "begin with " METADATA_OWN,
                            METADATA_NAME_MAX);
     }
     *out = mem_strdup(n->text);

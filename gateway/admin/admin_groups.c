@@ -126,7 +126,8 @@ void admin_group_remove(struct request *r)
     const char *name = request_param(r, "name");
 
     if (name == NULL || name[0] == '\0' || strlen(name) > META_USER_MAX) {
-        reply_error(r, S3_InvalidArgument, "name: the group's name is missing");
+        reply_error(r, S3_InvalidArgument,
+                    "name: the group's name is missing or too long");
         return;
     }
     command_group_remove(&r->command, name);
@@ -142,7 +143,10 @@ static void set_member(struct request *r, bool in)
         return;
     }
     if (user == NULL || !admin_is_user_name(user)) {
-        reply_error(r, S3_InvalidArgument, "user: is missing");
+        reply_error(
+            r, S3_InvalidArgument,
+            "user: a user's name must have 1 to 64 letters, digits and any of "
+            "+=,.@_-$");
         return;
     }
     command_group_member(&r->command, name, user, in);

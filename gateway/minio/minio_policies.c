@@ -47,7 +47,9 @@ static int replace_versions(struct iam_record *record, void *arg,
                                     v->call->r->time_ms));
     return iam_list_put(&record->about, original, v->call->text)
                ? 0
-               : err_set(err, ERR_LIMIT, "the policy has too many tags");
+               : err_set(err, ERR_LIMIT,
+                         "the policy has too many versions and tags to store "
+                         "another version");
 }
 
 int minio_add_policy(struct minio_call *c, struct err *err)

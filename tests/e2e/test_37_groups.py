@@ -61,6 +61,7 @@ def test_a_group_lets_its_members_in(server, raw, bucket, ann, tmp):
                        (("remove", "outsiders", "ann-of-groups"), "member"),
                        (("show", "none"), "no such group"),
                        (("add", "a b"), "name:"),
+                       (("add", "readers", "a b"), "user: a user's name must"),
                        (("policy", "readers", "--policy", __file__), "policy")):
         done = group(*words, check=False)
         assert done.returncode != 0 and why in done.stderr.decode(), done

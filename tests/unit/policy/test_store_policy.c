@@ -76,7 +76,8 @@ static void what_is_wrong_is_named_by_its_path(void **state)
         "rules[1]: the name of rules[0] is also a; rule names must be unique");
     is_refused("{\"version\":1,\"subject\":\"Person\"}",
                "subject: must be a metadata name of at most 128 bytes, using "
-               "only a-z, 0-9, '-', '_' and '.'");
+               "only a-z, 0-9, '-', '_' and '.', and must not begin with "
+               "godwit-");
     is_refused("{\"version\":1,\"redact\":{\"json\":[\"gps\",3]}}",
                "redact.json[1]: must be a string of 1 to 128 bytes");
     a_rule_is_refused("\"colour\":1", "rules[1].colour: not known");
