@@ -87,6 +87,7 @@ def test_deleted_pods_return_with_new_addresses_and_need_no_token(node):
     node.sh("kubectl delete secret godwit-token; kubectl delete pods -l app=godwit")
     wait_for_three_servers(node)
     every_pod_reads_the_object(node)
+    assert node.sh(f"kubectl exec godwit-0 -- stat -c %a {DATA}/master.key") == "600\n"
 
 
 @needs_kubernetes
