@@ -130,10 +130,12 @@ spec:
             failureThreshold: 1000000
           livenessProbe:
             httpGet: {path: /-/live, port: s3}
+            timeoutSeconds: 10 # the default of 1 restarts a server that is merely busy
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /-/ready, port: s3}
             periodSeconds: 5
+            timeoutSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
