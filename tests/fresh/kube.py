@@ -111,3 +111,8 @@ def add_volume(machine: VirtualMachine, name: str) -> None:
                  "local": {"path": path},
                  "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
                      {"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}))
+
+
+def lose_volume(machine: VirtualMachine, name: str) -> None:
+    """After this, no new pod can mount the volume."""
+    machine.sh(f"sudo umount -l /volumes/{name}; sudo rmdir /volumes/{name}")

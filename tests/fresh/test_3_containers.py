@@ -92,8 +92,11 @@ def test_deleted_pods_return_with_new_addresses_and_need_no_token(node):
 
 @needs_kubernetes
 def test_the_first_pod_is_replaced_after_its_volume_is_lost(docs, node):
+    volume = node.sh("kubectl get pvc/data-godwit-0 -o jsonpath={.spec.volumeName}")
+    kube.lose_volume(node, volume)
+    node.sh("kubectl delete pod/godwit-0")
+    node.until(f"kubectl exec godwit-1 -- godwit node remove 1 --force --data {DATA}")
     put_a_token_into_the_secret(docs, node, "godwit-1")
-    node.sh(f"kubectl exec godwit-1 -- godwit node remove 1 --force --data {DATA}")
     node.sh("kubectl delete pvc/data-godwit-0 pod/godwit-0")
     wait_for_three_servers(node)
     every_pod_reads_the_object(node)
