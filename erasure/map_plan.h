@@ -71,8 +71,12 @@ int map_make(struct ec_policy policy, uint32_t groups,
              struct placement_map *out, struct err *err);
 
 /* Plans the slot moves that are needed to rebalance @map over the current
- * @drives. Returns ERR_UNAVAILABLE if no drive is usable, ERR_BAD_INPUT if a
- * drive id is invalid or appears twice, and ERR_LIMIT for too many drives. */
+ * @drives. Returns ERR_BAD_INPUT if a drive id is invalid or appears twice, and
+ * ERR_LIMIT for too many drives.
+ *
+ * If no drive is usable, the function normally returns ERR_UNAVAILABLE. But if
+ * the map has a realm (struct map_zones) or any drive is reserved, the function
+ * succeeds with a plan that has no moves and counts all slots as @homeless. */
 int map_plan(const struct placement_map *map, const struct map_drive *drives,
              size_t count, struct map_plan *out, struct err *err);
 void map_plan_free(struct map_plan *plan);

@@ -15,8 +15,9 @@
  * If the cluster permanently refuses an object, the agent logs, counts and
  * drops the object. That happens if the object is malformed, or was denied
  * twice (ERR_DENIED). A single denial might mean that the device was just
- * revoked, and a revoked device must keep all its objects. So the second denial
- * counts only if the cluster accepted another request in between.
+ * revoked, so the agent tries again. If the cluster then refuses the device
+ * itself, that does not count as a denial of the object. A device that the
+ * cluster refuses keeps all its objects.
  *
  * Threads: the agent's loop.
  */

@@ -686,9 +686,9 @@ void command_due_rules(struct buf *out, const char *bucket, uint64_t rules,
  * marks the entries of that list as processed, up to entry number @changes.
  *
  * @position is the log position (meta_position) at which the caller began to
- * read the keys. If another caller has already stored times that are based on a
- * later position, the command fails with ERR_PRECONDITION. It can also fail
- * with ERR_NO_BUCKET. */
+ * read the keys. If a DUE_TIMES or DUE_RULES command has already recorded a
+ * later position for the bucket, the command fails with ERR_PRECONDITION. It
+ * can also fail with ERR_NO_BUCKET. */
 struct command_due {
     const char *key;
     uint64_t at_ms;

@@ -1,10 +1,11 @@
 /* command_device.h: commands for groups of devices, and for changing a device
  * or a group conditionally.
  *
- * A group holds the default settings and the policy for its new devices. It can
- * also have one enrolment code, with which a limited number of devices can
- * enrol. The catalogue does not interpret the defaults or the policy. The name
- * of a device's group is stored in the device's settings.
+ * A group holds the default settings for its new devices, and a policy for all
+ * its devices that have none of their own. It can also have one enrolment code,
+ * with which a limited number of devices can enrol. The catalogue does not
+ * interpret the defaults or the policy. The name of a device's group is stored
+ * in the device's settings.
  *
  * Threads: any.
  */

@@ -4,10 +4,11 @@
  * versions of its key in this catalogue. Its *name* is the internal form of its
  * S3 version id. Commands and reads use the name to find the version.
  *
- * Both values are needed. Versions and erasure requests are numbered by their
- * position in this cluster's Raft log, so the number shows whether a version is
- * older than an erasure request. The number means nothing to other stores, so
- * they receive only the id.
+ * Both values are needed. The number comes from a position in the Raft log of
+ * the version's partition, so it normally shows whether the version is older
+ * than an erasure request (version_order.h explains the exception). A replica
+ * therefore gets its own number in the store that receives it, but keeps the
+ * version's id.
  *
  * In the table below, SHARED and HASHED stand for the bits META_VERSION_SHARED
  * and META_VERSION_HASHED:

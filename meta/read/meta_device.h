@@ -67,8 +67,9 @@ int meta_devices_local(struct meta *m, const char *after, size_t max,
 /* A group of devices (meta/command/command_device.h). */
 struct meta_device_group {
     char name[META_DEVICE_MAX + 1];
-    /* The default settings and the policy for the group's new devices, both as
-     * JSON. @policy is "" until a policy is set. */
+    /* @defaults holds the settings for the group's new devices. @policy applies
+     * to every device in the group that has no policy of its own, and is ""
+     * until a policy is set. Both are JSON. */
     char *defaults, *policy;
     /* The time at which the group's enrolment code expires, or 0 if the group
      * never had a code. */

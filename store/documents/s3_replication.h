@@ -67,7 +67,8 @@ struct s3_link_options {
      * replicate to each other in a ring. Each cluster queues its changes for
      * both the next and the previous cluster in the ring. The field holds the
      * name under which the previous cluster is registered as a remote store.
-     * Outside such a ring, it is "". */
+     * The changes in the bucket's second replication queue are sent to that
+     * remote. Outside such a ring, the field is "". */
     char previous[META_REMOTE_NAME_MAX + 1];
     /* The replication rate limit in bytes per second. 0 means no limit. */
     uint64_t rate;
