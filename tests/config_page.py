@@ -14,8 +14,8 @@ HEAD = """\
 <!-- Made by tests/config_page.py from store/options.c. -->
 
 Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win. Sizes
-take KiB, MiB, GiB or TiB, and times ms, s, m, h or d. Brackets give the default, then the range.
-Other commands and the agent list their options under `--help`.
+end in KiB, MiB, GiB or TiB. Times end in ms, s, m, h or d. Brackets give the default, then the
+range. Other commands and the agent list their options under `--help`.
 
 """
 
