@@ -148,9 +148,9 @@ struct cluster_root_keys {
     /* Appends all root keys of this server to @out, so that they can be sent to
      * a joining server. */
     void (*give)(void *arg, struct buf *out);
-    /* This callback durably stores the two root keys in @keys, unless this
-     * server has them already. @keys holds the new key followed by the current
-     * key. */
+    /* @keys holds a new root key, followed by the current root key. This
+     * callback durably stores both keys, unless this server has them
+     * already. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
 };
 /* Installs the callbacks that read and store this server's root keys. Call this

@@ -72,10 +72,10 @@ int seal_text_size(uint64_t body_size, uint64_t *out, struct err *err);
 
 /* ---- sealing ---- */
 
-/* Writes the beginning of an envelope (an encrypted object) to @out: first a
- * fixed-size head with @flags and @link, then a copy of the segment header
- * @header. Returns the number of bytes written, which is at most SEAL_HEAD +
- * SEAL_HEADER_MAX. */
+/* Writes the part of an envelope (an encrypted object) that precedes its
+ * ciphertext to @out. That part has SEAL_HEAD bytes with @flags and @link,
+ * followed by a copy of @header, which recipients need to derive the key.
+ * Returns the number of bytes written, at most SEAL_HEAD + SEAL_HEADER_MAX. */
 size_t seal_head_write(uint8_t flags, uint32_t link, const void *header,
                        size_t header_len, uint8_t *out);
 

@@ -251,10 +251,10 @@ void meta_bucket_free(struct meta_bucket *b);
 int meta_buckets(struct meta *m, const char *after, size_t max,
                  struct meta_bucket **out, size_t *count, struct err *err);
 
-/* Like meta_buckets, but lists only buckets that have their own setting for
- * erasure coding, compression or zones. These are the buckets that have any of
- * the settings META_CONFIG_ERASURE, META_CONFIG_COMPRESSION,
- * META_CONFIG_RECODED and META_CONFIG_STORE_POLICY. */
+/* Like meta_buckets, but lists only buckets that have at least one of the
+ * settings META_CONFIG_ERASURE, META_CONFIG_COMPRESSION, META_CONFIG_RECODED
+ * and META_CONFIG_STORE_POLICY. These settings affect how a bucket's objects
+ * are stored. */
 int meta_buckets_told(struct meta *m, const char *after, size_t max,
                       struct meta_bucket **out, size_t *count, struct err *err);
 

@@ -84,8 +84,8 @@ static int compile(const struct store *store, const char *names,
     }
     if (rc == 0 && count == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
-                     "the provider's sign-in rules no longer grant this person "
-                     "any policy");
+                     "none of the provider's sign-in rules grants this person "
+                     "a policy any more");
     }
     if (rc == 0 && iam_read_all(IAM_IDENTITY, NULL, texts, count, out, err)) {
         rc = ERR_NOT_FOUND;
