@@ -308,6 +308,8 @@ demo: deps ## a cluster, a device, losses, retention and erasure: narrated, all 
 BENCH_BIN := $(patsubst bench/%.c,$(B)/bench/%,$(sort $(wildcard bench/*.c))) \
              $(B)/bench/bench_seal_mbed
 test-built: $(BENCH_BIN) # so that they go on being built
+# Otherwise make deletes these files, and says so after the result of the tests.
+.SECONDARY: $(patsubst %.c,$(B)/%.o,$(wildcard bench/*.c))
 $(B)/bench/%: $(B)/bench/%.o $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,cli)
