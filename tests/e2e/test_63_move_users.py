@@ -115,7 +115,7 @@ def test_a_service_account_keeps_its_expiry(make_server, export):
            FOREIGN={**key, "sessionPolicy": statement(Effect="Allow", NotAction="s3:Put*")})
     said = move(server, folder)
     assert said["LATER"] == "moved" and "has expired" in said["EARLIER"]
-    assert "not moved: policy: NotAction" in said["FOREIGN"]
+    assert "not moved: policy: the policy uses NotAction" in said["FOREIGN"]
     keys = json.loads(server.cli("key", "ls", "bob", "--json").stdout)["keys"]
     expiry = {key["access_key"]: key["expires_ms"] for key in keys}
     assert expiry["LATER"] == 4102444800000 and not {"EARLIER", "FOREIGN"} & set(expiry)
@@ -164,7 +164,7 @@ def test_nobody_is_moved_without_what_restricts_them(make_server, export):
     change("user_mappings", frank={"policy": "readwrite,gone"}, grace={"policy": "star"})
     said = move(server, folder)
     assert "exists here, with different keys" in said["alice"]
-    assert "policy keep: aws:groups" in said["editors"]
+    assert "policy keep: the policy uses aws:groups" in said["editors"]
     assert "its group editors was not moved" in said["bob"]
     assert "its user bob was not moved" in said["BOBSERVICE0000000001"]
     assert "policy ops: NotAction" in said["carol"]

@@ -105,9 +105,9 @@ static void a_changed_or_shortened_body_is_refused(void **state)
     make(0, 20, &plain, &body);
     for (size_t at = SEALED_BODY_SALT; at < body.len; at++) {
         for (unsigned bit = 0; bit < 8; bit++) {
-            body.data[at] ^= 1u << bit;
+            body.data[at] ^= (uint8_t)(1u << bit);
             assert_refused(body.data, body.len);
-            body.data[at] ^= 1u << bit;
+            body.data[at] ^= (uint8_t)(1u << bit);
         }
     }
     for (size_t len = 0; len < body.len; len++) {

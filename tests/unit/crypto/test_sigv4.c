@@ -729,7 +729,7 @@ static void cached_keys_are_those_derived(void **state)
     (void)state;
     for (int round = 0; round < 2; round++) {
         for (int i = 0; i < 200; i++) {
-            char access[16], secret[16];
+            char access[32], secret[32];
             snprintf(access, sizeof access, "user%d", i % 100);
             snprintf(secret, sizeof secret, "secret%d", i);
             sigv4_signing_key(secret, "20130524", "r", "s3", want);

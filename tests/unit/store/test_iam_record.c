@@ -66,7 +66,7 @@ static void lists_are_bounded_and_entries_go(void **state)
 {
     struct iam_list l = {0};
     struct iam_record u = {.path = ""};
-    char name[8];
+    char name[16];
 
     (void)state;
     for (int i = 0; i < IAM_LIST_MAX; i++) {
