@@ -14,16 +14,18 @@ USER, UID = "ada", 1000
 TREE = f"/home/{USER}/godwit"
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-# Runs a command in the system $1, with the folder $2, if any, mounted at $3. The
-# system's root is a mount point, because `make package` calls unshare there.
+# Runs a command in the system $1, with the folder $2, if any, mounted at $3. A plain
+# chroot would not do: it forbids the namespaces that Chromium's sandbox needs.
 ENTER = """
 mount --bind "$1" "$1"
 [ -z "$2" ] || mount --bind "$2" "$1$3"
 mount --rbind /dev "$1/dev"
 mount -t proc proc "$1/proc"
-root=$1
+cd "$1"
 shift 3
-exec chroot "$root" "$@"
+pivot_root . mnt
+umount -l /mnt
+exec "$@"
 """
 
 
@@ -31,8 +33,9 @@ def run(argv: list[str], typed: str = "") -> str:
     """Returns the standard output. Fails the test if the command fails."""
     done = subprocess.run(argv, input=typed, capture_output=True, text=True,
                           errors="replace", timeout=2 * 3600, check=False)
-    assert done.returncode == 0, (f"{argv[-1]}\nended with {done.returncode}:\n"
-                                  f"{done.stdout[-6000:]}{done.stderr[-6000:]}")
+    if done.returncode != 0:
+        print(done.stdout, done.stderr)  # pytest shows this with the failure
+    assert done.returncode == 0, f"{argv[-1]}\n{done.stderr[-2000:]}"
     return done.stdout
 
 

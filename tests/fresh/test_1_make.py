@@ -1,6 +1,6 @@
 """Goal: each block of make commands in the manual works on a Debian that has only
 git, make and sudo. Method: an ordinary user runs each block on a new system, in a
-chroot. The systems share one clone of the last commit, so that it is compiled once.
+folder. The systems share one clone of the last commit, so that it is compiled once.
 """
 import glob
 import os
