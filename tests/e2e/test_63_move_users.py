@@ -167,7 +167,7 @@ def test_nobody_is_moved_without_what_restricts_them(make_server, export):
     assert "policy keep: the policy uses aws:groups" in said["editors"]
     assert "its group editors was not moved" in said["bob"]
     assert "its user bob was not moved" in said["BOBSERVICE0000000001"]
-    assert "policy ops: NotAction" in said["carol"]
+    assert "policy ops: the policy uses NotAction" in said["carol"]
     assert "policy gone: the policy is missing from MinIO's export" in said["frank"]
     assert "secret key" in said["heidi"]
     assert users(server) == ["alice", "grace"]
