@@ -248,7 +248,7 @@ def test_a_missing_or_broken_sender_is_reported(tmp):
     ({"url": "kafka://ann@h/t"}, "password: required, because the URL names a user"),
     ({"url": "nats://h/t", "password": "hunter2\n"}, "password: it must be one"),
     ({"url": "nats://h/t", "password": "x" * 1025}, "at most 1024 bytes"),
-    ({"url": "nats://h/t", "password": ["x"]}, "password: it must be a string"),
+    ({"url": "nats://h/t", "password": ["x"]}, "password: must be a string"),
     ({"url": "nats://h/t", "secret": "x" * 16}, "secret: only messages to HTTP"),
     ({"url": "http://h/", "password": "hunter2"}, "password: only a broker"),
 ])
