@@ -20,6 +20,7 @@ ENTER = """
 mount --bind "$1" "$1"
 [ -z "$2" ] || mount --bind "$2" "$1$3"
 mount --rbind /dev "$1/dev"
+mount -t tmpfs shm "$1/dev/shm"
 mount -t proc proc "$1/proc"
 cd "$1"
 shift 3
