@@ -63,6 +63,14 @@ def every_pod_reads_the_object(node):
                 "cmp /usr/bin/godwit")
 
 
+def delete(node, names):
+    """kubectl itself would wait for the names to vanish, but the StatefulSet reuses them."""
+    old = node.sh(f"kubectl get {names} -o jsonpath={{..metadata.uid}}").split()
+    node.sh(f"kubectl delete --wait=false {names}")
+    node.until("ids=$(kubectl get pods,pvc -o jsonpath={..metadata.uid}); "
+               f"! grep -E '{'|'.join(old)}' <<< $ids")
+
+
 def put_a_token_into_the_secret(docs, node, pod="godwit-0"):
     node.sh(docs.take("OPERATE.md", "kubectl exec").replace("godwit-0", pod))
     node.sh(docs.take("OPERATE.md", "kubectl create"))
@@ -84,7 +92,8 @@ def test_three_pods_become_a_cluster(docs, node):
 
 @needs_kubernetes
 def test_deleted_pods_return_with_new_addresses_and_need_no_token(node):
-    node.sh("kubectl delete secret godwit-token; kubectl delete pods -l app=godwit")
+    node.sh("kubectl delete secret godwit-token")
+    delete(node, "pods -l app=godwit")
     wait_for_three_servers(node)
     every_pod_reads_the_object(node)
     assert node.sh(f"kubectl exec godwit-0 -- stat -c %a {DATA}/master.key") == "600\n"
@@ -94,9 +103,9 @@ def test_deleted_pods_return_with_new_addresses_and_need_no_token(node):
 def test_the_first_pod_is_replaced_after_its_volume_is_lost(docs, node):
     volume = node.sh("kubectl get pvc/data-godwit-0 -o jsonpath={.spec.volumeName}")
     kube.lose_volume(node, volume)
-    node.sh("kubectl delete pod/godwit-0")
+    delete(node, "pod/godwit-0")
     node.until(f"kubectl exec godwit-1 -- godwit node remove 1 --force --data {DATA}")
     put_a_token_into_the_secret(docs, node, "godwit-1")
-    node.sh("kubectl delete pvc/data-godwit-0 pod/godwit-0")
+    delete(node, "pvc/data-godwit-0 pod/godwit-0")
     wait_for_three_servers(node)
     every_pod_reads_the_object(node)
