@@ -497,7 +497,7 @@ def test_a_kill_costs_the_part_under_way_and_forgets_no_failure(from_fake, tmp):
     old.before = lambda *_: None
     del old.ranges[:]
     move.new.start()
-    assert move.state()["state"] == "incomplete" and "secret: cannot be read" in move("status")
+    assert move.state()["state"] == "incomplete" and "secret: the object cannot be read" in move("status")
     move.wait(lambda s: "InvalidAccessKeyId" in s["fetched"]["problems"])
     move = Move(move.new, old.endpoint, old.credentials, tmp)  # it adds the remote again
     assert read(move.s3, "parts", PartNumber=3) == blob(3000)[2000:]
@@ -519,7 +519,7 @@ def test_failures_are_shown_and_stop_nothing_else(from_fake):
     move.wait(lambda s: s["fetched"]["failed"] == 1 and s["away_bytes"] == 3)
     status = move("status")
     assert "incomplete" in status and "clients may" not in status
-    for line in "broken: ", "phantom: the old store lists this", "secret: cannot be read", "MD5":
+    for line in "broken: ", "phantom: the old store lists this", "secret: the object cannot be read", "MD5":
         assert line in status
     assert (read(move.s3, "good"), read(move.s3, "secret")) == (b"123", b"readable")
     with refused(503):
