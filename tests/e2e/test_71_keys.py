@@ -296,7 +296,7 @@ def test_remove_takes_only_the_exact_name(store):
     member = made_by(store, "user", "add", "twin", "--account", "root", "--attach", "readwrite")
     store.cli("user", "remove", "twin")
     assert account.put("a") == UNKNOWN
-    for name, why in ("twin", b"specify /twin"), ("/TWIN", b"no such user"):
+    for name, why in ("twin", b"specifying /twin"), ("/TWIN", b"no such user"):
         done = store.cli("user", "remove", name, check=False)
         assert done.returncode == 1 and why in done.stderr
     assert member.put("a") == "OK"

@@ -147,7 +147,7 @@ def test_what_is_refused(make_server):
     server.cli("drive", "label", "hdd", "2", "3", "4", "5", "6")
     assert "8+3 needs 11 drives with the label hdd, but only 5 would be" in refusal(
         server, "class", "add", "COLD", "--ec", "8+3", "--drives", "hdd")
-    assert "objects use the erasure code 2+1, which needs 3 drives; drives reserved" in refusal(
+    assert "objects use the erasure code 2+1, which needs 3 drives, but only" in refusal(
         server, "class", "add", "COLD", "--drives", "hdd")
     assert "COLD" not in server.cli("class", "ls", text=True).stdout
 
@@ -155,7 +155,7 @@ def test_what_is_refused(make_server):
     for _ in range(2):
         server.cli("class", "add", "COLD", "--ec", "2+2", "--drives", "hdd")
     assert "needs 4 drives with the label hdd" in refusal(server, "drive", "unlabel", "3")
-    assert "needs 3 drives; drives reserved" in refusal(server, "drive", "label", "hdd", "0")
+    assert "needs 3 drives, but only" in refusal(server, "drive", "label", "hdd", "0")
     assert "exists with a different location" in refusal(
         server, "class", "add", "COLD", "--ec", "2+2")
     assert "needs 4 drives" in refusal(server, "class", "add", "WIDE", "--ec", "3+1")
