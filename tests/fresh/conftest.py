@@ -1,7 +1,6 @@
 """Fixtures of the tests that run the manual's commands on a fresh Debian."""
 import os
 import sys
-import tempfile
 
 import pytest
 
@@ -9,6 +8,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, "../cluster"), os.path.join(HERE, "../e2e"),
                 os.path.dirname(HERE)]
 
+import debian  # noqa: E402
 import virtual  # noqa: E402
 from documented import Documents  # noqa: E402
 
@@ -20,13 +20,13 @@ def docs():
 
 @pytest.fixture
 def folder():
-    with tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp") as path:
+    with debian.scratch() as path:
         yield path
 
 
 @pytest.fixture(scope="session")
 def disk():
-    with tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp") as path:
+    with debian.scratch() as path:
         virtual.make_disk(path)
         yield path
 

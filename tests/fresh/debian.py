@@ -6,6 +6,7 @@ from the archives that this machine's own packages come from.
 import os
 import shlex
 import subprocess
+import tempfile
 
 from documented import ROOT
 
@@ -40,6 +41,11 @@ def run(argv: list[str], typed: str = "") -> str:
     return done.stdout
 
 
+def scratch() -> tempfile.TemporaryDirectory:
+    """A temporary folder in /var/tmp, because /tmp may be too small for a system."""
+    return tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp")
+
+
 class Debian:
     """The system in the folder @root. If @tree is given, it is the user's checkout."""
 
@@ -72,10 +78,6 @@ class Debian:
             file.write(text)
         os.chmod(self.root + path, mode)
 
-    def copy(self, root: str, tree: str = "") -> "Debian":
-        run(["cp", "-a", self.root, root])
-        return Debian(root, tree)
-
 
 def minimal() -> Debian:
     """A system with the required packages only. It is kept for later runs; use a copy."""
@@ -101,7 +103,8 @@ def minimal() -> Debian:
 
 def workstation(root: str, tree: str = "") -> Debian:
     """Creates a system in @root that has what the README asks for, and nothing more."""
-    system = minimal().copy(root)
+    run(["cp", "-a", minimal().root, root])
+    system = Debian(root)
     system.write("/etc/hosts", f"127.0.0.1 localhost {os.uname().nodename}\n")
     system.install("git", "make", "sudo")
     system.as_root(f"useradd -m -u {UID} -s /bin/bash {USER}; install -d -o {USER} {TREE}")

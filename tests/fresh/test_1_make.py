@@ -5,7 +5,6 @@ folder. The systems share one clone of the last commit, so that it is compiled o
 import glob
 import os
 import subprocess
-import tempfile
 
 import pytest
 
@@ -15,7 +14,7 @@ from documented import ROOT
 
 @pytest.fixture(scope="module")
 def tree():
-    with tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp") as path:
+    with debian.scratch() as path:
         # `make test` builds the last release from the history.
         debian.run(["git", "clone", "-q", "--no-hardlinks", ROOT, path])
         debian.run(["chown", "-R", f"{debian.UID}:{debian.UID}", path])

@@ -44,7 +44,7 @@ class VirtualMachine:
     forwarded_port is reachable as the same port of the host's 127.0.0.1."""
 
     def __init__(self, folder: str):
-        self.folder, self.forwarded_port, ssh_port = folder, free_port(), free_port()
+        self.forwarded_port, ssh_port = free_port(), free_port()
         self.ssh = ["ssh", "-F", "none", "-i", f"{folder}/key", "-p", str(ssh_port),
                     "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
                     "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
