@@ -352,6 +352,37 @@ static void print_limits(const char *json)
     }
 }
 
+static void print_indented(const char *json, const char *path)
+{
+    char *text = json_text(json, path);
+
+    printf("           ");
+    cli_print_name(text);
+    putchar('\n');
+    free(text);
+}
+
+/* Returns false if an alarm is raised. */
+static bool print_alarms(const char *json)
+{
+    const char *first = json_item(json, "alarms", 0);
+
+    for (const char *a = first; a != NULL; a = json_next(a)) {
+        char *name = json_text(a, "name"), *title = json_text(a, "title");
+        printf("ALARM      %s", name);
+        if (json_u64(a, "server") != 0) {
+            printf(" on server %llu",
+                   (unsigned long long)json_u64(a, "server"));
+        }
+        printf(": %s\n", title);
+        print_indented(a, "says");
+        print_indented(a, "todo");
+        free(name);
+        free(title);
+    }
+    return first == NULL;
+}
+
 /* Gives false when the server serves nobody. */
 static bool print_ready(const char *json)
 {
@@ -385,6 +416,7 @@ static bool print_status(const char *endpoint, const char *json)
     }
     well = print_ready(json) && well;
     well = print_room(json) && well;
+    well = print_alarms(json) && well;
     print_clock(json);
     print_limits(json);
     bad = print_drives(json);
@@ -479,7 +511,8 @@ const struct cli_command cli_status = {
     "Show a server's drives, catalogue, memory and repairs. In a cluster, also "
     "show the servers, the leader, which failures the data survives, and what "
     "is being moved. Exits with 1 if a server or drive is down, shards are "
-    "missing or must move, there is no leader, or the server does not answer.",
+    "missing or must move, an alarm is raised, there is no leader, or the "
+    "server does not answer.",
     cli_admin_table,
     run,
 };

@@ -28,6 +28,7 @@
 
 #include "erasure/geometry.h"
 
+struct alarms;
 struct buf;
 struct ca_cert;
 struct cluster;
@@ -209,6 +210,10 @@ void cluster_version(struct cluster *c, uint32_t server,
  * those that do not answer. A server is left out of *@silent while it is too
  * early to count it as down (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
+
+/* Appends to @out the alarms (base/alarm.h) of this server, and those that the
+ * other servers named in their last heartbeat. @c may be NULL. */
+void cluster_alarms(struct cluster *c, struct alarms *out);
 
 /* Returns true if another server is still writing the run with the id @hi, @lo.
  * Also returns true if any server does not answer, because that server might be

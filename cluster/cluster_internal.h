@@ -31,6 +31,7 @@ struct peer {
     atomic_uint_least64_t clock_ms; /* what its clock said then */
     char version[CLUSTER_VERSION_MAX + 1]; /* of its program; the mutex's */
     uint8_t ca[PKI_FINGERPRINT]; /* the CA's certificate there; the mutex's */
+    struct buf alarms;           /* as it last encoded them; the mutex's */
     atomic_bool asked;           /* a ping is on its way */
     struct net_call ping;
     struct peer *next;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -57,6 +58,7 @@ static void on_ping(struct cluster *c, struct net_request *r)
     put_u64(&pong, clock_vouch_ms());
     put_text(&pong, format_program());
     put_bytes(&pong, cluster_ca(c)->info.fingerprint, PKI_FINGERPRINT);
+    alarms_encode(&pong);
     net_reply(c->net, r, rc, err_text(rc), pong.data, pong.len, NULL, 0, NULL,
               NULL);
     buf_free(&pong);
@@ -147,6 +149,10 @@ static void read_pong(struct peer *p, const struct buf *pong)
         snprintf(p->version, sizeof p->version, "%s", version);
         if (ca != NULL) {
             memcpy(p->ca, ca, sizeof p->ca);
+        }
+        buf_clear(&p->alarms);
+        if (wire_ok(&in)) {
+            buf_append(&p->alarms, in.p, in.left);
         }
         pthread_mutex_unlock(&p->cluster->mutex);
     }
@@ -309,12 +315,30 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent)
     pthread_mutex_unlock(&c->mutex);
 }
 
+void cluster_alarms(struct cluster *c, struct alarms *out)
+{
+    alarms_list(c != NULL ? c->identity.server : 0, out);
+    if (c == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&c->mutex);
+    for (const struct peer *p = c->peers; p != NULL; p = p->next) {
+        if (!p->removed && is_heard(p, clock_mono_ms())) {
+            struct wire_reader in;
+            wire_init(&in, p->alarms.data, p->alarms.len);
+            alarms_decode(&in, p->id, out);
+        }
+    }
+    pthread_mutex_unlock(&c->mutex);
+}
+
 void cluster_free_peers(struct cluster *c)
 {
     while (c->peers != NULL) {
         struct peer *p = c->peers;
         c->peers = p->next;
         CHECK(!atomic_load(&p->asked));
+        buf_free(&p->alarms);
         free(p);
     }
 }

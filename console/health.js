@@ -52,6 +52,10 @@ const judges = [
       ? `Rebuilding takes about ${span(s.cluster.layout.eta_s)}.`
       : "If the server or drive does not come back, its shards are rebuilt on other drives."),
   },
+  (s) => (s.alarms ?? []).map((a) => ({
+    level: "warn", title: (a.server ? `Server ${a.server}: ` : "") + a.title,
+    advice: `${a.says} ${a.todo}`,
+  })),
   (s) => s.limit_warnings?.length > 0 && {
     level: "warn", title: "Some buckets or accounts are at or near their limit.",
     advice: `${s.limit_warnings.map((u) => `${u.bucket ? `Bucket ${u.bucket}`
@@ -99,7 +103,7 @@ export function survival(s) {
 }
 
 export function judge(s) {
-  const found = judges.map((j) => j(s)).filter(Boolean);
+  const found = judges.flatMap((j) => j(s)).filter(Boolean);
   return found.length > 0 ? found
     : [{ level: "good", title: "The store is healthy.", advice: survival(s) }];
 }

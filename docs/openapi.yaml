@@ -1556,6 +1556,19 @@ components:
         moves_left: {type: integer, description: "On a single server: slots that must still move to other drives"}
         recoding: {$ref: "#/components/schemas/Recoding"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
+        alarms:
+          type: array
+          description: Conditions that need an operator, on this server and on those that answer it (ALARMS.md)
+          items:
+            type: object
+            required: [name, server, title, says, todo]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              server: {type: integer, description: 0 on a single server}
+              title: {type: string}
+              says: {type: string, description: The details}
+              todo: {type: string}
         jobs:
           type: array
           description: Background jobs of this server; none before it is ready

@@ -5,6 +5,7 @@
  */
 #include <sys/stat.h>
 
+#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/metrics.h"
@@ -110,6 +111,7 @@ void admin_metrics(struct request *r)
     reply(r, 200);
     reply_header(r, "Content-Type", "text/plain; version=0.0.4");
     metrics_print(&r->reply_body);
+    alarms_print_metrics(&r->reply_body);
     admin_usage_metrics(r->store, &r->reply_body);
     fleet_metrics(r->store, &r->reply_body);
 }
@@ -227,6 +229,26 @@ static void traffic_json(struct buf *b)
     buf_str(b, "]},");
 }
 
+static void alarms_json(struct buf *b, struct cluster *cluster)
+{
+    struct alarms alarms = {0};
+
+    cluster_alarms(cluster, &alarms);
+    buf_str(b, "\"alarms\":[");
+    for (size_t i = 0; i < alarms.count; i++) {
+        const struct alarm *a = &alarms.items[i];
+        buf_str(b, i > 0 ? ",{" : "{");
+        put_json_member(b, "name", a->name, false);
+        put_json_u64(b, "server", a->server, false);
+        put_json_member(b, "title", a->title, false);
+        put_json_member(b, "says", a->says, false);
+        put_json_member(b, "todo", a->todo, true);
+        buf_char(b, '}');
+    }
+    buf_str(b, "],");
+    alarms_free(&alarms);
+}
+
 void admin_status(struct request *r)
 {
     struct store *store = r->store;
@@ -263,6 +285,7 @@ void admin_status(struct request *r)
     admin_recode_json(store, b);
     admin_jobs_json(store, b);
     admin_limits_json(store, b);
+    alarms_json(b, store->cluster);
     catalogue_json(b, store->meta);
     traffic_json(b);
     buf_str(b, "\"clock\":");

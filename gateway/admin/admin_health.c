@@ -49,6 +49,7 @@ static void gather(struct store *store, struct meta_stats *meta,
             add_drive(f, &drive);
         }
     }
+    cluster_alarms(store->cluster, &f->alarms);
     timekeeper_facts(store, &f->time);
     meta_stats(store->meta, meta);
     f->leader_known = meta->leaderless_ms <= HEALTH_LEADERLESS_MS;
@@ -93,6 +94,7 @@ void admin_health(struct request *r)
 
     gather(r->store, &meta, &facts);
     worst = health_judge(&facts, checks);
+    alarms_free(&facts.alarms);
     reply(r, worst == HEALTH_FAILING ? 503 : 200);
     reply_header(r, "Content-Type", "application/json");
     buf_char(b, '{');

@@ -117,6 +117,18 @@ static void judge_time(struct judging *j, const struct health_facts *f)
     add(j, "clock", warn_if(*todo != '\0'), todo, "%s", says);
 }
 
+static void judge_alarms(struct judging *j, const struct alarms *alarms)
+{
+    if (alarms->count == 0) {
+        add(j, "alarms", HEALTH_OK, "", "no alarm is raised");
+    } else {
+        add(j, "alarms", HEALTH_WARNING,
+            "run `godwit status` to see each alarm and what to do about it",
+            "%zu raised, the first being %s: %s", alarms->count,
+            alarms->items[0].name, alarms->items[0].title);
+    }
+}
+
 enum health_state health_judge(const struct health_facts *f,
                                struct health_check out[HEALTH_CHECKS])
 {
@@ -134,6 +146,7 @@ enum health_state health_judge(const struct health_facts *f,
         (unsigned long long)f->targets_failing,
         (unsigned long long)f->events_lost);
     judge_time(&j, f);
+    judge_alarms(&j, &f->alarms);
     CHECK(j.count == HEALTH_CHECKS);
     return j.worst;
 }

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/alarm.h"
 #include "store/jobs/timekeeper.h"
 
 /* The catalogue may be without a leader for so long: an election takes less
@@ -30,6 +31,7 @@ struct health_facts {
     uint64_t pool_percent;                 /* of the memory for bodies */
     uint64_t targets_failing, events_lost; /* where the catalogue is led */
     struct time_facts time;
+    struct alarms alarms; /* of all servers, this one first */
 };
 
 enum health_state {
@@ -39,7 +41,7 @@ enum health_state {
 };
 const char *health_state_name(enum health_state s);
 
-#define HEALTH_CHECKS 9
+#define HEALTH_CHECKS 10
 #define HEALTH_SAYS_MAX 256
 
 struct health_check {

@@ -21,6 +21,15 @@ groups:
           description: >-
             The server cannot reach a majority of the voters, lacks a drive, or was
             removed from the cluster. The server's log gives the cause.
+      - alert: GodwitAlarm
+        expr: godwit_alarms > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has raised {{ $value }} alarms"
+          description: >-
+            The server keeps data or refuses access because something does not fit.
+            `godwit status` says what to do, and docs/ALARMS.md explains each alarm.
       - alert: GodwitNoLeader
         expr: godwit_catalogue_leader_known == 0
         for: 30s

@@ -32,7 +32,8 @@ static void all_is_well(void **state)
 
 static void each_fact_has_its_check(void **state)
 {
-    struct health_facts f[12];
+    struct alarm alarm = {.name = "fire", .title = "A drive burns."};
+    struct health_facts f[13];
     static const struct {
         const char *name;
         enum health_state state;
@@ -43,10 +44,11 @@ static void each_fact_has_its_check(void **state)
         {"space", HEALTH_WARNING},     {"data", HEALTH_FAILING},
         {"data", HEALTH_WARNING},      {"memory", HEALTH_WARNING},
         {"events", HEALTH_WARNING},    {"clock", HEALTH_WARNING},
+        {"alarms", HEALTH_WARNING},
     };
 
     (void)state;
-    for (size_t i = 0; i < 12; i++) {
+    for (size_t i = 0; i < 13; i++) {
         f[i] = well;
     }
     f[0].unready = "starting";
@@ -63,7 +65,8 @@ static void each_fact_has_its_check(void **state)
     f[10].events_lost = 1;
     f[11].time = (struct time_facts){
         .own_ms = 1, .agreed_ms = 1, .latest_ms = 2 * TIMEKEEPER_APART_MS};
-    for (size_t i = 0; i < 12; i++) {
+    f[12].alarms = (struct alarms){&alarm, 1};
+    for (size_t i = 0; i < 13; i++) {
         struct health_check checks[HEALTH_CHECKS];
         assert_int_equal(health_judge(&f[i], checks), expected[i].state);
         for (size_t j = 0; j < HEALTH_CHECKS; j++) {
