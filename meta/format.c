@@ -10,7 +10,7 @@
 
 /* The tests build a program of the next format out of this one (Makefile). */
 #ifndef GODWIT_FORMAT
-#define GODWIT_FORMAT 8
+#define GODWIT_FORMAT 9
 #endif
 
 /* Of what older programs do not know though they know its command. */

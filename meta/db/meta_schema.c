@@ -426,7 +426,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&usage},
     {&fleets, &replicas},
     {&key_terms},
-    {&classes, &version_names, &site_items, &moves, &bundles_left}};
+    {&classes, &version_names, &site_items, &moves, &bundles_left},
+    {NULL}};
 
 const char *meta_sql_step(int format, int n)
 {

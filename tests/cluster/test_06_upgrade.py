@@ -17,7 +17,7 @@ from util import eventually
 
 NEXT = os.path.join(os.path.dirname(server_module.GODWIT),
                     "tests/godwit-next")
-OLD, NEW = 8, 9  # formats of the two (meta/format.c, Makefile)
+OLD, NEW = 9, 10  # formats of the two (meta/format.c, Makefile)
 pytestmark = [
     pytest.mark.skipif(cluster_module.why_not() is not None,
                        reason=str(cluster_module.why_not())),
