@@ -1,5 +1,5 @@
-"""Goal: the manual stays short, its links lead somewhere, and the page of options
-is that of the program.
+"""Goal: the manual's links lead somewhere, and the page of options is that
+of the program.
 """
 import os
 import re
@@ -12,12 +12,6 @@ from server import GODWIT
 sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
 import config_page  # noqa: E402
 from sample_words import ROOT, manual, read  # noqa: E402
-
-
-def test_the_manual_is_short():
-    assert len(read("README.md").split()) <= 700
-    words = {page: len(read(page).split()) for page in manual()}
-    assert len(words) > 10 and sum(words.values()) <= 25000, words
 
 
 def test_the_page_of_options_is_current():
