@@ -50,9 +50,9 @@ def release(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def store(release):
-    """The store that stood alone."""
+    """The store that stood alone. Its unfinished upload must not expire."""
     s = Server(release.path("one"), ("--tls", "auto", "--segment-bytes",
-                                     "16777216"),
+                                     "16777216", "--upload-expiry", "3650d"),
                tls_ca=release.path("one/identity/ca.crt"))
     yield s
     s.close()
