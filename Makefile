@@ -17,7 +17,8 @@ VARIANT := $(if $(filter-out gcc,$(CC)),-$(notdir $(CC)))$(if $(SAN),-$(subst $(
 B ?= build$(VARIANT)
 
 FOLDERS := base policy crypto fleet net erasure node object meta cluster client events store gateway cli edge-agent
-VERSION := 0.1.0
+# Numbers and dots only: agents compare it (fleet/release.h), and packages carry it.
+VERSION := 0.3.0
 
 CFLAGS ?= -O2 -g
 # `make lint` makes errors of warnings. Nobody's build fails by those of a newer
@@ -173,6 +174,17 @@ $(B)/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
 	$(Q)$(CC) $(CPPFLAGS) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
+
+# --version also prints the commit. Only these two files know it, so a new commit
+# compiles nothing else and links no test again.
+NAME_THE_COMMIT := $(B)/cli/main.o $(B)/edge-agent/main.o
+$(NAME_THE_COMMIT): private CPPFLAGS += -DGODWIT_COMMIT='"$(shell cat $(B)/commit)"'
+$(NAME_THE_COMMIT): $(B)/commit
+.PHONY: FORCE
+$(B)/commit: FORCE
+	@mkdir -p $(@D)
+	@commit=$$(packaging/commit.sh) && \
+	    { [ "$$commit" = "$$(cat $@ 2>/dev/null)" ] || echo "$$commit" > $@; }
 
 # The console: console/*, packed, stands in the program by gateway/admin/console.c.
 $(B)/gateway/admin/console.o: $(patsubst %,$(B)/%.gz,$(wildcard console/*.*))
@@ -343,7 +355,8 @@ lint: deps-events ## C: warnings, clang-format, layers, cppcheck; the rest: test
 	$(Q)tests/rooms.py base crypto erasure net node object meta cluster store edge-agent gateway
 	$(Q)cppcheck --quiet --std=c11 --enable=warning,performance,portability \
 	    --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem \
-	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE -DGODWIT_VERSION='""' -j2 $(FOLDERS)
+	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE \
+	    -DGODWIT_VERSION='""' -DGODWIT_COMMIT='""' -j2 $(FOLDERS)
 
 format: ## reformat all C files
 	$(Q)clang-format -i $(C_FILES)
@@ -371,7 +384,7 @@ package: deps-build $(B)/godwit ## .deb packages in build/, for this machine and
 
 package-arm64: deps-build $(B)/godwit ## .deb of the server for arm64, for this machine's release of Debian
 	$(Q)packaging/deps.sh package
-	$(Q)$(SUDO) env FOR=arm64 packaging/debian.sh own sh -euc \
+	$(Q)$(SUDO) env FOR=arm64 GODWIT_COMMIT="$$(packaging/commit.sh)" packaging/debian.sh own sh -euc \
 	    'make --no-print-directory -s -j$$(nproc) "$$B/godwit"; \
 	     $(GNU_arm64)-strip -o $(B)/godwit-arm64 "$$B/godwit"'
 	$(Q)packaging/deb/build.sh godwit $(VERSION) $(B) arm64 $(B)/godwit-arm64

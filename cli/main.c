@@ -246,7 +246,7 @@ static int dispatch(int argc, char **argv)
         return CLI_USAGE;
     }
     if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0) {
-        printf("godwit %s\n", format_program());
+        printf("godwit %s (commit %s)\n", format_program(), GODWIT_COMMIT);
         return CLI_OK;
     }
     if (asks_help(argv[0]) || strcmp(argv[0], "help") == 0) {

@@ -551,7 +551,7 @@ int main(int argc, char **argv)
     const char *name = argc > 1 ? argv[1] : "";
 
     if (strcmp(name, "--version") == 0 || strcmp(name, "version") == 0) {
-        printf("godwit-edge %s\n", GODWIT_VERSION);
+        printf("godwit-edge %s (commit %s)\n", GODWIT_VERSION, GODWIT_COMMIT);
         return OK;
     }
     if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0 ||

@@ -94,6 +94,8 @@ fi
     xargs md5sum) >"$tree/DEBIAN/md5sums"
 
 deb=$out/${package}_${version}_$arch.deb
+# The manual and the container name the package by a pattern, which must match one file.
+rm -f "$out/${package}"_*_"$arch.deb"
 dpkg-deb --root-owner-group --build "$tree" "$deb" >/dev/null
 echo "built $deb"
 as_root=

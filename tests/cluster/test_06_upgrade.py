@@ -30,13 +30,14 @@ def test_an_upgrade_that_nobody_notices(note):
     with Cluster(3, flags=["--stop-delay", "2s"]) as c:
         first, second, third = c.members
         first.raw().request("PUT", "balanced")
+        present = version_of(first)[0]
         load = c.load().start()
         with Balancer(c.members) as balancer:
             for member in (first, second):
                 replace(load, member, NEXT)
             eventually(lambda: version_of(first) == ("next", [NEW, NEW, OLD]))
             shown = first.cli("status")
-            assert "to come: " in shown.stdout and "(0.1.0)" in shown.stdout
+            assert "to come: " in shown.stdout and f"({present})" in shown.stdout
             # One goes back, and forth again.
             replace(load, second, server_module.GODWIT)
             eventually(lambda: version_of(first) == ("next", [NEW, OLD, OLD]))

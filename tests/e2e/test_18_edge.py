@@ -179,7 +179,7 @@ def test_help_and_version():
     out = subprocess.run([EDGE, "--help"], capture_output=True, text=True)
     assert out.returncode == 0 and "--when-full" in out.stdout
     out = subprocess.run([EDGE, "--version"], capture_output=True, text=True)
-    assert re.fullmatch(r"godwit-edge \d+\.\d+\.\d+\n", out.stdout)
+    assert re.fullmatch(r"godwit-edge \d+\.\d+\.\d+ \(commit \S+\)\n", out.stdout)
     assert subprocess.run([EDGE, "fly"], capture_output=True).returncode == 2
 
 
