@@ -21,31 +21,34 @@ bool s3_bypass_header(struct request *r, bool *bypass)
     return true;
 }
 
-bool s3_bypass_fits(struct request *r)
+bool s3_bypass_asked(struct request *r, bool *bypass)
 {
     struct meta_bucket bucket = {0};
     struct err err = {{0}};
-    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
-    bool fits = rc == 0 && (bucket.config[META_CONFIG_OBJECT_LOCK].len > 0 ||
-                            bucket.config[META_CONFIG_STORE_POLICY].len > 0);
+    int rc;
 
-    meta_bucket_free(&bucket);
+    if (!s3_bypass_header(r, bypass)) {
+        return false;
+    }
+    if (!*bypass) {
+        return true;
+    }
+    rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
-    } else if (!fits) {
-        reply_error(r, S3_InvalidArgument,
-                    BYPASS
-                    " is only applicable to Object Lock enabled buckets");
+        return false;
     }
-    return fits;
+    /* A Godwit policy that retains versions turns Object Lock on, too. */
+    *bypass = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0;
+    meta_bucket_free(&bucket);
+    return true;
 }
 
 bool s3_bypass(struct request *r, bool *bypass)
 {
-    if (!s3_bypass_header(r, bypass)) {
+    if (!s3_bypass_asked(r, bypass)) {
         return false;
     }
     return !*bypass ||
-           (s3_bypass_fits(r) &&
-            s3_require(r, "s3:BypassGovernanceRetention", r->bucket, r->key));
+           s3_require(r, "s3:BypassGovernanceRetention", r->bucket, r->key);
 }

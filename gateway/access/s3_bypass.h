@@ -13,11 +13,11 @@ struct request;
 /* Does the header x-amz-bypass-governance-retention ask for it? Returns false
  * if an error reply was sent. */
 bool s3_bypass_header(struct request *r, bool *bypass);
-/* Is there a retention in the bucket that could be bypassed, by Object Lock or
- * its own policy? Returns false if an error reply was sent. */
-bool s3_bypass_fits(struct request *r);
-/* Is a governance retention to be bypassed (x-amz-bypass-governance-retention),
- * and may it be? False: a reply was made. */
+/* Like s3_bypass_header, but sets *@bypass to false in a bucket without Object
+ * Lock, because some programs send the header with every request. */
+bool s3_bypass_asked(struct request *r, bool *bypass);
+/* Like s3_bypass_asked, and also requires the permission to bypass the
+ * retention of the request's key. */
 bool s3_bypass(struct request *r, bool *bypass);
 
 #endif

@@ -259,7 +259,7 @@ void s3_delete_objects(struct request *r)
     bool bypass;
     int rc;
 
-    if (!s3_bypass_header(r, &bypass) || (bypass && !s3_bypass_fits(r))) {
+    if (!s3_bypass_asked(r, &bypass)) {
         return;
     }
     if (!has_digest(r)) {

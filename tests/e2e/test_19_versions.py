@@ -611,17 +611,18 @@ def test_governance_can_be_bypassed(s3, locked):
     remove(s3, locked, "k", version)
 
 
-def test_without_a_lock_there_is_nothing_to_bypass(s3, raw, bucket):
-    put(s3, bucket, "k", b"1")
-    with refused(400, "InvalidArgument"):
-        s3.delete_object(Bucket=bucket, Key="k", BypassGovernanceRetention=True)
-    with refused(400, "InvalidArgument"):
-        s3.delete_objects(Bucket=bucket, BypassGovernanceRetention=True,
-                          Delete={"Objects": [{"Key": "k"}]})
-    with refused(400, "InvalidArgument"):
-        retain(s3, bucket, "k", "null", "GOVERNANCE", soon(60), bypass=True)
-    assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"1"
-    s3.delete_object(Bucket=bucket, Key="k", BypassGovernanceRetention=False)
+def test_without_a_lock_the_bypass_is_ignored(s3, bucket):
+    """Some programs send the header with every delete."""
+    for key in "ab":
+        put(s3, bucket, key, b"1")
+    for bypass in (False, True):
+        with refused(400, "InvalidRequest"):
+            retain(s3, bucket, "a", "null", "GOVERNANCE", soon(60), bypass)
+    s3.delete_object(Bucket=bucket, Key="a", BypassGovernanceRetention=True)
+    reply = s3.delete_objects(Bucket=bucket, BypassGovernanceRetention=True,
+                              Delete={"Objects": [{"Key": "b"}]})
+    assert [d["Key"] for d in reply["Deleted"]] == ["b"]
+    assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
 
 
 def test_legal_hold(s3, locked):

@@ -301,6 +301,26 @@ def test_bypassing_governance_is_judged_key_by_key(alice, bob, names):
     assert remove(bob) == (["open/k", "shut/k"], [])
 
 
+def test_bypassing_needs_a_permission_only_with_object_lock(alice, bob, names):
+    def delete():
+        first, second = ({"Key": "k", "VersionId": alice.put_object(
+            Bucket=names, Key="k", Body=b"x")["VersionId"]} for _ in range(2))
+        asked = {"Bucket": names, "BypassGovernanceRetention": True}
+        many = bob.delete_objects(**asked, Delete={"Objects": [second]})
+        return (code(bob.delete_object, **asked, **first),
+                [e["Code"] for e in many.get("Errors", [])])
+
+    alice.put_bucket_versioning(Bucket=names, VersioningConfiguration={
+        "Status": "Enabled"})
+    alice.put_bucket_policy(Bucket=names, Policy=policy(allow(
+        "s3:DeleteObjectVersion", names, {"AWS": "arn:aws:iam:::user/bob"})))
+    assert delete() == ("OK", [])
+    assert len(alice.list_object_versions(Bucket=names)["Versions"]) == 1
+    alice.put_object_lock_configuration(
+        Bucket=names, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+    assert delete() == ("AccessDenied", ["AccessDenied"])
+
+
 def test_attributes_are_for_who_may_read(store, alice, bob, names):
     alice.put_bucket_versioning(Bucket=names, VersioningConfiguration={
         "Status": "Enabled"})
