@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/apply/apply_step.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_era.h"
 #include "meta/disk/meta_reserve.h"
@@ -61,6 +62,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->of = of;
     m->dir = mem_strdup(options->dir);
     m->db_path = mem_printf("%s/" DB_FILE, options->dir);
+    m->damage = db_watch_new(m->db_path);
     m->reserve_bytes = options->reserve_bytes;
     m->keep_bytes = DATABASE_ROOM + (options->log_segment_bytes != 0
                                          ? options->log_segment_bytes
@@ -113,6 +115,7 @@ static void meta_free(struct meta *m)
     meta_copy_free(m->copy);
     meta_shrink_free(m->shrink);
     meta_net_free(m->net_calls);
+    db_watch_free(m->damage);
     free(m->address);
     free(m->db_path);
     free(m->dir);

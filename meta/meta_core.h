@@ -37,6 +37,7 @@
 /* Bytes logged and not yet applied; above it nothing more is proposed. */
 #define META_BEHIND_BYTES_MAX (16u << 20)
 
+struct db_watch;
 struct meta_readers;
 struct meta_shrink;
 
@@ -80,6 +81,7 @@ struct meta {
     struct meta_groups *of; /* those that it is one of; NULL: alone */
     char *dir;
     char *db_path;
+    struct db_watch *damage;
     uint64_t reserve_bytes; /* to stay free */
     uint64_t keep_bytes;    /* to be in meta_reserve.h */
     uint32_t snapshot_entries, trailing_entries;

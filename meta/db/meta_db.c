@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/meta_sql.h"
 
 #define APPLICATION_ID 0x47445754 /* "GDWT" */
@@ -32,6 +33,10 @@ int meta_db_error(struct meta_db *db, const char *what, struct err *err)
         case SQLITE_CORRUPT:
         case SQLITE_NOTADB:
             code = ERR_CORRUPT;
+            db_damage_note(sqlite3_db_filename(db->sqlite, "main"),
+                           DB_DAMAGE_FILE, "%s: %s",
+                           sqlite3_db_filename(db->sqlite, "main"),
+                           sqlite3_errmsg(db->sqlite));
             break;
         case SQLITE_FULL:
             code = ERR_FULL;
