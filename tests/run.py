@@ -18,6 +18,8 @@ that what the system has of one in memory is read by the loop: not so of /dev/sh
 GODWIT names the server's binary for the Python tests (default: build/godwit).
 With UNDER="qemu-aarch64-static" or UNDER="$PWD/tests/stall.py 50 300", that
 command runs each test program.
+With DAYS_AHEAD=3653 each test program and its children run ten years from now. A file
+with a line such as CLOCK = "2026-12-22T00:00:00Z" always starts at that time instead.
 With BELOW=10 programs that take 10 seconds or more by tests/costs.txt are left out.
 With COUNTS=FILE the two numbers are written there too.
 """
@@ -26,6 +28,7 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import dataclasses
+import datetime
 import glob
 import os
 import re
@@ -39,6 +42,10 @@ import time
 import xml.etree.ElementTree as tree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.dont_write_bytecode = True
+sys.path.append(os.path.join(HERE, "cluster"))
+import wall_clock  # noqa: E402
+
 COSTS = os.path.join(HERE, "costs.txt")
 LONGEST = 12
 # What a failed program printed last.
@@ -115,10 +122,30 @@ def remove_orphans() -> None:
             shutil.rmtree(path, ignore_errors=True)
 
 
+def start_time(path: str) -> float | None:
+    """The time of day at which the test program is to start, or None for now."""
+    if path.endswith(".py") and os.path.exists(path):
+        with open(path, encoding="utf-8") as file:
+            if line := re.search(r'^CLOCK = "(.*)"', file.read(), re.MULTILINE):
+                return datetime.datetime.fromisoformat(line[1]).timestamp()
+    days = float(os.environ.get("DAYS_AHEAD") or 0)
+    return time.time() + days * 86400 if days else None
+
+
+def environment(path: str, folder: str, **more: str) -> dict[str, str]:
+    """The variables of a test program that may write to @folder."""
+    env = dict(os.environ, TMPDIR=folder, **more)
+    env.pop("DAYS_AHEAD", None)  # a runner that a test starts is ahead already
+    when = start_time(path)
+    if when is not None:
+        env |= wall_clock.at_date(wall_clock.library(folder), when)
+    return env
+
+
 def run_unit(path: str, folder: str, hung_seconds: float) -> Result:
     """cmocka ends with "[  PASSED  ] N test(s)" and "[  FAILED  ] N test(s)",
     older versions with the name of the group before N."""
-    env = dict(os.environ, CMOCKA_MESSAGE_OUTPUT="stdout", TMPDIR=folder)
+    env = environment(path, folder, CMOCKA_MESSAGE_OUTPUT="stdout")
     status, output, seconds, processor = run_program(
         [*UNDER, path], os.getcwd(), env, hung_seconds)
 
@@ -136,7 +163,7 @@ def run_unit(path: str, folder: str, hung_seconds: float) -> Result:
 
 def run_python(path: str, folder: str, arguments: list[str],
                hung_seconds: float) -> Result:
-    env = dict(os.environ, PYTHONDONTWRITEBYTECODE="1", TMPDIR=folder)
+    env = environment(path, folder, PYTHONDONTWRITEBYTECODE="1")
     home, name = os.path.split(os.path.abspath(path))
     result = Result(short_name(path))
     report = os.path.join(folder, "report.xml")

@@ -1,15 +1,23 @@
 /* clock_shim.c: a wall clock that tests move, by LD_PRELOAD.
  *
- * GODWIT_TEST_CLOCK names a file of two int64: nanoseconds to add to the time
- * of day, and whether a time server keeps it right. It is mapped, so a write to
- * it moves the clock of a running server at once. The monotonic clock stays as
- * it is, as it does on real machines when somebody sets the time. (A time
- * namespace moves only the other two clocks, and only before the start.) */
+ * CLOCK_SHIM_SECONDS is added to the time of day and to the times of files, as
+ * if the whole machine ran at another date.
+ *
+ * GODWIT_TEST_CLOCK names a file of two int64: more nanoseconds to add to the
+ * time of day, and whether a time server keeps it right. It is mapped, so a
+ * write to it moves the clock of a running server at once.
+ *
+ * The monotonic clock stays as it is, as it does on real machines when somebody
+ * sets the time. (A time namespace moves only the other two clocks, and only
+ * before the start.) */
+#undef _FILE_OFFSET_BITS /* it would give stat the name of stat64 */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timex.h>
 #include <time.h>
@@ -17,12 +25,15 @@
 
 #define SECOND 1000000000LL
 
+static int64_t date_shift_s;
 static const volatile int64_t *shift;
 static int (*real_gettime)(clockid_t, struct timespec *);
 
 __attribute__((constructor)) static void clock_shim_open(void)
 {
     const char *path = getenv("GODWIT_TEST_CLOCK");
+    const char *seconds = getenv("CLOCK_SHIM_SECONDS");
+    date_shift_s = seconds ? atoll(seconds) : 0;
     void *found = dlsym(RTLD_NEXT, "clock_gettime");
     real_gettime = (int (*)(clockid_t, struct timespec *))found;
     int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
@@ -39,10 +50,10 @@ int clock_gettime(clockid_t id, struct timespec *out)
     if (!real_gettime) /* called by another library's start */
         clock_shim_open();
     int rc = real_gettime(id, out);
-    if (rc == 0 && shift &&
-        (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
-        int64_t now = out->tv_sec * SECOND + out->tv_nsec + *shift;
-        out->tv_sec = now / SECOND;
+    if (rc == 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
+        int64_t now =
+            out->tv_sec * SECOND + out->tv_nsec + (shift ? *shift : 0);
+        out->tv_sec = now / SECOND + date_shift_s;
         out->tv_nsec = now % SECOND;
     }
     return rc;
@@ -50,7 +61,9 @@ int clock_gettime(clockid_t id, struct timespec *out)
 
 int adjtimex(struct timex *t)
 {
-    t->status = shift && shift[1] ? 0 : STA_UNSYNC;
+    if (!shift)
+        return (int)syscall(SYS_adjtimex, t);
+    t->status = shift[1] ? 0 : STA_UNSYNC;
     return t->status ? TIME_ERROR : TIME_OK;
 }
 
@@ -71,4 +84,54 @@ time_t time(time_t *out)
     if (out)
         *out = now.tv_sec;
     return now.tv_sec;
+}
+
+/* ---- the times of files, which the kernel sets by its own clock ---- */
+
+/* Defines @name to call the C library's, and to move the times in *st. */
+#define STAT(name, parameters, arguments)       \
+    int name parameters                         \
+    {                                           \
+        static __typeof__(name) *_Atomic real;  \
+        if (!real)                              \
+            real = dlsym(RTLD_NEXT, #name);     \
+        int rc = real arguments;                \
+        if (rc == 0) {                          \
+            st->st_atim.tv_sec += date_shift_s; \
+            st->st_mtim.tv_sec += date_shift_s; \
+            st->st_ctim.tv_sec += date_shift_s; \
+        }                                       \
+        return rc;                              \
+    }
+#define STATS(n)                                                       \
+    STAT(stat##n, (const char *path, struct stat##n *st), (path, st))  \
+    STAT(lstat##n, (const char *path, struct stat##n *st), (path, st)) \
+    STAT(fstat##n, (int fd, struct stat##n *st), (fd, st))             \
+    STAT(fstatat##n,                                                   \
+         (int fd, const char *path, struct stat##n *st, int flags),    \
+         (fd, path, st, flags))
+STATS()
+STATS(64)
+
+static int set_times(int fd, const char *path, const struct timespec *times,
+                     int flags)
+{
+    struct timespec real[2];
+
+    for (int i = 0; times && i < 2; i++) {
+        real[i] = times[i];
+        real[i].tv_sec -= date_shift_s;
+    }
+    return (int)syscall(SYS_utimensat, fd, path, times ? real : NULL, flags);
+}
+
+int utimensat(int fd, const char *path, const struct timespec times[2],
+              int flags)
+{
+    return set_times(fd, path, times, flags);
+}
+
+int futimens(int fd, const struct timespec times[2])
+{
+    return set_times(fd, NULL, times, 0);
 }

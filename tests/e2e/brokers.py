@@ -6,6 +6,7 @@ a broker has stored, in its order, as parsed JSON.
 """
 import base64
 import contextlib
+import datetime
 import glob
 import json
 import os
@@ -165,13 +166,15 @@ class Broker:
         # Another user cannot enter the test's own temporary folder.
         self.folder = pathlib.Path(tempfile.mkdtemp(
             prefix="godwit-broker.", dir="/tmp" if self.owner else None))
-        authority = Ca(self.folder)
+        # Senders and some brokers keep the real date when the tests run at another.
+        always = {"start": datetime.datetime(2000, 1, 1), "days": 7000 * 365}
+        authority = Ca(self.folder, **always)
         self.ca = authority.path
         self.other_ca = self.write("other.pem", pem(authority.build(
-            "other", authority.key.public_key(), ca=True)).decode())
-        self.cert = authority.server(["localhost"])
+            "other", authority.key.public_key(), ca=True, **always)).decode())
+        self.cert = authority.server(["localhost"], **always)
         self.client = authority.server(
-            [], purpose=ExtendedKeyUsageOID.CLIENT_AUTH)
+            [], purpose=ExtendedKeyUsageOID.CLIENT_AUTH, **always)
         for path in self.cert, self.client:
             os.chmod(path, 0o600)
         self.held = []

@@ -1,4 +1,5 @@
 """The runner of all tests says of a program that hangs where it hangs, and ends.
+It also runs programs at another date.
 
 Method: tests/run.py with a test whose thread never ends, as after an assertion
 that failed before the thread was told to.
@@ -6,6 +7,7 @@ that failed before the thread was told to.
 import os
 import subprocess
 import sys
+import time
 
 RUN = os.path.join(os.path.dirname(__file__), "../run.py")
 
@@ -23,3 +25,26 @@ def test_a_program_that_hangs_is_a_failure(tmp_path):
     assert done.returncode == 1
     assert "in work_for_ever" in done.stdout
     assert done.stdout.endswith("1 passed, 1 failed\n"), done.stdout
+
+
+def test_programs_run_at_another_date(tmp_path):
+    """So do their children and their files, and sleeping still works."""
+    now = time.time()
+    for name, first_line, start in (("ahead", "", now + 3653 * 86400),
+                                    ("fixed", 'CLOCK = "2001-09-09T01:46:40Z"', 1e9)):
+        (tmp_path / f"test_{name}.py").write_text(f"""{first_line}
+import os, subprocess, time
+
+def test_it(tmp_path):
+    time.sleep(0.01)
+    file = tmp_path / "file"
+    file.write_text("new")
+    child = int(subprocess.check_output(["date", "+%s"]))
+    for seen in time.time(), child, file.stat().st_mtime:
+        assert abs(seen - {start}) < 3600
+    os.utime(file, (5, 7))
+    assert file.stat().st_mtime == 7
+""")
+    done = subprocess.run([sys.executable, RUN, *tmp_path.glob("test_*.py")], text=True,
+                          capture_output=True, env={**os.environ, "DAYS_AHEAD": "3653"})
+    assert done.stdout.endswith("2 passed, 0 failed\n"), done.stdout + done.stderr

@@ -17,7 +17,7 @@ from nginx import nginx
 from s3http import head_bytes
 from server import GODWIT, Server
 from sigv4 import UNSIGNED
-from util import MIB, blob, eventually, need, run
+from util import MIB, blob, eventually, need, preload, run
 
 READY = b"GET /-/ready HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 
@@ -308,7 +308,7 @@ def test_a_request_that_comes_as_it_stops_ends_nothing(tmp_path, make_server):
     run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "slow_loop.c"))
     s = make_server("--io-threads", "1",
-                    env={"LD_PRELOAD": library, "GODWIT_TEST_SLOW": str(slow)})
+                    env={"LD_PRELOAD": preload(library), "GODWIT_TEST_SLOW": str(slow)})
     raw = s.raw()
     assert raw.request("PUT", "bkt").status == 200
     head = raw.signed_head("PUT", "/bkt/k", (), UNSIGNED)

@@ -21,6 +21,9 @@ from util import eventually, md5, need, refused
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        "../golden/release-0.1.0.tar.xz")
+# tests/run.py starts this file a few hours after the archive was made, so that its
+# upload, its retentions and its certificates never expire.
+CLOCK = "2026-12-22T00:00:00Z"
 CUSTOMER_KEY = "0123456789abcdef" * 2
 # The cluster wrote the addresses of its members down, so it needs the same.
 MEMBERS = [f"127.77.1.{i}" for i in (1, 2, 3)]
@@ -201,10 +204,6 @@ def test_a_device_goes_on_where_it_was(store, release):
     assert opened("reading.json") == '{"celsius": 21}'
     edge, data = test_18_edge.EDGE, release.path("edge")
     subprocess.run([edge, "verify", "--data", data], check=True)
-    certificate = release.path("edge/identity/cert.pem")
-    if subprocess.run([need("openssl"), "x509", "-noout", "-checkend", "3600",
-                       "-in", certificate], capture_output=True).returncode:
-        pytest.skip("the device's certificate of one year has ended")
     settings = release.path("edge/identity/device.json")
     with open(settings) as file:
         moved = re.sub(r"127[0-9.]+:\d+", f"127.0.0.1:{store.port}",

@@ -13,7 +13,7 @@ import pytest
 import sealed_body
 from s3http import S3
 from server import GODWIT, Server, free_port
-from util import run
+from util import preload, run
 
 EMPTY = hashlib.sha256().hexdigest()
 SEALED_IN = ("add-user", "attach", "detach", "add-service-account", "update-service-account")
@@ -227,7 +227,7 @@ def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
     library = str(tmp_path / "failing_argon2.so")
     run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "failing_argon2.c"))
-    store = make_server("--minio-admin", env={"LD_PRELOAD": library})
+    store = make_server("--minio-admin", env={"LD_PRELOAD": preload(library)})
     assert Admin(store, *store.credentials).send("PUT", "add-service-account", {}).status >= 500
     assert json.loads(store.cli("key", "ls", "--json").stdout) == {"keys": []}
 

@@ -109,11 +109,18 @@ def disk_use(path):
 
 def need(program):
     """The path of a program of the system; the test is skipped without it."""
+    if program == "rclone" and "CLOCK_SHIM_SECONDS" in os.environ:
+        pytest.skip("rclone signs with the real date: Go does not ask the C library")
     for folder in ("/usr/bin", "/usr/sbin", "/bin", "/sbin"):
         path = os.path.join(folder, program)
         if os.access(path, os.X_OK):
             return path
     return pytest.skip(f"{program} is not installed")
+
+
+def preload(library):
+    """The value of LD_PRELOAD that adds @library to those of this process."""
+    return f"{library} {os.environ.get('LD_PRELOAD', '')}"
 
 
 def error_field(reply, name):
