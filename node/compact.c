@@ -464,36 +464,16 @@ static int empty(struct copies *c, struct segment *g, struct err *err)
     return status;
 }
 
-bool compact_round(struct shard_store *s, bool asked)
+int compact_segment(struct shard_store *s, struct segment *g, struct err *err)
 {
-    struct copies *c;
-    struct segment *g = NULL;
-    struct err err = {{0}};
+    struct copies *c = mem_alloc(sizeof *c);
     int status;
 
     pthread_mutex_lock(&s->mutex);
-    if (s->state != DRIVE_FAILED && !s->keeper_stop) {
-        retire_active(s, asked);
-        if (list_empty(&s->volume->retired)) {
-            g = choose(s, asked);
-        }
-        if (g != NULL && g->live_bytes > 0 && !asked &&
-            s->copied_in_vain_ms != 0 &&
-            clock_mono_ms() - s->copied_in_vain_ms < IN_VAIN_MS) {
-            g = NULL;
-        }
-    }
-    if (g == NULL) {
-        bool more = s->state != DRIVE_FAILED && !s->keeper_stop &&
-                    !list_empty(&s->volume->retired);
-        pthread_mutex_unlock(&s->mutex);
-        return more;
-    }
     g->state = SEGMENT_LEAVING;
     pthread_mutex_unlock(&s->mutex);
-    c = mem_alloc(sizeof *c);
     c->s = s;
-    status = g->emptied ? 0 : empty(c, g, &err);
+    status = g->emptied ? 0 : empty(c, g, err);
     free(c);
     pthread_mutex_lock(&s->mutex);
     s->copied_in_vain_ms = status == ERR_FULL ? clock_mono_ms() : 0;
@@ -508,8 +488,34 @@ bool compact_round(struct shard_store *s, bool asked)
     if (status == 0) {
         status = release(s, g);
     }
-    if (status == 0) {
-        supply_trim(s, FREE_SEGMENTS_KEPT);
+    if (status != 0) {
+        return err_set(err, status, "cannot be compacted: %s",
+                       err_text(status));
     }
-    return status == 0;
+    supply_trim(s, FREE_SEGMENTS_KEPT);
+    return 0;
+}
+
+bool compact_round(struct shard_store *s, bool asked)
+{
+    struct segment *g = NULL;
+    struct err err = {{0}};
+    bool more;
+
+    pthread_mutex_lock(&s->mutex);
+    if (s->state != DRIVE_FAILED && !s->keeper_stop) {
+        retire_active(s, asked);
+        if (list_empty(&s->volume->retired)) {
+            g = choose(s, asked);
+        }
+        if (g != NULL && g->live_bytes > 0 && !asked &&
+            s->copied_in_vain_ms != 0 &&
+            clock_mono_ms() - s->copied_in_vain_ms < IN_VAIN_MS) {
+            g = NULL;
+        }
+    }
+    more = s->state != DRIVE_FAILED && !s->keeper_stop &&
+           !list_empty(&s->volume->retired);
+    pthread_mutex_unlock(&s->mutex);
+    return g != NULL ? compact_segment(s, g, &err) == 0 : more;
 }

@@ -328,12 +328,12 @@ static uint64_t tick_ms(const struct shard_store *s)
 /* All that is due, once. No lock held. */
 static void work(struct shard_store *s, bool asked)
 {
-    bool idle;
+    bool idle, more;
 
-    keeper_housekeeping(s);
-    while (compact_round(s, asked)) {
+    do {
         keeper_housekeeping(s);
-    }
+        more = compact_round(s, asked);
+    } while (wipe_round(s) || more);
     pthread_mutex_lock(&s->mutex);
     idle = store_idle(s) || asked;
     pthread_mutex_unlock(&s->mutex);
@@ -360,7 +360,7 @@ void *keeper_main(void *arg)
             s->compact_asked = false;
             pthread_cond_broadcast(&s->quiet_cond);
         }
-        if (running(s) && !s->compact_asked) {
+        if (running(s) && !s->compact_asked && !wipe_is_wanted(s)) {
             latch_cond_wait(&s->keeper_cond, &s->mutex, tick_ms(s));
         }
     }

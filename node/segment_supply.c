@@ -295,26 +295,39 @@ void *supply_main(void *arg)
     return NULL;
 }
 
+int supply_remove(struct shard_store *s, struct segment *g, struct err *err)
+{
+    char name[SEGMENT_NAME_MAX];
+    int status;
+
+    list_remove(&g->node);
+    s->volume->free_count--;
+    segment_name(g->number, name);
+    pthread_mutex_unlock(&s->mutex);
+    status = s->ops->unlink(s->ops->data, s->path, name, err);
+    pthread_mutex_lock(&s->mutex);
+    if (status == 0) {
+        volume_drop_segment(s->volume, g);
+        return 0;
+    }
+    volume_push_free(s->volume, g);
+    if (store_is_fatal(status)) {
+        store_fail_locked(s, err);
+    }
+    return status;
+}
+
 void supply_trim(struct shard_store *s, unsigned keep)
 {
+    struct err err;
+    int status = 0;
+
     pthread_mutex_lock(&s->mutex);
-    while (s->volume->free_count > keep && s->state != DRIVE_FAILED) {
-        struct segment *g = volume_pop_free(s->volume);
-        char name[SEGMENT_NAME_MAX];
-        struct err err;
-        int status;
-        segment_name(g->number, name);
-        pthread_mutex_unlock(&s->mutex);
-        status = s->ops->unlink(s->ops->data, s->path, name, &err);
-        pthread_mutex_lock(&s->mutex);
-        if (status != 0) {
-            volume_push_free(s->volume, g);
-            if (store_is_fatal(status)) {
-                store_fail_locked(s, &err);
-            }
-            break;
-        }
-        volume_drop_segment(s->volume, g);
+    while (status == 0 && s->volume->free_count > keep &&
+           s->state != DRIVE_FAILED) {
+        status = supply_remove(
+            s, LIST_OF(s->volume->free_segments.next, struct segment, node),
+            &err);
     }
     pthread_mutex_unlock(&s->mutex);
 }

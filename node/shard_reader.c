@@ -22,6 +22,7 @@ struct reader {
 struct found {
     struct segment *g;
     struct segment_entry e;
+    uint64_t turn;
 };
 
 /* Close the segment handle that was not used for the longest time. Lock held,
@@ -72,17 +73,30 @@ static int find(struct shard_store *s, const struct shard_key *key,
         .unit = x->unit,
     };
     out->g->refs++;
-    out->g->last_get = s->volume->get_turn++;
+    out->turn = out->g->last_get = s->volume->get_turn++;
     return 0;
 }
 
 /* Lock held. */
-static void unref(struct shard_store *s, struct segment *g)
+static void unref(struct shard_store *s, const struct found *f)
 {
+    struct segment *g = f->g;
+    bool awaited = f->turn < g->awaited_before;
+
     CHECK(g->refs > 0);
     g->refs--;
-    if (g->refs == 0) {
+    g->awaited -= awaited;
+    if (g->refs == 0 || awaited) {
         pthread_cond_broadcast(&s->quiet_cond);
+    }
+}
+
+void reader_wait_for_gets(struct shard_store *s, struct segment *g)
+{
+    g->awaited = g->refs;
+    g->awaited_before = s->volume->get_turn;
+    while (g->awaited > 0) {
+        pthread_cond_wait(&s->quiet_cond, &s->mutex);
     }
 }
 
@@ -342,7 +356,7 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
         return status;
     }
     if (!is_within(get, &f)) {
-        unref(s, f.g);
+        unref(s, &f);
         return err_set(err, ERR_RANGE,
                        "drive %u: the range at offset %u with length %u is "
                        "outside a shard of %u bytes",
@@ -360,7 +374,7 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
                           (unsigned)s->drive, (unsigned)f.g->number);
     }
     pthread_mutex_lock(&s->mutex);
-    unref(s, f.g);
+    unref(s, &f);
     return status;
 }
 
@@ -483,7 +497,7 @@ bool reader_get_now(struct shard_store *s, const struct shard_get *get)
         s->count_gets += good;
         pthread_cond_broadcast(&s->quiet_cond);
     }
-    unref(s, f.g);
+    unref(s, &f);
     pthread_mutex_unlock(&s->mutex);
     return good;
 }
@@ -532,7 +546,7 @@ int reader_read_record(struct shard_store *s, struct segment *g,
                        const struct segment_entry *e, struct record_bytes *out,
                        struct err *err)
 {
-    struct found f = {g, *e};
+    struct found f = {.g = g, .e = *e};
     uint64_t offset = (uint64_t)e->unit * SEGMENT_UNIT;
     struct drive_file *file;
     char name[SEGMENT_NAME_MAX];
@@ -611,7 +625,7 @@ int reader_verify(struct shard_store *s, const struct shard_key *key,
         suspect(s);
     }
     pthread_mutex_lock(&s->mutex);
-    unref(s, f.g);
+    unref(s, &f);
     s->gets_busy--;
     pthread_cond_broadcast(&s->quiet_cond);
     pthread_mutex_unlock(&s->mutex);

@@ -24,6 +24,7 @@
  *      again in the meantime.
  *   5. A crash may undo an acknowledged delete. This is harmless, because no
  *      manifest refers to the shard, so garbage collection deletes it again.
+ *      If a wipe has overwritten the shard, it comes back damaged.
  *
  * While the writer's batches are small, new segment files are pre-filled with
  * zeros, because overwriting existing bytes needs no update of the file
@@ -192,7 +193,8 @@ struct shard_store_stats {
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
     /* The remaining fields are set only for local drives. */
-    uint64_t waiting; /* queued puts, gets and deletes */
+    uint64_t wiped_bytes; /* overwritten by shard_store_wipe since startup */
+    uint64_t waiting;     /* queued puts, gets and deletes */
     /* The time since the last complete scrub began or, if there was none, since
      * the drive was opened. */
     uint64_t scrub_age_ms;
@@ -210,6 +212,15 @@ const char *shard_store_path(const struct shard_store *s);
 void shard_store_on_bad(struct shard_store *s,
                         void (*fn)(void *arg, const struct shard_info *bad),
                         void *arg);
+
+/* Starts to remove, from all files of the drive, the bytes of every shard that
+ * has been deleted or replaced so far. The work is done in the background, at
+ * the rate of compaction. A wipe that is still running starts over. */
+void shard_store_wipe(struct shard_store *s);
+/* Returns false while the wipe is running. Otherwise *@status is 0 if the bytes
+ * are gone for good, or the error that ended the wipe. */
+bool shard_store_wipe_ended(struct shard_store *s, int *status,
+                            struct err *err);
 
 /* Compacts the drive's segments now, and waits until that is done. It reclaims
  * as much space as background compaction would on an idle drive. It is meant

@@ -6,8 +6,8 @@
  *   reader  several; gets                                 (shard_reader.c)
  *   supply  zeroes ahead of the writer, makes segments, watches the free
  *           space                                         (segment_supply.c)
- *   keeper  footers, compaction, scrub; notices a lost folder; takes a failed
- *           drive down and brings it up again             (keeper.c)
+ *   keeper  footers, compaction, wipes, scrub; notices a lost folder; takes a
+ *           failed drive down and brings it up again      (keeper.c)
  *
  * One mutex guards all fields but the constant ones; no I/O is done under it.
  * A thread that does I/O on the volume says so first (writer_busy,
@@ -81,6 +81,7 @@ struct shard_store {
     size_t waiting; /* puts and deletes not done */
     uint64_t turn;
     bool writer_stop, writer_busy;
+    bool retire_asked;    /* end the active segment after this batch */
     uint64_t batch_bytes; /* of the writer's batches lately, a running mean */
     pthread_cond_t writer_cond;
 
@@ -121,7 +122,7 @@ struct shard_store {
     uint64_t write_ms;  /* when something was last put or deleted */
 
     uint64_t count_puts, count_gets, count_deletes, count_syncs;
-    uint64_t count_corrupt, count_scrubbed, count_compacted;
+    uint64_t count_corrupt, count_scrubbed, count_compacted, count_wiped;
 
     pthread_t writer, supply, keeper;
     pthread_t readers[READERS_MAX];
@@ -153,6 +154,9 @@ int store_attach(struct shard_store *s, bool first, struct err *err);
 uint64_t supply_step(const struct shard_store *s);
 /* Keeper: unlink free segments over @keep. */
 void supply_trim(struct shard_store *s, unsigned keep);
+/* Keeper, lock held but let go for I/O: unlinks and forgets @g, which is on the
+ * free list. */
+int supply_remove(struct shard_store *s, struct segment *g, struct err *err);
 
 /* Lock held: end the active segment; the keeper gives it a footer. */
 void writer_retire(struct shard_store *s);
@@ -166,6 +170,9 @@ bool keeper_pause(struct shard_store *s, uint64_t ms);
 
 /* shard_store_get_now. */
 bool reader_get_now(struct shard_store *s, const struct shard_get *get);
+/* Keeper, lock held: waits for the gets that are reading @g now, but not for
+ * later ones. */
+void reader_wait_for_gets(struct shard_store *s, struct segment *g);
 /* At the end of the store. */
 void reader_free_spares(struct shard_store *s);
 
@@ -197,6 +204,11 @@ bool store_idle(const struct shard_store *s);
 /* Empty one segment if it is time to; true when one was emptied. @asked: as if
  * idle, and at full speed. */
 bool compact_round(struct shard_store *s, bool asked);
+/* Empties the sealed segment @g, which may be gone afterwards. */
+int compact_segment(struct shard_store *s, struct segment *g, struct err *err);
+/* Does one step of shard_store_wipe. Returns false if there was none to do. */
+bool wipe_round(struct shard_store *s);
+bool wipe_is_wanted(const struct shard_store *s); /* lock held */
 /* Read what is due. */
 void scrub_round(struct shard_store *s);
 

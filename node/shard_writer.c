@@ -113,6 +113,7 @@ void writer_retire(struct shard_store *s)
 
     s->volume->active = NULL;
     g->state = SEGMENT_RETIRED;
+    g->tail = g->tail == 0 ? SEGMENT_UNIT : g->tail;
     list_push(&s->volume->retired, &g->node);
     pthread_cond_signal(&s->keeper_cond);
 }
@@ -154,6 +155,7 @@ static int activate(struct shard_store *s, struct err *err)
     g->state = SEGMENT_ACTIVE;
     g->tail = 0; /* the header goes out with the first batch */
     g->count = 0;
+    g->wiped = 0;
     v->used_bytes += g->file_bytes;
     v->active = g;
     return 0;
@@ -637,7 +639,6 @@ static void commit(struct batch *b)
         ask_ahead(s);
     } else if (status == ERR_FULL && !written) {
         /* Parts of the batch may be there: nothing may follow them here. */
-        b->g->tail = b->start == 0 ? SEGMENT_UNIT : b->start;
         writer_retire(s);
     } else {
         char name[SEGMENT_NAME_MAX];
@@ -716,6 +717,11 @@ void *writer_main(void *arg)
         run_batch(b);
         pthread_mutex_lock(&s->mutex);
         s->writer_busy = false;
+        if (s->retire_asked && s->state != DRIVE_FAILED &&
+            s->volume->active != NULL) {
+            writer_retire(s);
+        }
+        s->retire_asked = false;
         pthread_cond_broadcast(&s->quiet_cond);
     }
     pthread_mutex_unlock(&s->mutex);

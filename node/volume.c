@@ -118,6 +118,19 @@ void segment_add_entry(struct segment *g, const struct segment_entry *e)
     g->entries[g->count++] = *e;
 }
 
+static unsigned part_at(const struct segment *g, uint64_t offset)
+{
+    uint64_t part = offset / (g->header.segment_bytes / 64 + 1);
+
+    return part < 63 ? (unsigned)part : 63;
+}
+
+uint64_t segment_parts(const struct segment *g, uint64_t offset, uint64_t bytes)
+{
+    return SEGMENT_ALL_PARTS << part_at(g, offset) &
+           SEGMENT_ALL_PARTS >> (63 - part_at(g, offset + bytes - 1));
+}
+
 static void add_live(struct volume *v, struct segment *g, uint64_t bytes)
 {
     g->live_bytes += bytes;
@@ -133,8 +146,13 @@ static void subtract_live(struct volume *v, uint32_t number, uint64_t bytes)
     v->live_bytes -= bytes;
 }
 
-static void grow_stale(struct index_entry *x)
+/* The shard record that @x points to is dead from now on. */
+static void grow_stale(struct volume *v, struct index_entry *x)
 {
+    struct segment *g = v->segments[x->segment];
+
+    g->wiped &= ~segment_parts(g, (uint64_t)x->unit * SEGMENT_UNIT,
+                               record_span(x->length));
     if (x->stale < INDEX_STALE_MAX) {
         x->stale++;
     }
@@ -147,7 +165,7 @@ static void unplace(struct volume *v, struct index_entry *x)
         subtract_live(v, x->segment, record_span(x->length));
         v->data_bytes -= x->length;
         v->shards--;
-        grow_stale(x);
+        grow_stale(v, x);
     } else if (x->state == INDEX_TOMBSTONE && x->segment != INDEX_NOWHERE) {
         subtract_live(v, x->segment, VOLUME_TOMBSTONE_BYTES);
     } else if (x->state == INDEX_LOST) {
@@ -243,7 +261,7 @@ bool volume_move(struct volume *v, struct segment *from, uint32_t from_unit,
     x = shard_index_find(v->index, &e->key);
     if (e->type == RECORD_SHARD) {
         bytes = record_span(e->length);
-        grow_stale(x);
+        grow_stale(v, x);
     }
     subtract_live(v, from->number, bytes);
     add_live(v, g, bytes);

@@ -48,12 +48,23 @@ struct segment {
     struct drive_file *writer;     /* of ACTIVE and RETIRED */
     struct drive_file *reader;     /* opened by the first get */
     bool emptied;                  /* nothing in it is needed any more */
+    uint64_t wiped;                /* parts without dead bytes: segment_parts */
     unsigned refs;                 /* gets in flight */
+    unsigned awaited;              /* those of them that began ... */
+    uint64_t awaited_before;       /* ... before this turn */
     uint64_t last_get;             /* turn of the last one, to close readers */
     struct segment_entry *entries; /* of ACTIVE and RETIRED */
     uint32_t count;
     uint32_t cap;
     struct list_node node; /* in free_segments or retired */
+};
+
+/* The progress of shard_store_wipe. */
+struct wipe {
+    enum { WIPE_NONE, WIPE_ASKED, WIPE_RUNNING, WIPE_ENDED } state;
+    uint32_t next, end; /* the numbers of the segments that are left */
+    int status;
+    struct err err;
 };
 
 struct volume {
@@ -77,6 +88,7 @@ struct volume {
     unsigned bad_segments;
     unsigned open_readers;
     uint64_t get_turn;
+    struct wipe wipe;
 };
 
 #define VOLUME_TOMBSTONE_BYTES 32 /* what a tombstone counts as live */
@@ -123,5 +135,12 @@ bool volume_is_current(struct volume *v, const struct segment *g,
                        const struct segment_entry *e);
 
 void segment_add_entry(struct segment *g, const struct segment_entry *e);
+
+/* A segment has 64 parts of equal size, so that a wipe can skip those in which
+ * no record has died since the last wipe. Returns a mask of the parts that the
+ * @bytes (at least 1) at @offset touch. */
+#define SEGMENT_ALL_PARTS UINT64_MAX
+uint64_t segment_parts(const struct segment *g, uint64_t offset,
+                       uint64_t bytes);
 
 #endif

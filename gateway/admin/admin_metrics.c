@@ -145,6 +145,8 @@ static double drive_value(void *arg)
       s->scrubbed_bytes)                                                      \
     X(compacted_bytes_total, metric_counter_fn, "Bytes moved by compaction.", \
       s->compacted_bytes)                                                     \
+    X(wiped_bytes_total, metric_counter_fn,                                   \
+      "Bytes overwritten with zeros for erasures.", s->wiped_bytes)           \
     X(waiting, metric_gauge_fn,                                               \
       "Puts, gets and deletes queued for the drive.", s->waiting)             \
     X(scrub_age_seconds, metric_gauge_fn,                                     \
