@@ -181,6 +181,7 @@ static int find(struct meta *m, const struct command *c, struct meta **out,
             return 0;
         case COMMAND_BODY_RECODE:
         case COMMAND_BUNDLE_MOVE:
+        case COMMAND_BUNDLE_REWRITE:
         case COMMAND_BUNDLE_HOLE:
             *out = meta_at_id(m, c->body);
             return 0;

@@ -313,6 +313,7 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
     out->corrupt = s->count_corrupt;
     out->scrubbed_bytes = s->count_scrubbed;
     out->compacted_bytes = s->count_compacted;
+    out->openings = s->count_openings;
     out->wiped_bytes = s->count_wiped;
     out->waiting = s->waiting + s->gets_waiting;
     out->scrub_age_ms = clock_mono_ms() - s->passed_ms;

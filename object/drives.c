@@ -233,6 +233,31 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out)
     shard_store_stats(d->places[i].store, out);
 }
 
+size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
+                   struct shard_info *out, size_t max)
+{
+    CHECK(i < d->count);
+    return shard_store_list(d->places[i].store, after, out, max);
+}
+
+int drives_check(struct drives *d, size_t i,
+                 const struct shard_store_stats *before, struct err *err)
+{
+    struct shard_store_stats now;
+
+    drives_stats(d, i, &now);
+    if (now.state == DRIVE_FAILED) {
+        return drives_removed(d, i)
+                   ? 0
+                   : err_set(err, ERR_IO, "drive %u is down: %.260s",
+                             (unsigned)now.drive, now.reason);
+    }
+    return now.openings == before->openings
+               ? 0
+               : err_set(err, ERR_IO, "drive %u was down for a while",
+                         (unsigned)now.drive);
+}
+
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i)
 {
     struct statvfs v;

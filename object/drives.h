@@ -55,6 +55,14 @@ bool drives_has(const struct drives *d, const char *path);
 struct peers *drives_peers(struct drives *d); /* borrowed */
 const char *drives_path(const struct drives *d, size_t i);
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
+/* Like shard_store_list, for the @i-th drive. */
+size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
+                   struct shard_info *out, size_t max);
+/* Returns 0 if the @i-th drive has worked ever since drives_stats gave @before,
+ * or if it is down and has been removed from the cluster. Otherwise returns
+ * ERR_IO. */
+int drives_check(struct drives *d, size_t i,
+                 const struct shard_store_stats *before, struct err *err);
 
 /* ---- a disk that is replaced ----
  * A drive may be removed from its cluster and replaced by a new disk. The new

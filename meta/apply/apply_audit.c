@@ -111,6 +111,7 @@ static bool is_change(const struct command *c)
         case COMMAND_DUE_TIMES:
         case COMMAND_BODY_RECODE:
         case COMMAND_BUNDLE_MOVE:
+        case COMMAND_BUNDLE_REWRITE:
         case COMMAND_BUNDLE_HOLE:
         case COMMAND_AWAY_BEGIN:
         case COMMAND_AWAY_CHANGE:

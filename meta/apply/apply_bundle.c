@@ -73,7 +73,8 @@ int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
 /* INVARIANT (kept). A backup of the catalogue names the chunk that a body had
  * when the backup was made. So a garbage chunk is marked as kept exactly while
  * a body that BUNDLE_MOVE took out of it is still stored unchanged, and nothing
- * in the chunk was erased. The janitor deletes kept chunks much later.
+ * in the chunk was erased. The janitor deletes kept chunks much later. After a
+ * BUNDLE_REWRITE nothing is kept, because a backup can find the new chunk.
  *
  * Table bundle_left has a row for each chunk that still holds old bytes of a
  * living body, so that erasing the body reaches these chunks, too. */
@@ -229,7 +230,8 @@ int bundle_judge_first(struct step *s, const struct command_bytes *manifest)
     int rc;
 
     /* Nobody but the command itself has the chunk that it moves bodies to. */
-    if (!command_is_slice(manifest) || s->c->type == COMMAND_BUNDLE_MOVE) {
+    if (!command_is_slice(manifest) || s->c->type == COMMAND_BUNDLE_MOVE ||
+        s->c->type == COMMAND_BUNDLE_REWRITE) {
         return 0;
     }
     q = meta_db_stmt(s->db, STMT_FORGOTTEN_GET);
@@ -316,7 +318,7 @@ static int move_body(struct step *s, uint64_t body, const uint8_t *to,
         rc = apply_manifest_release(s, from, from_len);
     }
     return rc == 0 && is_slice(from, from_len)
-               ? leave_slice(s, body, from, true)
+               ? leave_slice(s, body, from, s->c->type == COMMAND_BUNDLE_MOVE)
                : rc;
 }
 

@@ -48,12 +48,11 @@ uint32_t command_slice_of(const uint8_t *manifest)
 
 /* ---- commands ---- */
 
-void command_bundle_move(struct buf *out, const struct meta_content *content,
-                         const struct command_bundled *bodies, size_t count,
-                         uint64_t time_ms)
+static void put_move(struct buf *out, const struct meta_content *content,
+                     const struct command_bundled *bodies, size_t count,
+                     uint64_t time_ms)
 {
     CHECK(count > 0 && count <= META_BUNDLE_BODIES_MAX);
-    command_put_head(out, COMMAND_BUNDLE_MOVE);
     command_put_content(out, content);
     put_u64(out, time_ms);
     put_u32(out, (uint32_t)count);
@@ -65,6 +64,22 @@ void command_bundle_move(struct buf *out, const struct meta_content *content,
         put_u32(out, bodies[i].slice.bytes);
         put_u64(out, bodies[i].slice.crc64);
     }
+}
+
+void command_bundle_move(struct buf *out, const struct meta_content *content,
+                         const struct command_bundled *bodies, size_t count,
+                         uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_BUNDLE_MOVE);
+    put_move(out, content, bodies, count, time_ms);
+}
+
+void command_bundle_rewrite(struct buf *out, const struct meta_content *content,
+                            const struct command_bundled *bodies, size_t count,
+                            uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_BUNDLE_REWRITE);
+    put_move(out, content, bodies, count, time_ms);
 }
 
 void command_bundle_hole(struct buf *out, unsigned partition,

@@ -67,13 +67,18 @@ struct command_bundled {
 void command_bundle_move(struct buf *out, const struct meta_content *content,
                          const struct command_bundled *bodies, size_t count,
                          uint64_t time_ms);
+/* Like command_bundle_move, for a new chunk that has an index on the drives. So
+ * the old chunks are not kept for backups of the catalogue. */
+void command_bundle_rewrite(struct buf *out, const struct meta_content *content,
+                            const struct command_bundled *bodies, size_t count,
+                            uint64_t time_ms);
 /* Records that a byte range ("slice") of a shared chunk is dead space. The
  * slice was written for a PUT that was then refused, so no object uses it.
  * @partition is the number of the catalogue partition that records it. */
 void command_bundle_hole(struct buf *out, unsigned partition,
                          const struct meta_content *content, uint64_t time_ms);
 
-/* Gets the @i-th body of a decoded BUNDLE_MOVE. */
+/* Gets the @i-th body of a decoded BUNDLE_MOVE or BUNDLE_REWRITE. */
 void command_bundled_at(const struct command *c, uint32_t i,
                         struct command_bundled *out);
 

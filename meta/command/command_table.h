@@ -68,6 +68,7 @@
     X(BODY_RECODE, 55, 1, object, body_recode)                \
     X(BUNDLE_MOVE, 56, 4, bundle, bundle_move)                \
     X(BUNDLE_HOLE, 57, 4, bundle, bundle_hole)                \
+    X(BUNDLE_REWRITE, 160, 9, bundle, bundle_move)            \
     X(AUDIT_APPEND, 60, 1, audit, audit_append)               \
     X(AUDIT_CHECKPOINT, 61, 1, audit, audit_checkpoint)       \
     X(ERASE_BEGIN, 63, 1, erase, erase_begin)                 \

@@ -2,7 +2,16 @@
 
 #include <stdlib.h>
 
+#include "meta/command/command_bundle.h"
+#include "meta/command/command_decode.h"
 #include "meta/read/meta_internal.h"
+
+static struct command_bytes column_bytes(sqlite3_stmt *s, int at)
+{
+    const uint8_t *p = sqlite3_column_blob(s, at);
+
+    return (struct command_bytes){p, (size_t)sqlite3_column_bytes(s, at)};
+}
 
 static void hollow_row(sqlite3_stmt *s, void *row)
 {
@@ -83,6 +92,29 @@ int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
     bind_u64(s, 2, lo);
     rc = meta_read_rows(db, STMT_BUNDLED_LIST, s, sizeof **out, bundled_row,
                         bundled_drop, (void **)out, count, err);
+    meta_read_end(one, db);
+    return rc;
+}
+
+int meta_bundled_find(struct meta *m, struct meta_bundled *list, size_t count,
+                      struct err *err)
+{
+    struct meta *one = meta_at_id(m, list[0].body);
+    struct meta_db *db = NULL;
+    int rc = meta_read_begin(one, &db, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        sqlite3_stmt *s = meta_db_stmt(db, STMT_BODY_GET);
+        bind_u64(s, 1, list[i].body);
+        if (meta_read_step(db, s, &rc, err) == 1 &&
+            column_u64(s, 0) == COMMAND_MANIFEST) {
+            const struct command_bytes manifest = column_bytes(s, 2);
+            if (command_is_slice(&manifest)) {
+                list[i].manifest =
+                    meta_column_bytes(s, 2, &list[i].manifest_len);
+            }
+        }
+    }
     meta_read_end(one, db);
     return rc;
 }

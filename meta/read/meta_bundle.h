@@ -49,6 +49,10 @@ struct meta_bundled {
 int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count,
                       struct err *err);
+/* Sets the manifest of each of the @count bodies in @list that is in a shared
+ * chunk. The caller sets their ids, which are all of one partition. */
+int meta_bundled_find(struct meta *m, struct meta_bundled *list, size_t count,
+                      struct err *err);
 void meta_bundled_free(struct meta_bundled *list, size_t count);
 
 /* Like meta_garbage_list, but lists old chunks whose data has been rewritten

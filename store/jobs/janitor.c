@@ -2,12 +2,6 @@
  * memory. One thread; garbage every gc_interval_ms. In a cluster
  * garbage and uploads are seen to where the catalogue is led, the rest by each
  * server for its own drives.
- *
- * Garbage: runs that the catalogue no longer names since gc_delay_ms are
- * deleted from the drives first and forgotten by the catalogue after; a crash
- * between leaves rows whose shards are gone, and deleting again is no error.
- * A shared chunk that was rewritten stays for BUNDLE_KEEP_MS, because backups
- * of the catalogue still name it, unless a drive is short of space.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,13 +13,12 @@
 #include "base/pool.h"
 #include "cluster/cluster.h"
 #include "meta/meta.h"
-#include "meta/read/meta_bundle.h"
 #include "object/object_gc.h"
 #include "store/identity/access.h"
+#include "store/jobs/garbage.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
-#include "store/objects/bundle_fill.h"
 #include "store/store.h"
 
 #define BATCH 1000
@@ -39,7 +32,7 @@ struct janitor {
     struct job *job;
     uint64_t garbage_at_ms, orphans_at_ms, uploads_at_ms;
     uint64_t buckets_at_ms;
-    struct metric *garbage_runs, *uploads_aborted, *orphan_shards;
+    struct metric *uploads_aborted, *orphan_shards;
 };
 
 /* Log that @what failed with @rc, unless that is 0 or the stop's doing. */
@@ -47,74 +40,6 @@ static void complain(const char *what, int rc, const struct err *err)
 {
     if (rc != 0 && rc != ERR_CLOSED) {
         log_errf(LOG_WARN, what, "%s", err->text);
-    }
-}
-
-/* Collects a batch of the garbage that is older than @delay_ms: of the @kept
- * chunks, or of the rest. Returns how many runs were collected. */
-static size_t collect_batch(struct janitor *j, bool kept, uint64_t delay_ms)
-{
-    struct store *store = j->store;
-    struct meta_garbage *rows = NULL;
-    uint64_t ids[BATCH];
-    size_t count = 0, done = 0;
-    struct buf command = {0};
-    struct err err = {{0}};
-    uint64_t now = timekeeper_now_ms(store);
-    uint64_t before = now > delay_ms ? now - delay_ms : 0;
-    int rc =
-        kept ? meta_kept_list(store->meta, before, BATCH, &rows, &count, &err)
-             : meta_garbage_list(store->meta, before, BATCH, &rows, &count,
-                                 &err);
-
-    if (rc != 0) {
-        complain("garbage", rc, &err);
-        return 0;
-    }
-    for (size_t i = 0; i < count && job_goes_on(j->job); i++) {
-        complain("garbage",
-                 object_delete(store->objects, rows[i].manifest,
-                               rows[i].manifest_len, &err),
-                 &err);
-        ids[done++] = rows[i].id;
-    }
-    for (size_t i = 0; i < count; i++) {
-        meta_garbage_free(&rows[i]);
-    }
-    free(rows);
-    if (done > 0) {
-        command_garbage_done(&command, ids, done);
-        rc = meta_propose_wait(store->meta, &command, NULL, &err);
-        complain("garbage", rc, &err);
-        done = rc == 0 ? done : 0;
-        buf_free(&command);
-        metric_add(j->garbage_runs, done);
-    }
-    return done;
-}
-
-static void collect_garbage(struct janitor *j)
-{
-    uint64_t delay_ms = j->store->options->gc_delay_ms;
-    size_t early = 0;
-
-    while (job_goes_on(j->job) && collect_batch(j, false, delay_ms) == BATCH) {
-    }
-    while (job_goes_on(j->job) &&
-           collect_batch(j, true, BUNDLE_KEEP_MS) == BATCH) {
-    }
-    /* Only the oldest batch in each round, because that may be enough. */
-    if (job_goes_on(j->job) &&
-        object_space_is_short(j->store->objects,
-                              j->store->options->reserve_bytes)) {
-        early = collect_batch(j, true, delay_ms);
-    }
-    if (early > 0) {
-        log_errf(LOG_WARN, "garbage",
-                 "a drive is short of space, so %zu unused shared chunks were "
-                 "deleted early. Existing catalogue backups may still refer to "
-                 "them, so make a new backup",
-                 early);
     }
 }
 
@@ -170,7 +95,7 @@ static void round_of(struct janitor *j)
     bool leader = store_leads(j->store);
 
     if (leader && now >= j->garbage_at_ms) {
-        collect_garbage(j);
+        garbage_collect_due(j->store, j->job);
         j->garbage_at_ms = now + o->gc_interval_ms;
     }
     if (leader && job_goes_on(j->job)) {
@@ -223,10 +148,7 @@ static void *janitor_open(void *arg, struct job *job)
 
     j->store = arg;
     j->job = job;
-    j->garbage_runs =
-        metric_counter("godwit_garbage_runs_total", NULL,
-                       "Deleted or overwritten objects and parts whose chunks "
-                       "were removed from the drives.");
+    garbage_begin();
     j->uploads_aborted = metric_counter(
         "godwit_uploads_expired_total", NULL,
         "Unfinished multipart uploads aborted because of their age.");

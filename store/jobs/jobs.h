@@ -23,6 +23,7 @@ struct jobs;
     X(mender)     \
     X(recode)     \
     X(bundles)    \
+    X(backups)    \
     X(lifecycle)  \
     X(transition) \
     X(away)       \

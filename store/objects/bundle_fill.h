@@ -25,8 +25,9 @@
 /* Hundredths that are nobody's from which on it is emptied: for each byte that
  * is freed one is copied then. */
 #define BUNDLE_HOLLOW 50
-/* How long a rewritten chunk stays, so that a backup of the catalogue of this
- * age finds the objects that were moved. It is no less than any --gc-delay. */
+/* How long a chunk stays that was rewritten without an index, so that a backup
+ * of the catalogue of this age finds the objects that were moved. It is no less
+ * than any --gc-delay. */
 #define BUNDLE_KEEP_MS ((uint64_t)7 * 86400000)
 
 struct bundle_kind {

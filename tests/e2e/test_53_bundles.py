@@ -3,9 +3,8 @@ nobody can tell: each reads, is copied, deleted, encrypted and erased by itself,
 whatever becomes of the others. Method: many threads at once; explain says who
 shares; drives are lost and damaged; deletes beside reads until chunks are
 emptied; verify at the end."""
-import json
 import random
-import signal
+import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,101 +12,17 @@ import pytest
 
 from s3http import checksum
 from server import run_godwit
-from together import GROUP, put_together
+from sharing import (SIZES, check_all, chunk_of, explain, leave_one, metric,
+                     one_shared_chunk, put_all, put_until_shared, some)
+from together import GROUP
 from util import blob, etag, eventually
 from year import Year, why_not
 
 THREADS = 24
-SIZES = (512, 700, 4096, 5000, 20000, 65536, 70000, 262144)
 FLAGS = ("--bundle", "256KiB", "--gc-interval", "300ms", "--gc-delay", "500ms",
          "--orphan-age", "3s")
 GARBAGE = "godwit_catalogue_garbage"
 SEALED = {"x-amz-server-side-encryption": "AES256"}
-
-
-def put_all(s, bodies, headers=()):
-    tags = put_together(s.raw(), "bkt", bodies,
-                        lambda: s.process.send_signal(signal.SIGSTOP),
-                        lambda: s.process.send_signal(signal.SIGCONT),
-                        list(dict(headers).items()))
-    assert headers or tags == [etag(body) for body in bodies.values()]
-
-
-def check_all(s, bodies):
-    s3 = s.raw()
-    conn = s3.connect()
-    for key, body in bodies.items():
-        reply = s3.get("bkt", key, connection=conn)
-        assert reply.status == 200, (key, reply)
-        assert reply.body == body, f"{key}: other bytes"
-
-
-def explain(s, key):
-    reply = s.raw().request("GET", path="/-/explain",
-                            query={"bucket": "bkt", "key": key})
-    assert reply.status == 200, reply
-    return json.loads(reply.body)
-
-
-def some(prefix, count, sizes=SIZES):
-    return {f"{prefix}{i}": blob(sizes[i % len(sizes)], i)
-            for i in range(count)}
-
-
-def shared(s, bodies):
-    """The chunks of which explain says that they are shared, and by whom."""
-    chunks = {}
-    for key in bodies:
-        for chunk in explain(s, key)["chunks"]:
-            if "slice_bytes" in chunk:
-                chunks.setdefault(chunk["id"], []).append(key)
-    return chunks
-
-
-def metric(s, name):
-    return sum(v for k, v in s.metrics().items() if k.startswith(name))
-
-
-def chunk_of(s, key):
-    return explain(s, key)["chunks"][0]["id"]
-
-
-def put_until_shared(s, bodies, headers=()):
-    """Returns the shared chunks. Timing decides whether uploads meet."""
-    def share():
-        put_all(s, bodies, headers)
-        return shared(s, bodies)
-
-    return eventually(share, timeout=120, what="objects share a chunk")
-
-
-def one_shared_chunk(s):
-    """Returns a chunk and its objects, which have one size. No others exist."""
-    bodies = some("k", GROUP, (20000,))
-    chunks = put_until_shared(s, bodies)
-    chunk, keys = max(chunks.items(), key=lambda c: len(c[1]))
-    for key in set(bodies) - set(keys):
-        assert s.raw().delete("bkt", key).status == 204
-    return chunk, {key: bodies[key] for key in keys}
-
-
-def leave_one(s, chunk, bodies):
-    """Deletes all but one object, and returns its key once it has moved."""
-    key, *others = bodies
-    for other in others:
-        assert s.raw().delete("bkt", other).status == 204
-    eventually(lambda: chunk_of(s, key) != chunk, timeout=120,
-               what="the chunk is rewritten")
-    return key
-
-
-def collect_garbage(s):
-    """Garbage is deleted in the order of its age. So all that may go has gone
-    once the shards of an object that is deleted now have."""
-    assert s.raw().put("bkt", "last", blob(2 << 20, 1)).status == 200
-    assert s.raw().delete("bkt", "last").status == 204
-    eventually(lambda: metric(s, "godwit_drive_live_bytes") < 3 << 20,
-               timeout=120, what="garbage is collected")
 
 
 def test_all_that_can_be_done_with_an_object(make_server):
@@ -203,39 +118,52 @@ def test_hollow_chunks_are_emptied(make_server):
     s.verify()
 
 
-def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path):
-    s = make_server(*FLAGS)
-    s3 = s.raw()
-    assert s3.request("PUT", "bkt").status == 200
-    chunk, bodies = one_shared_chunk(s)
-    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
-    key = leave_one(s, chunk, bodies)
-    collect_garbage(s)
-    s.stop()
-    restored = run_godwit("catalogue", "restore", "--data", s.data, "--from",
-                          str(tmp_path / "backup"), "--force")
-    assert restored.returncode == 0, restored
-    s.start()
-    assert chunk_of(s, key) == chunk
-    check_all(s, {key: bodies[key]})
+def live_bytes(s):
+    return metric(s, "godwit_drive_live_bytes")
 
 
-@pytest.mark.parametrize("why", ("deleted", "erased", "room"))
-def test_a_chunk_is_kept_for_backups_no_longer_than_needed(make_server, why):
+def test_an_old_chunk_is_freed_at_once_and_an_index_goes_with_its_chunk(make_server):
     s = make_server(*FLAGS)
     assert s.raw().request("PUT", "bkt").status == 200
     key = leave_one(s, *one_shared_chunk(s))
-    if why == "deleted":
-        assert s.raw().delete("bkt", key).status == 204
-    elif why == "erased":
-        s.cli("erase", f"s3://bkt/{key}", "--reason", "asked")
-    else:
-        s.flags += ["--reserve", "1024GiB"]
-        s.restart()
-    eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
-               what="the old chunk is deleted")
+    eventually(lambda: metric(s, GARBAGE) == 0 and live_bytes(s) < 3 * 20500,
+               timeout=120, what="three copies of one object are left")
+    assert s.raw().delete("bkt", key).status == 204
+    eventually(lambda: live_bytes(s) == 0, timeout=120, what="empty drives")
+    assert metric(s, "godwit_orphan_shards_total") == 0
     s.stop()
     s.verify()
+
+
+@pytest.mark.parametrize("more", ((), ("--partitions", "2")))
+def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path, more):
+    """The objects move twice, their old chunks are freed, and the catalogue
+    that knew the new one is lost."""
+    s = make_server(*FLAGS, *more)
+    assert s.raw().request("PUT", "bkt").status == 200
+    if more:
+        s.cli("bucket", "set", "bkt", "--compression", "zstd")
+    chunk, bodies = one_shared_chunk(s, at_least=4, body=lambda i: blob(500, i) * 40)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    erased = next(iter(bodies))
+    s.cli("erase", f"s3://bkt/{erased}")
+    del bodies[erased]
+    eventually(lambda: all(chunk_of(s, key) != chunk for key in bodies),
+               timeout=120, what="the chunk is rewritten")
+    key = leave_one(s, chunk_of(s, next(iter(bodies))), bodies)
+    eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
+               what="the old chunks are deleted")
+    s.stop()
+    shutil.rmtree(f"{s.data}/meta")
+    restored = run_godwit("catalogue", "restore", "--data", s.data, "--from",
+                          str(tmp_path / "backup"))
+    assert restored.returncode == 0, restored
+    s.start()
+    found = eventually(lambda: chunk_of(s, key) != chunk and chunk_of(s, key),
+                       timeout=120, what="the object is found")
+    check_all(s, {key: bodies[key]})
+    s.restart()
+    assert chunk_of(s, key) == found, "it was copied without need"
 
 
 @pytest.fixture
@@ -246,17 +174,11 @@ def year(tmp_path):
 
 
 @pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
-def test_deleted_bytes_are_released_within_two_weeks(year):
-    """No erasure can find them. Their chunk is rewritten after a week though
-    less than half of it was deleted, and then kept for another week."""
+def test_deleted_bytes_are_released_within_a_week(year):
+    """Their chunk is rewritten though less than half of it was deleted."""
     s = year.server
     assert s.raw().request("PUT", "bkt").status == 200
-
-    def three_or_more():
-        bodies = one_shared_chunk(s)[1]
-        return bodies if len(bodies) >= 3 else None
-
-    bodies = eventually(three_or_more, timeout=120, what="three share a chunk")
+    bodies = one_shared_chunk(s, at_least=3)[1]
     gone, *others = bodies
     assert s.raw().delete("bkt", gone).status == 204
 
@@ -264,14 +186,7 @@ def test_deleted_bytes_are_released_within_two_weeks(year):
     eventually(lambda: metric(s, "godwit_bundled_moved_total") >= len(others),
                timeout=120, what="the chunk is rewritten")
 
-    year.go_to(14)
-    assert year.request("PUT", "bkt", "last", body=blob(2 << 20, 1)).status == 200
-    assert year.request("DELETE", "bkt", "last").status == 204
-    eventually(lambda: metric(s, "godwit_garbage_runs_total") > 0 and
-               metric(s, GARBAGE) == 1, timeout=120,
-               what="all garbage but the old chunk is deleted")
-
-    year.go_to(14.2)
+    year.go_to(7.2)
     eventually(lambda: metric(s, "godwit_garbage_runs_total") > 0 and
                metric(s, GARBAGE) == 0, timeout=120,
                what="the old chunk is deleted")

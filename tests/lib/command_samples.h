@@ -104,6 +104,8 @@ static inline void encode_bundle(int type, struct buf *out)
     command_slice_set(sliced, &moved[0].slice);
     if (type == COMMAND_BUNDLE_MOVE) {
         command_bundle_move(out, &in_chunk, moved, 2, 21);
+    } else if (type == COMMAND_BUNDLE_REWRITE) {
+        command_bundle_rewrite(out, &in_chunk, moved, 2, 21);
     } else {
         command_bundle_hole(out, 3, &in_chunk, 22);
     }
@@ -196,6 +198,7 @@ static inline void encode(int type, struct buf *out)
             break;
         case COMMAND_BUNDLE_MOVE:
         case COMMAND_BUNDLE_HOLE:
+        case COMMAND_BUNDLE_REWRITE:
             encode_bundle(type, out);
             break;
         case COMMAND_REMOTE_PUT:

@@ -290,6 +290,23 @@ static void a_chunk_is_kept_while_a_moved_body_lives(void **state)
     base_close(&b);
 }
 
+static void no_chunk_is_kept_after_a_move_with_an_index(void **state)
+{
+    uint8_t manifest[RANDOM_SLICE_SIZE];
+    const struct meta_content to = slice(CHUNK + 1, 0, manifest);
+    struct command_bundled body;
+    struct base b;
+
+    (void)state;
+    begin(&b);
+    body = item(put(&b, "k", CHUNK, 3), CHUNK, 0);
+    command_bundle_rewrite(&b.command, &to, &body, 1, 5);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, GARBAGE), 1);
+    assert_int_equal(number(&b, KEPT), 0);
+    base_close(&b);
+}
+
 static void a_chunk_is_kept_though_a_delete_ends_it(void **state)
 {
     struct command_bundled body;
@@ -491,6 +508,7 @@ int main(void)
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(what_was_erased_comes_first),
         cmocka_unit_test(a_chunk_is_kept_while_a_moved_body_lives),
+        cmocka_unit_test(no_chunk_is_kept_after_a_move_with_an_index),
         cmocka_unit_test(a_chunk_is_kept_though_a_delete_ends_it),
         cmocka_unit_test(a_chunk_stays_kept_when_the_time_goes_back),
         cmocka_unit_test(no_chunk_is_kept_that_holds_erased_bytes),

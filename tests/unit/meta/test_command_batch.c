@@ -23,6 +23,7 @@
 #define GOLDEN_CLUSTER "tests/golden/commands-cluster-v1.bin"
 #define GOLDEN_CLOCK "tests/golden/commands-clock-v3.bin"
 #define GOLDEN_BUNDLE "tests/golden/commands-bundle-v4.bin"
+#define GOLDEN_REWRITE "tests/golden/commands-rewrite-v9.bin"
 #define GOLDEN_LINK "tests/golden/commands-link-v5.bin"
 #define GOLDEN_MORE "tests/golden/commands-more-v1.bin"
 #define FIRST_CLUSTER 13
@@ -116,6 +117,8 @@ static void the_golden_files_are_written_and_read_the_same(void **state)
     assert_golden(GOLDEN_CLUSTER, FIRST_CLUSTER, KINDS);
     assert_golden(GOLDEN_CLOCK, COMMAND_CLOCK_VOTE, COMMAND_CLOCK_SET_BACK);
     assert_golden(GOLDEN_BUNDLE, COMMAND_BUNDLE_MOVE, COMMAND_BUNDLE_HOLE);
+    assert_golden(GOLDEN_REWRITE, COMMAND_BUNDLE_REWRITE,
+                  COMMAND_BUNDLE_REWRITE);
     assert_golden(GOLDEN_LINK, COMMAND_REMOTE_PUT, COMMAND_OWED_WALK);
 }
 

@@ -1,0 +1,23 @@
+/* garbage.h: deletes the chunks that the catalogue has recorded as garbage.
+ *
+ * A run is deleted from the drives first, and forgotten by the catalogue after
+ * that. A crash in between leaves a row whose shards are gone, and deleting
+ * them again is no error.
+ *
+ * Threads: a job's; calls block.
+ */
+#ifndef GODWIT_STORE_GARBAGE_H
+#define GODWIT_STORE_GARBAGE_H
+
+struct job;
+struct store;
+
+/* Registers the metric of collected garbage. */
+void garbage_begin(void);
+
+/* Collects the garbage that is older than --gc-delay. A shared chunk that was
+ * rewritten without an index stays for BUNDLE_KEEP_MS, because backups of the
+ * catalogue still name it, unless a drive is short of space. */
+void garbage_collect_due(struct store *store, struct job *job);
+
+#endif

@@ -1,0 +1,37 @@
+/* unknown_shards.h: finds the shards on this server's drives whose run the
+ * catalogue does not know. It changes nothing.
+ *
+ * Threads: a job's; calls block.
+ */
+#ifndef GODWIT_STORE_UNKNOWN_SHARDS_H
+#define GODWIT_STORE_UNKNOWN_SHARDS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct err;
+struct job;
+struct shard_info;
+struct shard_key;
+struct store;
+
+struct unknown_shards {
+    struct store *store;
+    struct job *job;
+    /* Selects the shards to look up. NULL means all. */
+    bool (*selects)(const struct shard_key *key);
+    /* Called for each unknown shard of the drive with the id @drive. An error
+     * ends the search. */
+    int (*found)(void *arg, uint16_t drive, const struct shard_info *shard,
+                 struct err *err);
+    void *arg;
+};
+
+/* Searches this server's @i-th drive. Returns ERR_IO if the drive is down or
+ * was opened again meanwhile, and ERR_CLOSED if the job is stopped. A drive
+ * that is down and was removed from the cluster counts as empty. */
+int unknown_shards_find(const struct unknown_shards *u, size_t i,
+                        struct err *err);
+
+#endif
