@@ -41,7 +41,8 @@ def next_leader(c: Cluster) -> float:
 def measure(load: Load, rounds: int, flags: list[str]
             ) -> dict[tuple[str, str], list[float]]:
     got: dict[tuple[str, str], list[float]] = {}
-    with start(release.program(), flags) as old, start(GODWIT, flags) as new:
+    released = release.V0_1.program(optimization="-O2")
+    with start(released, flags) as old, start(GODWIT, flags) as new:
         both = (("release 0.1.0", old), ("present", new))
         for _ in range(rounds):
             for connections in CONNECTIONS:

@@ -1,4 +1,4 @@
-"""Goal: a cluster of release 0.1.0 is upgraded server by server under load, and
+"""Goal: a cluster of each release is upgraded server by server under load, and
 back as long as that is promised (docs/OPERATE.md); and while servers of both
 programs are in it, everything that servers do with each other works between
 them. Method: the release, built from its commit; a history of clients at all
@@ -13,25 +13,31 @@ from typing import Any
 import pytest
 
 import cluster as cluster_module
-import release
 from cluster import Cluster, Member
 from history import first_write_after, gap, judge
+from release import V0_1, V0_2, Release
 from server import GODWIT
 from upgrading import Balancer, replace, version_of
-from util import eventually
+from util import blob, eventually
 
-OLD = 2  # the release's format (meta/format.h); later ones are higher
-pytestmark = [
-    pytest.mark.skipif(cluster_module.why_not() is not None,
-                       reason=str(cluster_module.why_not())),
-    pytest.mark.skipif(release.why_not() is not None,
-                       reason=str(release.why_not())),
-]
+pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
+                                reason=str(cluster_module.why_not()))
 
 
-@pytest.fixture(scope="module")
-def released() -> str:
-    return release.program()
+def only(old: Release) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("old", [old], ids=[old.name])
+
+
+@pytest.fixture(params=[V0_1, V0_2], ids=lambda old: old.name)
+def old(request: pytest.FixtureRequest) -> Release:
+    return request.param
+
+
+@pytest.fixture
+def released(old: Release) -> str:
+    if why := old.why_not():
+        pytest.skip(why)
+    return old.program()
 
 
 @pytest.fixture
@@ -44,31 +50,32 @@ def three(released: str) -> Iterator[Cluster]:
         yield c
 
 
-def upgraded(member: Member) -> list[bool]:
+def upgraded(member: Member, old: Release) -> list[bool]:
     """As @member has it, which servers no longer run the release?"""
-    return [each != OLD for each in version_of(member)[1]]
+    return [each != old.format for each in version_of(member)[1]]
 
 
 def test_a_cluster_is_upgraded_and_nobody_notices(
-        three: Cluster, released: str, note: Callable[[str], None]) -> None:
+        three: Cluster, old: Release, released: str,
+        note: Callable[[str], None]) -> None:
     """Two go forth and back again, then all go forth."""
     first, second, third = three.members
     first.raw().request("PUT", "balanced")
     load = three.load().start()
     began = time.monotonic()
-    with Balancer(three.members, repeats=True) as balancer:
+    with Balancer(three.members, repeats=old is V0_1) as balancer:
         for member in (first, second):
             replace(load, member, GODWIT)
-        eventually(lambda: upgraded(first) == [True, True, False])
-        # The release could not read a layout with labels.
-        eventually(lambda: "until all servers are upgraded" in
-                   first.cli("drive", "label", "hdd", "0").stderr)
+        eventually(lambda: upgraded(first, old) == [True, True, False])
+        if old is V0_1:  # It could not read a layout with labels.
+            eventually(lambda: "until all servers are upgraded" in
+                       first.cli("drive", "label", "hdd", "0").stderr)
         for member in (second, first):
             replace(load, member, released)
-        eventually(lambda: upgraded(third) == [False, False, False])
+        eventually(lambda: upgraded(third, old) == [False, False, False])
         for member in three.members:
             replace(load, member, GODWIT)
-        eventually(lambda: upgraded(first) == [True, True, True])
+        eventually(lambda: upgraded(first, old) == [True, True, True])
         load.wait_acked(200)
     ended = time.monotonic()
     leader = three.leader()
@@ -117,6 +124,7 @@ def run_with(member: Member, program: str) -> None:
         member.start()
 
 
+@only(V0_1)  # Its Raft is another implementation, so it tests the protocol harder.
 @pytest.mark.parametrize("leading", ["release", "present"])
 def test_one_leads_servers_of_the_other(
         three: Cluster, released: str, note: Callable[[str], None],
@@ -200,6 +208,7 @@ def test_who_was_away_takes_a_copy_of_the_other(
     note(judge(load.stop(), least=500))
 
 
+@only(V0_1)
 def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     """The release could not read their commands in the log."""
     three.members[0].raw().request("PUT", "site")
@@ -222,3 +231,37 @@ def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     run_with(three.members[2], GODWIT)
     eventually(lambda: put(three.members[0]) == 200)
     eventually(lambda: usage() == (True, 5))
+
+
+@only(V0_2)
+def test_what_the_release_could_do_works_in_a_mixed_cluster(
+        three: Cluster, released: str) -> None:
+    """An upgraded leader takes the commands, and is then downgraded. All copies of the
+    catalogue must have the same settings and the same audit log."""
+    def run(member: Member, *words: str) -> str:
+        done = member.cli(*words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def seen_by(member: Member) -> list[str]:
+        return [run(member, *line.split()) for line in (
+            "limit ls", "class ls", "user ls", "key list lab", "audit ls --json")]
+
+    for member in three.members[:2]:
+        run_with(member, GODWIT)
+    leader = leads(three, GODWIT)
+    for line in ("mb kept", "limit set s3://kept --objects 1", "class add COLD --ec 3+2",
+                 "account add lab", "key add lab --policy readonly --expires 30d"):
+        run(leader, *line.split())
+    body = blob(200_000)
+    assert leader.raw().put("kept", "k", body, {"x-amz-storage-class": "COLD"}).status == 200
+    eventually(lambda: len({tuple(seen_by(m)) for m in three.members}) == 1,
+               what="the same answers from all servers")
+
+    run_with(leader, released)
+    three.settle()
+    for member in three.members:
+        reply = member.raw().get("kept", "k")
+        assert (reply.body, reply.headers["x-amz-storage-class"]) == (body, "COLD")
+        assert member.raw().put("kept", "second", b"").status == 403
+        run(member, "audit", "verify")
