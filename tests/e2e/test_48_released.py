@@ -4,20 +4,18 @@ Method: tests/golden/release-0.1.0.tar.xz holds the folders of a store, a cluste
 of three and a device that release 0.1.0 wrote, and expect.json, which lists what
 was in them. Each test starts today's program over a copy and asks for all of it.
 """
-import fcntl
 import json
 import os
 import re
 import subprocess
 import tarfile
-import tempfile
 
 import pytest
 
 import test_18_edge
 from recount import counts, recount
 from server import GODWIT, Server, environment, run_godwit
-from util import eventually, md5, need, refused
+from util import eventually, exclusive, md5, need, refused
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        "../golden/release-0.1.0.tar.xz")
@@ -263,9 +261,7 @@ class Member:
 @pytest.fixture
 def cluster(release):
     """The three members; one test run at a time has their addresses."""
-    with open(os.path.join(tempfile.gettempdir(), "godwit-released.lock"),
-              "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with exclusive("release-0.1.0"):
         members = [Member(release, number) for number in (1, 2, 3)]
         try:
             for member in members:

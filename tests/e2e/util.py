@@ -1,9 +1,11 @@
 """Small helpers of the tests."""
 import base64
+import contextlib
 import hashlib
 import os
 import random
 import re
+import socket
 import subprocess
 import time
 
@@ -80,6 +82,21 @@ def eventually(check, timeout=30, every=0.1, what="condition"):
         if time.monotonic() > end:
             raise AssertionError(f"{what} did not come within {timeout} s")
         time.sleep(every)
+
+
+@contextlib.contextmanager
+def exclusive(name):
+    """Waits until no other test run on this machine holds @name, and holds it. The lock is
+    an abstract socket, because each run has a temporary folder of its own."""
+    with socket.socket(socket.AF_UNIX) as lock:
+        def taken():
+            try:
+                lock.bind(f"\0godwit-tests-{name}")
+            except OSError:
+                return False
+            return True
+        eventually(taken, timeout=900, what=f"the lock {name}")
+        yield
 
 
 def run(*command, timeout=120, env=None, check=True, **more):

@@ -1,0 +1,342 @@
+#!/usr/bin/python3
+"""Make release-0.2.0.tar.xz and interface-0.2.0.txt with the programs of that release.
+
+usage: tests/golden/make_release_0_2.py
+
+It builds the release from its commit, uses each feature of the program formats 3 to 8,
+and leaves work unfinished: a replication backlog, waiting events, an open upload, a move
+and a device's spool. expect.json in the archive has what the release said of it all.
+
+Both files are records. Make them again only to cover more, never to make a test pass.
+"""
+from __future__ import annotations
+
+import datetime
+import json
+import os
+import pathlib
+import signal
+import sys
+import tempfile
+import time
+from typing import Any
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.dont_write_bytecode = True
+sys.path[:0] = [str(TESTS / name) for name in ("e2e", "cluster", "lib")]
+
+import interface  # noqa: E402
+import released  # noqa: E402
+import server  # noqa: E402
+from issuer import Issuer  # noqa: E402
+from release import V0_2  # noqa: E402
+from released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
+from signin import Session, by_token  # noqa: E402
+from together import put_together  # noqa: E402
+from util import blob, eventually, md5, run  # noqa: E402
+
+Expect = dict[str, Any]
+VERSIONED = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+ENCRYPTED = {"x-amz-server-side-encryption": "AES256"}
+# The listings that expect.json records, by server.
+LISTINGS = {
+    "one": ["user ls", "key ls", "group ls", "provider ls", "kms ls",
+            "class ls", "remote ls", "bucket show packed", "policy show records",
+            "erase ls", "edge groups", "edge update --group field", "usage"],
+    "c2": ["user ls", "usage"],
+    "twin": ["user ls"],
+}
+
+
+def pattern(size: int, seed: Any) -> bytes:
+    """Bytes that differ by @seed, and that xz packs well even as parity."""
+    return (blob(509, seed) * (size // 509 + 1))[:size]
+
+
+def put(e: Estate, name: str, path: str, size: int = 100, **headers: str) -> None:
+    reply = e.raw(name).put(*path.split("/", 1), pattern(size, (path, size)), headers)
+    assert reply.status == 200, reply
+
+
+def bucket(e: Estate, name: str, bucket_name: str, versioned: bool = False) -> None:
+    e.cli(name, f"mb {bucket_name}")
+    if versioned:
+        reply = e.raw(name).request("PUT", bucket_name, query={"versioning": ""}, body=VERSIONED)
+        assert reply.status == 200, reply
+
+
+def keys_of(made: dict[str, Any]) -> list[str]:
+    return [made["access_key"], made["secret_key"]]
+
+
+def secret_of(e: Estate, name: str) -> str:
+    """The options that give a command root's key of a server."""
+    access, secret = e[name].credentials
+    (e.folder / "secret").write_text(secret)
+    return f"--access-key {access} --secret-file secret"
+
+
+def objects(e: Estate, expect: Expect) -> None:
+    s3 = e["one"].client()
+    for name in "plain", "packed", "records":
+        bucket(e, "one", name)
+    for size in 0, 1, 4096, 4097:
+        put(e, "one", f"plain/{size}", size)
+    put(e, "one", "plain/large", 300_000, **{
+        "content-type": "image/x-test", "x-amz-meta-owner": "ada", "x-amz-tagging": "kind=test"})
+    e.cli("one", "kms create payroll")
+    put(e, "one", "plain/encrypted", 5000, **{"x-amz-server-side-encryption": "aws:kms",
+                                              "x-amz-server-side-encryption-aws-kms-key-id": "payroll"})
+    e.cli("one", "kms rotate payroll")
+    e.cli("one", "bucket set packed --compression zstd")
+    put(e, "one", "packed/text", 300_000)
+    (e.folder / "records.json").write_text(e.cli("one", "policy template records records"))
+    e.cli("one", "policy apply records.json")
+    put(e, "one", "records/ledger")
+    where = {"Bucket": "plain", "Key": "unfinished"}
+    upload, part = s3.create_multipart_upload(**where)["UploadId"], pattern(7000, "part")
+    tag = s3.upload_part(**where, UploadId=upload, PartNumber=1, Body=part)["ETag"]
+    expect["upload"] = {"id": upload, "etag": tag, "md5": md5(part)}
+    e.cli("one", "limit set s3://records --objects 2 --warn-at 50")
+    e.cli("one", "clock set-back")
+
+
+def shared_chunks(e: Estate, expect: Expect) -> None:
+    """Plain and encrypted objects share chunks. One of each is gone already."""
+    bucket(e, "one", "small")
+    process = e["one"].process
+    for prefix, size, headers in ("", 5000, {}), ("secret-", 600, ENCRYPTED):
+        bodies = {f"{prefix}{i}": pattern(size, i) for i in range(8)}
+
+        def all_share() -> bool:
+            put_together(e.raw("one"), "small", bodies, lambda: process.send_signal(signal.SIGSTOP),
+                         lambda: process.send_signal(signal.SIGCONT), list(headers.items()))
+            chunks = [e.ask("one", f"explain s3://small/{key}")["chunks"][0] for key in bodies]
+            return all("slice_bytes" in chunk for chunk in chunks[:4])
+        eventually(all_share, timeout=300)
+    e.cli("one", "rm s3://small/1")
+    e.cli("one", "erase s3://small/secret-1 --wait")
+    (e.folder / "receipt").write_text(e.cli("one", "receipt get 1"))
+    expect["receipt_key"] = e.cli("one", "receipt key").strip()
+
+
+def people(e: Estate, expect: Expect) -> None:
+    keys = expect["keys"] = {"lab": keys_of(e.ask("one", "account add lab"))}
+    lab = e.raw("one", keys["lab"])
+    assert lab.request("PUT", "lab").status == lab.put("lab", "result", b"x" * 600).status == 200
+    keys["ada"] = keys_of(e.ask("one", "user add ada --account lab --attach readonly"))
+    keys["narrow"] = keys_of(e.ask("one", "key add lab --policy readonly --expires 30d"))
+    keys["expired"] = keys_of(e.ask("one", "key add lab --expires 2s"))
+    keys["grace"] = keys_of(e.ask("one", "user add grace --account root --attach writeonly"))
+    keys["spare"] = keys_of(e.ask(
+        "one", "user add spare --access-key SPAREKEY0001 --secret-key secret-of-spare"))
+    for line in ("group add staff --policy readonly", "group add staff spare",
+                 "limit set account/lab --bytes 1000 --requests 900/s --download 1GiB/s",
+                 f"provider add office --ldap ldaps://127.0.0.1:{CLOSED_PORT} --base dc=test",
+                 "provider map office --group cn=staff,dc=test --attach readonly"):
+        e.cli("one", line)
+    issuer = Issuer(algorithm="ES256")
+    try:
+        e.cli("one", f"provider add corp --oidc {issuer.url} --client-id godwit --keys")
+        e.cli("one", "provider map corp --claim groups=readers --attach readonly")
+        raw = e.raw("one")
+        session = Session(raw, by_token(raw, issuer.token(sub="kim", groups=["readers"])))
+        reply = session.request("POST", "/-/keys", query={"own": ""}, body=b"{}")
+        assert reply.status == 200, reply
+        keys["person"] = keys_of(json.loads(reply.body))
+    finally:
+        issuer.stop()
+
+
+def bucket_settings(e: Estate, expect: Expect) -> None:
+    s3 = e["one"].client()
+    for name in "pages", "reports", "watched":
+        bucket(e, "one", name)
+    put(e, "one", "pages/index.html")
+    s3.put_bucket_website(Bucket="pages", WebsiteConfiguration={
+        "IndexDocument": {"Suffix": "index.html"}})
+    s3.put_bucket_policy(Bucket="pages", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+         "Resource": "arn:aws:s3:::pages/*"}]}))
+    s3.put_bucket_inventory_configuration(Bucket="pages", Id="all", InventoryConfiguration={
+        "Id": "all", "IsEnabled": True, "IncludedObjectVersions": "Current",
+        "Schedule": {"Frequency": "Weekly"},
+        "Destination": {"S3BucketDestination": {"Bucket": "arn:aws:s3:::reports", "Format": "CSV"}}})
+    eventually(lambda: any(key.endswith("checksum") for key in e.raw("one").list_keys("reports")))
+    e.cli("one", f"event target add hook --url http://127.0.0.1:{HOOK_PORT}/")
+    e.cli("one", f"event target add bus --url nats://127.0.0.1:{CLOSED_PORT}/changes")
+    s3.put_bucket_notification_configuration(Bucket="watched", NotificationConfiguration={
+        "QueueConfigurations": [{"QueueArn": f"arn:aws:sqs:::{target}", "Events": [event]} for
+                                target, event in (("hook", "s3:ObjectCreated:*"),
+                                                  ("bus", "s3:ObjectRemoved:*"))]},
+        SkipDestinationValidation=True)
+    expect["events"] = ["first", "second", "third"]
+    for key in expect["events"]:
+        put(e, "one", f"watched/{key}")
+    e.cli("one", "rm s3://watched/second")
+    expect["waiting"] = {t["name"]: t["waiting"] for t in e.ask("one", "event ls")["targets"]}
+
+
+def remotes(e: Estate, expect: Expect) -> None:
+    """Storage classes, a move that still follows its old store, and a link."""
+    e.cli("one", f"remote add far --url {e['far'].endpoint} {secret_of(e, 'far')}")
+    bucket(e, "far", "vault")
+    bucket(e, "one", "tiers")
+    for line in ("drive label hdd 6 7 8 9", "class add COLD --ec 3+1 --drives hdd",
+                 "class add VAULT --remote far --bucket vault"):
+        e.cli("one", line)
+    put(e, "one", "tiers/labelled", 200_000, **{"x-amz-storage-class": "COLD"})
+    put(e, "one", "tiers/remote", 128 << 10, **{"x-amz-storage-class": "VAULT"})
+    eventually(lambda: e.ask("one", "explain s3://tiers/remote").get("away"), timeout=60)
+    eventually(lambda: e.drives_of("tiers/labelled") == {6, 7, 8, 9}, timeout=60)
+    bucket(e, "far", "moved", versioned=True)
+    for size in 10, 6000:
+        put(e, "far", "moved/twice", size)
+    e.cli("one", "move start far moved")
+    eventually(lambda: e.ask("one", "move status far")["state"] == "ready", timeout=60)
+    for name in "one", "far":
+        bucket(e, name, "linked", versioned=True)
+    e.cli("one", "link add linked far")
+    put(e, "one", "linked/sent", 6000)
+    eventually(lambda: e.raw("far").head("linked", "sent").status == 200)
+
+
+def device(e: Estate, expect: Expect) -> None:
+    """It delivers some objects. Others stay in its spool, because the server is stopped."""
+    def accept(key: str, body: bytes) -> None:
+        assert e.to_agent("PUT", f"/sensors/field/probe/{key}", body).status == 200
+
+    def measure(name: str, numbers: range) -> None:
+        expect["device"][name] = body = f"the picture {name} " * 300
+        accept(name, body.encode())
+        for number in numbers:
+            accept("heat/1", json.dumps({"n": number}).encode())
+        expect["readings"] += numbers
+
+    expect["device"], expect["readings"] = {}, []
+    bucket(e, "one", "sensors")
+    recipient = e.cli("one", "identity create --output owner.key").split()[-1]
+    e.cli("one", f"edge group field --bucket sensors --prefix field/ --recipient {recipient}")
+    (e.folder / "device.json").write_text(json.dumps(
+        {"gather": [{"prefix": "heat/", "wait": "1h", "count": 4}]}))
+    e.cli("one", "edge policy --group field --set device.json")
+    expect["code"] = e.cli("one", "edge enroll --group field --limit 3 --expires 30d").split()[-1]
+    e.device(f"enroll --gateway {e['one'].endpoint} --code {expect['code']} --name probe")
+    (e.folder / "empty.c").write_text("int main(void) { return 0; }\n")
+    run("gcc", "-s", "-o", "update", "empty.c", cwd=e.folder)
+    for line in ("edge keygen update.key", "edge sign update --key update.key --version 9 "
+                 "--output update.signed", "cp update.signed s3://plain/",
+                 "edge update --group field --release s3://plain/update.signed --share 1"):
+        e.cli("one", line)
+    e.start_agent()
+    e.device("flush")
+    eventually(lambda: json.loads(e.device("status --json"))["policy_version"])
+    measure("delivered", range(3))
+    e.device("flush")
+    assert e["one"].stop() == 0
+    measure("held", range(3, 9))
+    e.stop_agent()
+    e.start("one")
+
+
+def cluster(e: Estate, expect: Expect) -> None:
+    e.start("c1")
+    for name in MEMBERS[1:]:
+        token = e.cli("c1", "token create").split()[-1]
+        flags = list(e[name].flags)
+        e[name].flags += ["--join", f"127.0.0.1:{CLUSTER_PORTS['c1']}", "--token", token]
+        e.start(name)
+        e[name].flags = flags
+
+    def is_spread() -> bool:
+        status = json.loads(e.attempt("c1", "status --json").stdout)["cluster"]
+        return status["layout"]["moves_left"] == 0 and all(d["slots"] for d in status["drives"])
+    eventually(is_spread, timeout=120)
+    bucket(e, "c1", "spread")
+    for number, size in enumerate((0, 50, 4096, 5000, 9000, 140_000)):
+        put(e, MEMBERS[number % 3], f"spread/{size}", size)
+    put(e, "c2", "spread/large", 300_000)
+    put(e, "c3", "spread/encrypted", 5000, **ENCRYPTED)
+    expect["keys"]["shop"] = keys_of(e.ask("c1", "account add shop"))
+    e.cli("c1", "limit set s3://spread --bytes 1MiB")
+    e.cli("twin", f"site join {e['c1'].endpoint} {secret_of(e, 'c1')}")
+    eventually(lambda: e.raw("twin").head("spread", "large").status == 200, timeout=60)
+    put(e, "twin", "spread/from-twin", 6000)
+    eventually(lambda: len(e.raw("c3").list_keys("spread")) == 9
+               == len(e.raw("twin").list_keys("spread")), timeout=60)
+
+
+def backlog(e: Estate, expect: Expect) -> None:
+    """Changes that the link cannot send, because its remote is stopped."""
+    assert e["far"].stop() == 0
+    for size in 10, 6000:
+        put(e, "one", "linked/owed", size, **{"x-amz-tagging": f"size={size}"})
+    e.cli("one", "rm s3://linked/sent")
+
+
+def fill(e: Estate) -> None:
+    expect: Expect = {}
+    one = e["one"]
+    flags, ca = one.flags, one.tls_ca
+    one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
+    e.start("one", "far", "twin")
+    for step in shared_chunks, people:  # Their helpers do not speak TLS.
+        step(e, expect)
+    assert one.stop() == 0
+    one.flags, one.tls_ca = [*flags, "--lifecycle-interval", "200ms"], ca
+    e.start("one")
+    for step in objects, bucket_settings, remotes, device, cluster:
+        step(e, expect)
+    contents = expect["contents"] = {name: e.contents(name) for name in ("one", "c2", "twin")}
+    backlog(e, expect)
+    contents["one"] = ({path: facts for path, facts in contents["one"].items()
+                        if not path.startswith("linked/")} | e.contents("one", "linked"))
+    expect["listings"] = {name: {line: e.listing(name, line) for line in lines}
+                          for name, lines in LISTINGS.items()}
+    expect["audit"] = {name: e.cli(name, "audit ls --json").splitlines() for name in ("one", "c2")}
+    e.cli("one", "catalogue backup --output backup")
+    expect["made"] = time.time()
+    (e.folder / "expect.json").write_text(json.dumps(expect, indent=1))
+
+
+def pack(folder: pathlib.Path) -> None:
+    """The zeros of the files become holes, which take no time to unpack."""
+    names = [*PORTS, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
+    for path in folder.rglob("*"):
+        if path.is_file():
+            run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)
+    run("tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+        "-I", "xz -9e", "-cf", str(released.ARCHIVE), *names, cwd=folder, timeout=900)
+
+
+def record_interface(folder: pathlib.Path) -> None:
+    """It keeps the lines that are there each time, not those of a passing state."""
+    openapi = run("git", "show", f"{V0_2.commit}:docs/openapi.yaml", cwd=TESTS).stdout
+    seen = []
+    for attempt in range(3):
+        (folder / str(attempt)).mkdir()
+        with released.unpacked(folder / str(attempt)) as e:
+            interface.start(e)
+            seen.append(interface.observe(e, openapi))
+    # Only a file system on a disk counts the bytes that are written.
+    lines = {line for line in set.intersection(*seen) if "server_written_per_byte" not in line}
+    lines -= {line.rpartition(" ")[0] for line in lines if line.startswith("json")}
+    interface.RECORD.write_text("".join(line + "\n" for line in sorted(lines)))
+
+
+def main() -> None:
+    server.GODWIT = V0_2.program()
+    os.environ["GODWIT_EDGE"] = V0_2.program("godwit-edge")
+    V0_2.program("godwit-send-nats")
+    with tempfile.TemporaryDirectory() as name:
+        with released.estate(pathlib.Path(name)) as e:
+            fill(e)
+        pack(pathlib.Path(name))
+    with tempfile.TemporaryDirectory() as name:
+        record_interface(pathlib.Path(name))
+    soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
+    print(f'Set CLOCK = "{soon:%Y-%m-%dT%H:%M}:00Z" in tests/e2e/test_release_0_2*.py.')
+
+
+if __name__ == "__main__":
+    main()
