@@ -32,6 +32,9 @@
     60000 /* between two tries to let a server with room lead */
 #define SPREAD_AFTER_MS 3000 /* that leads have stayed where they are */
 
+/* A new server normally catches up sooner, and raises no alarm. */
+#define FORGOT_ALARM_MS 3000
+
 /* ---- pings ----
  * A ping says where the server is that sends it. The catalogue learns of a new
  * address only from that server, and it can tell it no one who does not yet
@@ -541,6 +544,35 @@ static bool care_for_partitions(struct cluster *c,
     return more;
 }
 
+static const struct alarm_kind catching_up = {
+    "catalogue-catching-up",
+    "A server does not vote, because its copy of the catalogue is incomplete.",
+    "Wait until it has caught up. Do not stop another voter before then."};
+
+static const struct alarm_kind no_leader = {
+    "catalogue-needs-voter",
+    "A server with an incomplete copy of the catalogue finds no leader.",
+    "Bring back the voters that are down, because they may hold writes that "
+    "no other server has. Or stop this server and put its latest DATA/meta "
+    "folder back. If neither is possible, run \"godwit catalogue recover\" on "
+    "the server with the most recent copy."};
+
+static void report_forgot(struct cluster *c, const struct meta_stats *stats)
+{
+    const struct alarm_kind *kind =
+        stats->leaderless_ms >= FORGOT_ALARM_MS ? &no_leader : &catching_up;
+
+    alarm_clear(kind == &no_leader ? &catching_up : &no_leader, 0);
+    if (stats->forgot_ms < FORGOT_ALARM_MS || cluster_removed(c)) {
+        alarm_clear(kind, 0);
+        return;
+    }
+    alarm_raise(kind, 0,
+                "the copy was empty or rolled back, and has not caught up for "
+                "%llu s",
+                (unsigned long long)(stats->forgot_ms / 1000));
+}
+
 /* ---- the time ---- */
 
 /* Where the catalogue is led: tell it what the clocks of those who keep it say
@@ -596,6 +628,7 @@ static bool round_of(struct cluster *c)
     cluster_renew(c);
     rc = meta_registry_local(c->meta, &r, &err);
     meta_stats(c->meta, &stats);
+    report_forgot(c, &stats);
     if (stats.leader_server != 0 && atomic_load(&c->leader_ms) == 0) {
         atomic_store(&c->leader_ms, clock_mono_ms());
     }

@@ -73,6 +73,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->address =
         mem_strdup(options->address != NULL ? options->address : "self");
     m->join = options->join;
+    m->witnessed = options->witnessed[partition];
     m->trailing_entries = options->trailing_entries != 0
                               ? options->trailing_entries
                               : TRAILING_ENTRIES;
@@ -521,6 +522,9 @@ static void add_stats(struct meta_groups *groups, struct meta_stats *out)
         if (s.leaderless_ms > out->leaderless_ms) {
             out->leaderless_ms = s.leaderless_ms;
         }
+        if (s.forgot_ms > out->forgot_ms) {
+            out->forgot_ms = s.forgot_ms;
+        }
         out->entries += s.entries;
         out->log_bytes += s.log_bytes;
         out->database_bytes += s.database_bytes;
@@ -549,6 +553,9 @@ void meta_stats(struct meta *m, struct meta_stats *out)
         .leaderless_ms = m->leaderless_since_ms == 0
                              ? 0
                              : clock_mono_ms() - m->leaderless_since_ms,
+        .forgot_ms = m->forgot_since_ms == 0
+                         ? 0
+                         : 1 + clock_mono_ms() - m->forgot_since_ms,
         .buckets = m->shown.buckets,
         .objects = m->shown.objects,
         .uploads = m->shown.uploads,

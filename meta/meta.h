@@ -30,9 +30,16 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "meta/command/command.h"
+#include "meta/command/partition.h"
 
 struct meta;
 struct net;
+
+/* How far a partition's history had come: an era (meta/db/meta_era.h), and a
+ * log index that was applied in it. Zeros mean that nothing is known. */
+struct meta_witness {
+    uint64_t era, index;
+};
 
 struct meta_options {
     const char *dir; /* DIR/meta; created if missing */
@@ -60,6 +67,11 @@ struct meta_options {
      * Raft group (meta/command/partition.h). The catalogue must have been
      * created with the same number, or lookups will not find their rows. */
     unsigned partitions;
+    /* For each partition, the highest index that this server's drives saw
+     * applied. If the local catalogue is of that era or an older one and ends
+     * before that index, the server does not vote until it has caught up. This
+     * does not apply if its log names it as the only voter. */
+    struct meta_witness witnessed[META_PARTITIONS_MAX];
     /* Opens the database of a stopped server, clustered or not, for reading
      * only. The log is not opened, nothing may be proposed, and @net must be
      * NULL. */
@@ -498,6 +510,10 @@ struct meta_stats {
     /* The time since this server last heard from a leader. With several
      * partitions, it is the longest such time. */
     uint64_t leaderless_ms;
+    /* For how long this server has been without a vote because its copy was
+     * empty or rolled back, or 0. With several partitions, it is the longest
+     * such time. */
+    uint64_t forgot_ms;
     uint64_t buckets, objects, uploads, garbage; /* rows */
     uint64_t commands;                           /* applied since start */
     uint64_t entries;                            /* log entries since start */

@@ -95,6 +95,7 @@ struct meta {
     uint32_t server;
     char *address;
     bool join;
+    struct meta_witness witnessed;
     /* meta_era.h; what we say to others, and what the database is of. */
     atomic_uint_least64_t era, db_era;
 
@@ -162,6 +163,7 @@ struct meta {
     bool is_leader;
     uint32_t leader_server;
     uint64_t leaderless_since_ms; /* 0: one is heard */
+    uint64_t forgot_since_ms;     /* 0: it may vote; only the loop writes it */
     struct meta_member members[META_MEMBERS_MAX];
     size_t member_count;
     bool ready;
@@ -217,6 +219,16 @@ void meta_close_database(struct meta *m);
 
 /* Take a snapshot of all that is committed, unless one is being taken. */
 void meta_take_snapshot(struct meta *m);
+
+/* ---- meta_forgot.c ---- */
+
+/* Adds to @saved what the database and the drives know about the log. */
+void meta_recall(const struct meta *m, struct raft_core_saved *saved);
+/* Records durably that the database is about to be replaced by another member's
+ * copy, which holds all up to @applied. */
+int meta_note_copy(struct meta *m, uint64_t applied, struct err *err);
+/* Updates meta_stats, and logs a change. Loop. */
+void meta_show_forgot(struct meta *m, bool forgot);
 
 /* ---- meta_wipe.c ---- */
 
@@ -281,7 +293,8 @@ struct raft_core_view meta_raft(const struct meta *m);
  * those in flight only when it is as large as all of them together; otherwise
  * it waits until one of them is committed. Call with queue_mutex held. */
 bool meta_entry_is_due(const struct meta *m);
-/* Updates meta_stats if the term or the leader has changed. Loop. */
+/* Updates meta_stats if the term, the leader or the right to vote has changed.
+ * Loop. */
 void meta_show_leader(struct meta *m);
 /* Put what another leader did not take in front of the queue; takes @e. */
 void meta_requeue(struct meta *m, struct meta_entry *e);

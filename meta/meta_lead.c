@@ -299,9 +299,9 @@ static uint64_t io_now(void *arg)
     return clock_mono_ms();
 }
 
-static void io_save(void *arg, uint64_t term, uint64_t vote)
+static void io_save(void *arg, const struct raft_vote *v)
 {
-    raft_store_save(((struct meta *)arg)->store, term, vote);
+    raft_store_save(((struct meta *)arg)->store, v);
 }
 
 static void io_cut(void *arg, uint64_t index)
@@ -338,6 +338,7 @@ static void show_state(struct meta *m)
     struct raft_core_view v = meta_raft(m);
 
     m->leading = v.state == RAFT_LEADER;
+    meta_show_forgot(m, v.forgot);
     pthread_mutex_lock(&m->apply_mutex);
     m->is_leader = m->leading;
     m->leader_server = (uint32_t)v.leader;
@@ -358,7 +359,8 @@ void meta_show_leader(struct meta *m)
 {
     struct raft_core_view v = meta_raft(m);
 
-    if (v.term != m->term || v.leader != m->leader_server) {
+    if (v.term != m->term || v.leader != m->leader_server ||
+        v.forgot != (m->forgot_since_ms != 0)) {
         show_state(m);
     }
 }
@@ -411,6 +413,14 @@ static void io_handed_over(void *arg, enum raft_outcome outcome)
 static void io_wrong(void *arg, const char *why)
 {
     (void)arg;
+    if (strcmp(why, RAFT_CORE_DIVERGED) == 0) {
+        meta_stop("the catalogue has diverged", RAFT_CORE_DIVERGED
+                  ", probably because another server was rolled back. This "
+                  "server's copy is unchanged. To keep it, run \"godwit "
+                  "catalogue recover\" here and \"godwit catalogue rejoin\" on "
+                  "the others. To give it up, run \"godwit "
+                  "catalogue rejoin\" here");
+    }
     meta_stop("raft", why);
 }
 
@@ -422,6 +432,7 @@ static const struct raft_io io = {.now_ms = io_now,
                                   .put = io_put,
                                   .send = meta_net_send,
                                   .confirm = meta_net_confirm,
+                                  .ask_target = meta_net_ask_target,
                                   .apply = io_apply,
                                   .fetch = io_fetch,
                                   .read = meta_net_read,
@@ -525,10 +536,12 @@ void meta_open_raft(struct meta *m)
         .heartbeat_ms = m->net != NULL ? CLUSTER_HEARTBEAT_MS : HEARTBEAT_MS,
         .seed = rng_u64(),
         .alone = m->net == NULL};
+    struct raft_core_saved saved = *raft_store_saved(m->store);
 
+    meta_recall(m, &saved);
     m->many_files = raft_store_segments(m->store) > SNAPSHOT_SEGMENTS;
     m->given = raft_store_snapshot_index(m->store);
-    m->driver = raft_driver_new(&o, raft_store_saved(m->store), &io, m);
+    m->driver = raft_driver_new(&o, &saved, &io, m);
     raft_store_start(m->store, m->driver);
     loop_timer_init(&m->tick, on_tick);
     loop_timer_set(m->loop, &m->tick, 0);

@@ -15,7 +15,6 @@
 #include "meta/disk/meta_stop.h"
 #include "meta/meta_net_internal.h"
 
-#define PROPOSE_TIMEOUT_MS 15000
 #define HEAD_BYTES ((size_t)65536) /* of Raft's messages; others are bodies */
 #define ERA_BYTES ((size_t)8)      /* in front of each head */
 #define ERA_SAY_AGAIN_MS 10000
@@ -132,23 +131,21 @@ bool meta_still_leads(struct meta *m)
 
 /* ---- Raft's messages ---- */
 
-void meta_net_send(void *arg, uint64_t to, const char *address,
-                   const void *message, size_t len)
+/* Older releases ignore the body of a frame whose head holds the message. */
+void meta_net_send(void *arg, uint64_t to, const struct buf *message,
+                   const struct buf *note)
 {
     struct meta *m = arg;
-
+    const struct buf *body = message;
     struct buf head = {0};
 
-    (void)address; /* net knows where each server is */
     put_u64(&head, meta_stamp(m));
-    if (len + ERA_BYTES <= HEAD_BYTES) {
-        put_bytes(&head, message, len);
-        net_send(m->net_calls->net, (uint32_t)to, NET_RAFT, 0, head.data,
-                 head.len, NULL, 0);
-    } else {
-        net_send(m->net_calls->net, (uint32_t)to, NET_RAFT, 0, head.data,
-                 head.len, message, len);
+    if (message->len + ERA_BYTES <= HEAD_BYTES) {
+        put_bytes(&head, message->data, message->len);
+        body = note;
     }
+    net_send(m->net_calls->net, (uint32_t)to, NET_RAFT, 0, head.data, head.len,
+             body->data, body->len);
     buf_free(&head);
 }
 
@@ -160,7 +157,8 @@ static void take_message(struct meta_net *n, struct net_request *r)
 
     if (!n->m->raft_closed && !notice &&
         raft_driver_receive(n->m->driver, r->server, bulk ? r->body : r->head,
-                            bulk ? r->body_len : r->head_len, &err) != 0) {
+                            bulk ? r->body_len : r->head_len, r->body,
+                            bulk ? 0 : r->body_len, &err) != 0) {
         log_errf(LOG_WARN, "raft: message refused", "server %u: %s", r->server,
                  err.text);
     }
@@ -282,7 +280,7 @@ bool meta_net_forward(struct meta_net *n, struct meta_entry *e)
     if (leader == 0) {
         return false;
     }
-    c = meta_call_new(n, META_PROPOSE, PROPOSE_TIMEOUT_MS, on_proposed);
+    c = meta_call_new(n, META_PROPOSE, META_PROPOSE_TIMEOUT_MS, on_proposed);
     c->entry = e;
     buf_reserve(&c->body, e->len);
     at = command_batch_head(c->body.data, e->count);
@@ -415,7 +413,7 @@ static void serve_confirm(struct meta_net *n, struct net_request *r)
 {
     uint8_t head[8];
 
-    store_u64(head, meta_raft(n->m).term);
+    store_u64(head, meta_raft(n->m).read_term);
     net_reply(n->net, r, 0, NULL, head, sizeof head, NULL, 0, NULL, NULL);
 }
 

@@ -7,7 +7,8 @@
  * question carries the term of the member that asks, so with three voters that
  * member and the leader are already a majority.
  *
- *     NET_RAFT   0 message             one message of Raft (raft_message.h)
+ *     NET_RAFT   0 message             one message of Raft (raft_message.h);
+ *                                      body: its note
  *     NET_META   1 PROPOSE             body: a log entry (command_batch_*)
  *                                      answer: u32 count, then for each: u8
  *                                      status, u64 body, blob codes; and when
@@ -33,6 +34,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct meta;
 struct meta_entry;
 struct meta_net;
@@ -47,8 +49,9 @@ void meta_net_free(struct meta_net *n);
 uint64_t meta_stamp(struct meta *m);
 
 /* Of struct raft_io (driver.h); @arg is a struct meta. Loop. */
-void meta_net_send(void *arg, uint64_t to, const char *address,
-                   const void *message, size_t len);
+void meta_net_send(void *arg, uint64_t to, const struct buf *message,
+                   const struct buf *note);
+void meta_net_ask_target(void *arg, uint64_t to, uint64_t round);
 void meta_net_confirm(void *arg, uint64_t to, uint64_t term, uint64_t round);
 void meta_net_read(void *arg, const struct raft_read *read);
 /* Hand an entry to the leader; takes @e. False: no leader is known; @e stays

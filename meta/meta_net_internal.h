@@ -1,4 +1,4 @@
-/* meta_net_internal.h: what meta_net.c and meta_net_read.c share.
+/* meta_net_internal.h: what meta_net.c shares with the files that call members.
  *
  * Threads: the loop, but for what says otherwise.
  */
@@ -18,6 +18,7 @@
 #include "net/net.h"
 
 #define META_CALL_TIMEOUT_MS 2000
+#define META_PROPOSE_TIMEOUT_MS 15000
 
 enum {
     META_PROPOSE = 1,
@@ -46,6 +47,7 @@ struct meta_net {
     unsigned index_calls;   /* READ_INDEX calls that await their answers */
     uint64_t index_call_ms; /* when the last one was sent */
     unsigned forwards;
+    bool asking_target;   /* meta_forgot.c */
     uint64_t era_said_ms; /* clock_mono_ms */
 
     /* Proposals of other members: requests without an answer, and when the last
@@ -60,8 +62,8 @@ struct call {
     struct loop_call back;
     struct meta_net *n;
     struct meta_entry *entry;
-    uint64_t to;     /* CONFIRM: the member that is asked */
-    uint64_t number; /* CONFIRM, READ_INDEX: the round */
+    uint64_t to;     /* the member that is asked, if the answer needs it */
+    uint64_t number; /* the round */
     struct buf head, body;
 };
 

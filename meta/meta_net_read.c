@@ -206,7 +206,7 @@ static void ask_leader(struct meta_net *n, uint64_t leader, uint64_t round)
         meta_call_new(n, META_READ_INDEX, META_CALL_TIMEOUT_MS, on_index);
 
     c->number = round;
-    put_u64(&c->head, meta_raft(n->m).term);
+    put_u64(&c->head, meta_raft(n->m).read_term);
     n->index_calls++;
     n->index_call_ms = clock_mono_ms();
     meta_call_send(c, leader);

@@ -220,8 +220,15 @@ static void swap_database(struct meta *m)
 
 bool meta_swap_database(struct meta *m, const char *path, uint64_t applied)
 {
+    struct err err;
     bool swapped;
 
+    if (applied != 0 && meta_note_copy(m, applied, &err) != 0) {
+        log_errf(LOG_WARN,
+                 "catalogue: could not replace the database with a copy", "%s",
+                 err.text);
+        return false;
+    }
     pthread_mutex_lock(&m->apply_mutex);
     m->swap_path = path;
     m->swap_applied = applied;

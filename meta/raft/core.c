@@ -5,8 +5,10 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/wire.h"
 #include "meta/raft/core_internal.h"
 #include "meta/raft/raft_entry.h"
+#include "meta/raft/raft_vote.h"
 
 /* ---- what is given out ---- */
 
@@ -26,6 +28,31 @@ void core_send(struct raft_core *c, const struct raft_message *m)
         give_message(c->out, m);
     } else if (c->held_count < CORE_HELD_MAX && m->count == 0) {
         c->held[c->held_count++] = *m;
+    }
+}
+
+static void write_note(struct raft_core *c, struct raft_message *m)
+{
+    const struct core_peer *p = core_peer(c, m->peer);
+    unsigned from = m->type == RAFT_SNAPSHOT ? 0 : c->terms.count;
+
+    if (m->type == RAFT_APPENDED && c->forgot.nonce == 0) {
+        return;
+    }
+    while (m->type == RAFT_APPEND && from > 0 &&
+           c->terms.list[from - 1].last >= m->index) {
+        from--;
+    }
+    m->note = (struct raft_note){.present = true,
+                                 .forgot = c->forgot.nonce,
+                                 .terms = c->terms.list + from,
+                                 .term_count = c->terms.count - from};
+    if (p != NULL) {
+        m->note.held = p->held;
+    }
+    if (p != NULL && c->state == RAFT_LEADER && p->abstains != 0) {
+        m->note.admitted = p->abstains;
+        m->note.target = c->first;
     }
 }
 
@@ -120,6 +147,8 @@ void core_base(struct raft_core *c, const struct raft_base *b)
     drop_members(c, 0, c->member_count);
     raft_servers_copy(&servers, &b->servers);
     push_members(c, b->servers_index, servers);
+    raft_terms_keep(&c->terms, b->index);
+    raft_terms_add(&c->terms, b->index, b->term, 0);
 }
 
 static struct core_peer *find_peer(struct core_peer *peers, unsigned count,
@@ -183,6 +212,10 @@ void core_append(struct raft_core *c, struct raft_entry *e)
     struct raft_servers servers;
 
     core_log_push(&c->log, e);
+    raft_terms_add(&c->terms, e->index, e->term,
+                   e->type == RAFT_ENTRY_NOTHING && e->len == RAFT_ENTRY_UNIT
+                       ? load_u64(e->data)
+                       : 0);
     if (c->append_first == 0) {
         c->append_first = e->index;
     }
@@ -201,6 +234,7 @@ void core_cut(struct raft_core *c, uint64_t index)
 
     c->out->cut = index;
     core_log_truncate(&c->log, index);
+    raft_terms_keep(&c->terms, index - 1);
     if (c->stored >= index) {
         c->stored = index - 1;
     }
@@ -257,14 +291,19 @@ static void snapshot_put(struct raft_core *c, const struct raft_base *b,
 
 /* ---- events ---- */
 
-void core_wait(struct raft_core *c)
+uint64_t core_random(struct raft_core *c)
 {
     uint64_t z = (c->random += 0x9e3779b97f4a7c15ull); /* splitmix64 */
 
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
     z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
+    return z ^ (z >> 31);
+}
+
+void core_wait(struct raft_core *c)
+{
     c->deadline_ms =
-        c->now + c->o.election_ms + (z ^ (z >> 31)) % (c->o.election_ms + 1);
+        c->now + c->o.election_ms + core_random(c) % (c->o.election_ms + 1);
 }
 
 void core_step_down(struct raft_core *c, uint64_t term)
@@ -288,6 +327,7 @@ void core_step_down(struct raft_core *c, uint64_t term)
 
 static void receive(struct raft_core *c, const struct raft_message *m)
 {
+    core_forgot_check(c, m);
     switch (m->type) {
         case RAFT_APPEND:
             core_follow_append(c, m);
@@ -308,7 +348,11 @@ static void receive(struct raft_core *c, const struct raft_message *m)
             core_vote_stand(c, m);
             break;
         case RAFT_CONFIRM:
-            break; /* the network answers, with our term */
+        case RAFT_ASK_TARGET:
+            break; /* the network answers */
+        case RAFT_TARGET:
+            core_forgot_target(c, m);
+            break;
         case RAFT_CONFIRMED:
             core_lead_confirmed(c, m);
     }
@@ -371,6 +415,17 @@ static void give_committed(struct raft_core *c)
     }
 }
 
+/* Once for each term, so that it is known when a snapshot replaces it. */
+static void save_terms(struct raft_core *c)
+{
+    uint64_t term = core_log_term(&c->log, c->commit);
+
+    if (term > c->terms_saved && !c->o.alone) {
+        c->terms_saved = term;
+        c->out->save_terms = true;
+    }
+}
+
 static void begin_step(struct raft_core *c, const struct raft_event *e,
                        struct raft_actions *out)
 {
@@ -398,6 +453,10 @@ void raft_core_step(struct raft_core *c, const struct raft_event *e,
         core_lead_settle(c);
     }
     give_committed(c);
+    save_terms(c);
+    for (size_t i = 0; i < out->message_count; i++) {
+        write_note(c, &out->messages[i]);
+    }
     if (c->append_first != 0 && c->append_first <= core_log_last(&c->log)) {
         out->append = core_log_at(&c->log, c->append_first);
         out->append_count = core_log_last(&c->log) - c->append_first + 1;
@@ -417,6 +476,8 @@ void raft_core_see(const struct raft_core *c, struct raft_core_view *out)
 {
     bool heard = c->state != RAFT_FOLLOWER ||
                  c->now - c->heard_ms < 2 * (uint64_t)c->o.election_ms;
+    bool forgot = c->forgot.nonce != 0;
+    bool confirms = !forgot || !core_holds(c, RAFT_RULE_FORGOT_READ);
 
     *out = (struct raft_core_view){.state = c->state,
                                    .term = c->term,
@@ -427,7 +488,18 @@ void raft_core_see(const struct raft_core *c, struct raft_core_view *out)
                                    .commit = c->commit,
                                    .settled = core_settled(c),
                                    .changing = c->change.on,
-                                   .handing_over = c->heir != 0};
+                                   .handing_over = c->heir != 0,
+                                   .forgot = forgot,
+                                   .read_term = confirms ? c->term : 0};
+}
+
+void raft_core_vote(const struct raft_core *c, struct raft_vote *out)
+{
+    *out = (struct raft_vote){.term = c->term,
+                              .vote = c->vote,
+                              .forgot = c->forgot.nonce != 0,
+                              .terms = c->terms};
+    raft_terms_keep(&out->terms, c->commit);
 }
 
 uint64_t raft_core_match(const struct raft_core *c, uint64_t server)
@@ -462,16 +534,25 @@ struct raft_core *raft_core_new(const struct raft_core_options *options,
     c->found = c->term > 0;
     c->out = &none;
     if (saved->base != NULL) {
+        if (saved->terms != NULL) {
+            c->terms = *saved->terms;
+        }
         raft_base_copy(&c->base, saved->base);
         core_base(c, &c->base);
         core_log_reset(&c->log, c->base.index, c->base.term);
         c->commit = c->applied = c->base.index;
+        c->terms_saved = c->base.term;
     }
     for (size_t i = 0; i < saved->count; i++) {
         CHECK(saved->entries[i]->index == core_log_last(&c->log) + 1);
         core_append(c, raft_entry_ref(saved->entries[i]));
     }
     c->stored = core_log_last(&c->log);
+    if (core_holds(c, RAFT_RULE_DIVERGED_APPLIED)) {
+        c->applied_before =
+            saved->applied < c->stored ? saved->applied : c->stored;
+    }
+    core_forgot_open(c, saved);
     core_wait(c);
     if (core_majority(c, 0, true)) {
         c->deadline_ms = now_ms; /* there is nobody to wait for */

@@ -47,6 +47,34 @@
  * C8  Who has let go of what it is sent answers with what is committed, so the
  *     leader goes on from there.
  *
+ * Raft assumes that a member keeps what it has stored. An operator can break
+ * that by wiping a folder, or by replacing it with an older copy. The member
+ * has then "forgotten" votes and acknowledgements that others still count on.
+ *
+ * F1  A member has forgotten if its log is empty, if the log ends before an
+ *     index that its drives witnessed, or if a leader says that it once held
+ *     more. A new member is treated alike. The state is stored with the vote.
+ * F2  Such a member does not vote, stand or confirm reads, and acknowledges
+ *     only entries that are committed already. A leader does not promote it,
+ *     and does not count it when it checks that it hears a majority.
+ * F3  It asks a leader to commit a new entry, and is silent until it gets the
+ *     answer: its "target", a commit index at or after that entry. It has
+ *     caught up when it has stored the log up to the target.
+ *     A majority of the other voters stored the new entry, and every majority
+ *     that the member was once part of includes one of them. So no later leader
+ *     existed, and the log up to the target holds all that was ever committed
+ *     with the member's help. A candidate that it once voted for lacks the new
+ *     entry, and can no longer win. Merely asking a majority for its term would
+ *     not ensure that (Michael et al., "Recovering Shared Objects Without
+ *     Stable Storage", 2017).
+ * F4  If there are two voters, the other one is in every majority, but is none
+ *     by itself. It is elected if all members without a vote agree. The member
+ *     then acknowledges as usual, and its target is the term's first entry.
+ * F5  A leader sends entries again that a member has acknowledged and lacks.
+ *     Release 0.2 does not, so the member makes such a leader step down.
+ * F6  If a loss goes unnoticed, a leader may lack committed entries. A member
+ *     that has them ends before it changes anything (raft_terms.h).
+ *
  * Threads: one at a time.
  */
 #ifndef GODWIT_META_RAFT_CORE_H
@@ -61,6 +89,7 @@
 
 struct raft_core;
 struct raft_entry;
+struct raft_vote;
 
 /* In flight to one member, unless a single entry has more. */
 #define RAFT_CORE_FLIGHT_ENTRIES 1024
@@ -70,6 +99,10 @@ struct raft_entry;
 /* Not yet committed; what is proposed above it is refused. */
 #define RAFT_CORE_OPEN_BYTES ((size_t)64 << 20)
 #define RAFT_CORE_READS_MAX 1024
+
+/* What raft_actions.wrong says in the case of F6. */
+#define RAFT_CORE_DIVERGED \
+    "the leader's log conflicts with entries that are committed here"
 
 /* Returns true if waiting reads may start a round trip of their own, when
  * @open rounds await their answers and the last one began @age_ms ago. Between
@@ -84,7 +117,7 @@ struct raft_core_options {
     /* There is no network: if this is the only voter, all that it has stored is
      * committed, also while its disk takes no vote. */
     bool alone;
-    uint32_t broken; /* rules that do not hold, a bit each: tests alone */
+    uint64_t broken; /* rules that do not hold, a bit each: tests alone */
 };
 
 /* What was stored. All is copied, but for references to the entries. Term and
@@ -92,9 +125,16 @@ struct raft_core_options {
  * start may be what a failed sync left. */
 struct raft_core_saved {
     uint64_t term, vote;
+    bool forgot;
+    const struct raft_terms *terms;    /* NULL: none are known */
     const struct raft_base *base;      /* NULL: no snapshot */
     struct raft_entry *const *entries; /* those behind it, in order */
     size_t count;
+    /* The state machine has applied the entries of this log up to here. */
+    uint64_t applied;
+    /* The log once reached this index. It is ignored if the log names this
+     * member as the only voter. */
+    uint64_t witnessed;
 };
 
 enum raft_state { RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_LEADER };
@@ -148,6 +188,8 @@ struct raft_read {
 struct raft_actions {
     bool save; /* term and vote */
     uint64_t term, vote;
+    /* Save raft_core_vote for the sake of its terms. Nothing waits for that. */
+    bool save_terms;
     uint64_t cut; /* forget entries from here on; 0: none */
     /* Write these; say RAFT_STORED with the last index and @append_term. */
     struct raft_entry *const *append;
@@ -184,8 +226,13 @@ struct raft_core_view {
     uint64_t commit;       /* known to be committed */
     bool settled;          /* leads, and an entry of its term is committed */
     bool changing, handing_over;
+    bool forgot; /* and has not caught up yet */
+    /* The term to name in CONFIRMED and in READ_INDEX. 0 confirms no leader. */
+    uint64_t read_term;
 };
 void raft_core_see(const struct raft_core *c, struct raft_core_view *out);
+/* Gives all that is to be saved with term and vote. */
+void raft_core_vote(const struct raft_core *c, struct raft_vote *out);
 /* The newest in the log. */
 const struct raft_servers *raft_core_servers(const struct raft_core *c);
 /* Leading: up to where has @server stored the log? 0: it is not known. */

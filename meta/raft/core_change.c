@@ -99,7 +99,7 @@ static void catch_up(struct raft_core *c)
 
     if (p == NULL || c->now - c->change.begun_ms > CATCH_UP_MS) {
         end_change(c, RAFT_REFUSED);
-    } else if (p->match < c->change.round_end) {
+    } else if (p->match < c->change.round_end || p->forgot != 0) {
         return;
     } else if (c->now - c->change.round_ms <= c->o.election_ms) {
         promote(c);

@@ -16,10 +16,10 @@ static void acknowledge(struct raft_core *c)
     if (index > same && core_holds(c, RAFT_RULE_VOUCHED)) {
         index = same;
     }
-    core_send(c, &(struct raft_message){.type = RAFT_APPENDED,
-                                        .peer = c->leader,
-                                        .term = c->term,
-                                        .index = index});
+    core_forgot_answer(c, (struct raft_message){.type = RAFT_APPENDED,
+                                                .peer = c->leader,
+                                                .term = c->term,
+                                                .index = index});
 }
 
 /* 3.5: one answer for all entries of the term that does not fit. */
@@ -40,17 +40,56 @@ static uint64_t where_to_go_on(const struct raft_core *c, uint64_t index)
 static void refuse(struct raft_core *c, const struct raft_message *m,
                    uint64_t index)
 {
-    core_send(c, &(struct raft_message){.type = RAFT_APPENDED,
-                                        .peer = m->peer,
-                                        .term = c->term,
-                                        .rejected = index, /* C3 */
-                                        .index = where_to_go_on(c, index)});
+    struct raft_message answer = {.type = RAFT_APPENDED,
+                                  .peer = m->peer,
+                                  .term = c->term,
+                                  .rejected = index, /* C3 */
+                                  .index = where_to_go_on(c, index)};
+
+    if (m->term < c->term) {
+        core_send(c, &answer); /* it only makes the sender step down */
+    } else {
+        core_forgot_answer(c, answer);
+    }
 }
 
-/* False: it is of a leader that is none any more. */
+static bool contradicts(const struct raft_core *c, uint64_t index,
+                        uint64_t term)
+{
+    struct raft_term entry = {.term = term, .first = index, .last = index};
+
+    return term != 0 &&
+           raft_terms_contradict(&c->terms, core_committed(c), &entry);
+}
+
+/* F6: does the leader's log lack what is committed here? */
+static bool has_diverged(const struct raft_core *c,
+                         const struct raft_message *m)
+{
+    bool diverged = m->base != NULL
+                        ? contradicts(c, m->base->index, m->base->term)
+                        : contradicts(c, m->index, m->index_term);
+    bool compares =
+        m->base == NULL || core_holds(c, RAFT_RULE_DIVERGED_SNAPSHOT);
+
+    for (size_t i = 0; i < m->count && !diverged; i++) {
+        diverged = contradicts(c, m->entries[i]->index, m->entries[i]->term);
+    }
+    for (unsigned i = 0; compares && i < m->note.term_count && !diverged; i++) {
+        diverged = raft_terms_contradict(&c->terms, core_committed(c),
+                                         &m->note.terms[i]);
+    }
+    return diverged;
+}
+
+/* Returns false if @m is not to be followed. */
 static bool hear(struct raft_core *c, const struct raft_message *m)
 {
     if (m->term < c->term && core_holds(c, RAFT_RULE_OLD_TERM)) {
+        return false;
+    }
+    if (has_diverged(c, m)) {
+        c->out->wrong = RAFT_CORE_DIVERGED;
         return false;
     }
     if (m->term > c->term || c->state != RAFT_FOLLOWER) {
@@ -62,7 +101,8 @@ static bool hear(struct raft_core *c, const struct raft_message *m)
     c->leader = m->peer;
     c->heard_ms = c->now;
     core_wait(c);
-    return true;
+    core_forgot_heard(c, m);
+    return c->leader != 0;
 }
 
 /* Entries that are there already stay, so a message that comes late or twice
@@ -78,9 +118,8 @@ static void take_entries(struct raft_core *c, const struct raft_message *m,
             if (term == e->term || !core_holds(c, RAFT_RULE_CONFLICT)) {
                 continue;
             }
-            if (e->index <= c->commit) {
-                c->out->wrong =
-                    "the leader's entry conflicts with a committed one";
+            if (e->index <= core_committed(c)) { /* older than all terms */
+                c->out->wrong = RAFT_CORE_DIVERGED;
                 return;
             }
             core_cut(c, e->index);
@@ -149,6 +188,13 @@ static void commit_base(struct raft_core *c, const struct raft_base *b)
     }
 }
 
+static void keep_terms(struct raft_terms *to, const struct raft_note *from)
+{
+    for (to->count = 0; to->count < from->term_count; to->count++) {
+        to->list[to->count] = from->terms[to->count];
+    }
+}
+
 void core_follow_snapshot(struct raft_core *c, const struct raft_message *m)
 {
     if (!hear(c, m)) {
@@ -161,6 +207,7 @@ void core_follow_snapshot(struct raft_core *c, const struct raft_message *m)
     } else {
         raft_base_close(&c->coming);
         raft_base_copy(&c->coming, m->base);
+        keep_terms(&c->coming_terms, &m->note);
         c->fetching = true;
         c->out->fetch = &c->coming;
         c->out->fetch_from = m->peer;
@@ -188,6 +235,10 @@ void core_follow_fetched(struct raft_core *c)
         core_cut(c, b->index > c->log.before ? b->index : c->log.before + 1);
     }
     core_log_reset(&c->log, b->index, b->term);
+    raft_terms_keep(&c->terms, core_committed(c));
+    if (c->coming_terms.count > 0) {
+        c->terms = c->coming_terms;
+    }
     core_base(c, b);
     c->installing = true;
     c->out->install = b;

@@ -5,6 +5,7 @@
  *     core_follow.c   what a leader sends: entries, snapshots
  *     core_lead.c     leading: what members get, what is committed, reads
  *     core_change.c   changes of members, and of who leads
+ *     core_forgot.c   a member that has forgotten what it stored
  *     core_log.h      entries in memory
  *
  * Threads: the core's.
@@ -34,8 +35,22 @@ struct core_peer {
     uint64_t sure; /* what is in flight began behind this */
     uint64_t heard_ms, sent_ms;
     uint64_t snapshot_ms;
-    uint64_t round; /* the last that it confirmed */
-    uint64_t told;  /* the commit index that it was last sent */
+    uint64_t round;        /* the last that it confirmed */
+    uint64_t told;         /* the commit index that it was last sent */
+    struct raft_held held; /* kept from one term to the next */
+    /* Its number (struct raft_note) if it has forgotten, by its last answer to
+     * entries, and by its answer in this election. */
+    uint64_t forgot, abstains;
+};
+
+/* Zeros unless this member has forgotten. */
+struct core_forgot {
+    uint64_t nonce;       /* tells the answers to this loss from earlier ones */
+    uint64_t target;      /* 0: it is not known yet */
+    bool admitted;        /* F4 */
+    uint64_t ask_ms;      /* when to ask for the target again */
+    uint64_t refusing_ms; /* since when no entries fit; or 0 */
+    struct raft_message withheld; /* the last answer that was not sent */
 };
 
 /* The members by an entry of the log, or by the snapshot. */
@@ -76,8 +91,12 @@ struct raft_core {
     struct raft_base base;
     struct core_members *members; /* by index, the snapshot's first */
     size_t member_count, member_room;
+    struct core_forgot forgot;
+    struct raft_terms terms;
+    uint64_t terms_saved; /* the newest term that was saved with them */
 
     uint64_t commit, applied;
+    uint64_t applied_before; /* the start */
     enum raft_state state;
     uint64_t leader, heard_ms, deadline_ms;
 
@@ -85,7 +104,7 @@ struct raft_core {
     uint64_t vouched; /* the leader of this term has the same log up to here */
     bool fetching, installing;
     struct raft_base coming;
-    uint64_t coming_from;
+    struct raft_terms coming_terms;
 
     /* Standing for election, or leading: the others. */
     struct core_peer *peers;
@@ -106,8 +125,16 @@ static inline bool core_holds(const struct raft_core *c, enum raft_rule rule)
     return (c->o.broken >> rule & 1) == 0;
 }
 
+/* Up to here the log is known to be committed, even if no leader has said so
+ * since the start. */
+static inline uint64_t core_committed(const struct raft_core *c)
+{
+    return c->commit > c->applied_before ? c->commit : c->applied_before;
+}
+
 /* ---- core.c ---- */
 
+uint64_t core_random(struct raft_core *c);
 /* Give out @m, or hold it until term and vote are stored. */
 void core_send(struct raft_core *c, const struct raft_message *m);
 void core_save(struct raft_core *c, uint64_t term, uint64_t vote);
@@ -116,7 +143,7 @@ void core_step_down(struct raft_core *c, uint64_t term);
 void core_wait(struct raft_core *c); /* for an election timeout anew */
 void core_append(struct raft_core *c, struct raft_entry *e); /* takes */
 void core_cut(struct raft_core *c, uint64_t index);          /* and above */
-/* Members by the snapshot alone. */
+/* Members by the snapshot alone, and terms up to it. */
 void core_base(struct raft_core *c, const struct raft_base *b);
 /* Which of these are the others? Who was known keeps what is known. */
 void core_make_peers(struct raft_core *c);
@@ -141,9 +168,22 @@ void core_follow_stored(struct raft_core *c);
 void core_follow_fetched(struct raft_core *c);
 void core_follow_installed(struct raft_core *c);
 
+/* ---- core_forgot.c ---- */
+
+/* These two look for evidence: at the start, and in each message. */
+void core_forgot_open(struct raft_core *c, const struct raft_core_saved *saved);
+void core_forgot_check(struct raft_core *c, const struct raft_message *m);
+/* The leader of this term has sent @m. */
+void core_forgot_heard(struct raft_core *c, const struct raft_message *m);
+void core_forgot_target(struct raft_core *c, const struct raft_message *m);
+/* Sends the APPENDED @m to the leader, as far as this member may. */
+void core_forgot_answer(struct raft_core *c, struct raft_message m);
+/* Does this candidate win although the only other voter has forgotten? */
+bool core_forgot_pair_elects(const struct raft_core *c);
+
 /* ---- core_lead.c ---- */
 
-void core_lead_begin(struct raft_core *c);
+void core_lead_begin(struct raft_core *c, bool pair); /* elected by F4 */
 void core_lead_end(struct raft_core *c);
 void core_lead_time(struct raft_core *c);
 void core_lead_appended(struct raft_core *c, const struct raft_message *m);

@@ -20,26 +20,30 @@ static void append_own(struct raft_core *c, struct raft_entry *e)
     core_append(c, e);
 }
 
-void core_lead_begin(struct raft_core *c)
+void core_lead_begin(struct raft_core *c, bool pair)
 {
+    uint64_t id = core_holds(c, RAFT_RULE_DIVERGED_ID) ? core_random(c) : 0;
+
     c->state = RAFT_LEADER;
     c->leader = c->o.id;
     c->first = core_log_last(&c->log) + 1;
     c->round = c->confirmed = 0;
     core_make_peers(c);
     for (unsigned i = 0; i < c->peer_count; i++) {
+        struct core_peer *p = &c->peers[i];
         /* 10.2.2: it is taken to have the same log until it says no. */
-        c->peers[i] = (struct core_peer){.id = c->peers[i].id,
-                                         .votes = c->peers[i].votes,
-                                         .gets = c->peers[i].gets,
-                                         .state = CORE_STREAM,
-                                         .next = c->first,
-                                         .sure = c->first - 1,
-                                         .heard_ms = c->now};
+        *p = (struct core_peer){.id = p->id,
+                                .votes = p->votes,
+                                .gets = p->gets,
+                                .held = p->held,
+                                .abstains = pair && p->votes ? p->abstains : 0,
+                                .state = CORE_STREAM,
+                                .next = c->first,
+                                .sure = c->first - 1,
+                                .heard_ms = c->now};
     }
     if (core_holds(c, RAFT_RULE_NOTHING)) {
-        append_own(c,
-                   raft_entry_new(RAFT_ENTRY_NOTHING, NULL, RAFT_ENTRY_UNIT));
+        append_own(c, raft_entry_new(RAFT_ENTRY_NOTHING, &id, sizeof id));
     }
 }
 
@@ -109,14 +113,22 @@ static struct core_peer *answered(struct raft_core *c,
     if (c->state != RAFT_LEADER || m->term < c->term || p == NULL) {
         return NULL;
     }
-    p->heard_ms = c->now;
+    p->forgot = core_holds(c, RAFT_RULE_FORGOT_COUNT) ? m->note.forgot : 0;
+    if (p->forgot == 0 || p->forgot == p->abstains) {
+        p->heard_ms = c->now;
+    }
     return p;
 }
 
-static void go_back(struct core_peer *p, const struct raft_message *m)
+static void go_back(const struct raft_core *c, struct core_peer *p,
+                    const struct raft_message *m)
 {
     uint64_t next = m->rejected < m->index + 1 ? m->rejected : m->index + 1;
 
+    /* F5. If the refusal merely came late, the next answer restores this. */
+    if (m->rejected <= p->match && core_holds(c, RAFT_RULE_GO_BACK)) {
+        p->match = 0;
+    }
     if (p->state == CORE_SNAPSHOT || m->rejected <= p->match) {
         return; /* it came late */
     }
@@ -138,7 +150,7 @@ void core_lead_appended(struct raft_core *c, const struct raft_message *m)
         return;
     }
     if (m->rejected != 0) {
-        go_back(p, m);
+        go_back(c, p, m);
         return;
     }
     p->match = index > p->match ? index : p->match;
@@ -182,6 +194,18 @@ static void commit(struct raft_core *c)
         }
     }
     c->commit = best;
+}
+
+static void note_held(const struct raft_core *c, struct core_peer *p)
+{
+    uint64_t index = p->match < c->commit ? p->match : c->commit;
+
+    if (index > p->held.index) {
+        p->held =
+            (struct raft_held){.term = c->term,
+                               .index = index,
+                               .index_term = core_log_term(&c->log, index)};
+    }
 }
 
 /* ---- sending ---- */
@@ -286,8 +310,9 @@ static bool asker_confirms(struct raft_core *c, const struct raft_event *e)
 {
     const struct core_peer *p = core_peer(c, e->server);
 
-    return p != NULL && p->votes && e->term == c->term && core_settled(c) &&
-           core_majority(c, 1, true);
+    return p != NULL && p->votes &&
+           (e->term == c->term || !core_holds(c, RAFT_RULE_ASKER_TERM)) &&
+           core_settled(c) && core_majority(c, 1, true);
 }
 
 /* The asker cannot read until it knows that the index is committed. Without a
@@ -394,6 +419,7 @@ void core_lead_settle(struct raft_core *c)
     }
     settle_reads(c);
     for (unsigned i = 0; i < c->peer_count; i++) {
+        note_held(c, &c->peers[i]);
         if (c->peers[i].gets) {
             feed(c, &c->peers[i]);
         }

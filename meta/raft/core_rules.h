@@ -58,7 +58,36 @@
      * nobody else leads. */                                                   \
     R(READ_MAJORITY, "read-majority")                                          \
     /* 6.4: not before the leader has committed an entry of its own term. */   \
-    R(READ_TERM, "read-term")
+    R(READ_TERM, "read-term")                                                  \
+    /* 6.4: a member's question confirms the leader only in the same term. */  \
+    R(ASKER_TERM, "asker-term")                                                \
+    /* The rest is explained in core.h. F1: the three kinds of evidence. */    \
+    R(FORGOT_EMPTY, "forgot-empty")                                            \
+    R(FORGOT_WITNESSED, "forgot-witnessed")                                    \
+    R(FORGOT_TOLD, "forgot-told")                                              \
+    /* F1: a restart does not end the state. */                                \
+    R(FORGOT_STORED, "forgot-stored")                                          \
+    /* F2: the member does not vote, stand, acknowledge or confirm reads. */   \
+    R(FORGOT_VOTE, "forgot-vote")                                              \
+    R(FORGOT_STAND, "forgot-stand")                                            \
+    R(FORGOT_ACK, "forgot-ack")                                                \
+    R(FORGOT_READ, "forgot-read")                                              \
+    /* F2: a leader neither counts the member as heard nor promotes it. */     \
+    R(FORGOT_COUNT, "forgot-count")                                            \
+    /* F3: the member catches up to an entry that is newer than its loss. */   \
+    R(FORGOT_FRESH, "forgot-fresh")                                            \
+    /* F4: of two voters, the one that remembers is elected, but only with the \
+     * votes of all other members. */                                          \
+    R(PAIR, "pair")                                                            \
+    R(PAIR_MEMBERS, "pair-members")                                            \
+    /* F5: a leader sends again what was acknowledged, or it is deposed. */    \
+    R(GO_BACK, "go-back")                                                      \
+    R(FORGOT_DEPOSE, "forgot-depose")                                          \
+    /* F6: a member ends if the leader contradicts what it has applied, also   \
+     * after a restart, in a term of the same number, or by a snapshot. */     \
+    R(DIVERGED_APPLIED, "diverged-applied")                                    \
+    R(DIVERGED_ID, "diverged-id")                                              \
+    R(DIVERGED_SNAPSHOT, "diverged-snapshot")
 
 enum raft_rule {
 #define RAFT_RULE_ENUM(name, word) RAFT_RULE_##name,
@@ -66,6 +95,6 @@ enum raft_rule {
 #undef RAFT_RULE_ENUM
         RAFT_RULE_COUNT
 };
-_Static_assert(RAFT_RULE_COUNT <= 32, "a bit each");
+_Static_assert(RAFT_RULE_COUNT < 64, "a bit each");
 
 #endif

@@ -5,23 +5,30 @@
 
 static void begin(struct raft_core *c, bool pre_vote, bool disrupt);
 
+static bool may_stand(const struct raft_core *c)
+{
+    return !c->installing && raft_servers_vote(raft_core_servers(c), c->o.id) &&
+           (c->forgot.nonce == 0 || !core_holds(c, RAFT_RULE_FORGOT_STAND));
+}
+
 /* A pre-vote that is won begins the election, an election that is won makes a
  * leader. */
 static void count_votes(struct raft_core *c)
 {
+    bool pair = core_forgot_pair_elects(c);
     unsigned votes = 0;
 
     for (unsigned i = 0; i < c->peer_count; i++) {
         votes += c->peers[i].votes && c->peers[i].granted;
     }
-    if (!core_majority(c, votes, c->own_vote) &&
+    if (!core_majority(c, votes, c->own_vote) && !pair &&
         core_holds(c, RAFT_RULE_VOTES)) {
         return;
     }
     if (c->pre_vote) {
         begin(c, false, false);
     } else if (c->own_vote) {
-        core_lead_begin(c);
+        core_lead_begin(c, pair);
     }
 }
 
@@ -29,6 +36,8 @@ static void count_votes(struct raft_core *c)
  * stand (3.10) needs no pre-vote, and may disturb the leader. */
 static void begin(struct raft_core *c, bool pre_vote, bool disrupt)
 {
+    bool ask_all = raft_servers_voters(raft_core_servers(c)) == 2; /* F4 */
+
     c->state = RAFT_CANDIDATE;
     c->leader = 0;
     c->pre_vote = pre_vote;
@@ -40,7 +49,8 @@ static void begin(struct raft_core *c, bool pre_vote, bool disrupt)
     core_make_peers(c);
     for (unsigned i = 0; i < c->peer_count; i++) {
         c->peers[i].granted = false;
-        if (c->peers[i].votes) {
+        c->peers[i].abstains = 0;
+        if (c->peers[i].votes || ask_all) {
             core_send(c, &(struct raft_message){
                              .type = RAFT_ASK_VOTE,
                              .peer = c->peers[i].id,
@@ -59,8 +69,7 @@ static void begin(struct raft_core *c, bool pre_vote, bool disrupt)
 
 void core_vote_time(struct raft_core *c)
 {
-    if (c->now >= c->deadline_ms && !c->installing &&
-        raft_servers_vote(raft_core_servers(c), c->o.id)) {
+    if (c->now >= c->deadline_ms && may_stand(c)) {
         begin(c, true, false);
     }
 }
@@ -83,9 +92,10 @@ void core_vote_got(struct raft_core *c, const struct raft_message *m)
         core_step_down(c, m->term);
         return;
     }
-    if (c->state == RAFT_CANDIDATE && p != NULL && m->granted &&
-        m->term == asked && m->pre_vote == c->pre_vote) {
-        p->granted = true;
+    if (c->state == RAFT_CANDIDATE && p != NULL && m->term == asked &&
+        m->pre_vote == c->pre_vote) {
+        p->granted = p->granted || m->granted;
+        p->abstains = m->note.forgot;
         count_votes(c);
     }
 }
@@ -94,8 +104,7 @@ void core_vote_stand(struct raft_core *c, const struct raft_message *m)
 {
     if (c->state == RAFT_FOLLOWER && c->leader == m->peer &&
         m->term == c->term && m->index == core_log_last(&c->log) &&
-        m->index_term == core_log_last_term(&c->log) && !c->installing &&
-        raft_servers_vote(raft_core_servers(c), c->o.id)) {
+        m->index_term == core_log_last_term(&c->log) && may_stand(c)) {
         begin(c, false, true);
     }
 }
@@ -126,7 +135,8 @@ static bool grant(struct raft_core *c, const struct raft_message *m)
     if (!m->pre_vote && m->term > c->term) {
         core_step_down(c, m->term);
     }
-    if (m->term < c->term || c->installing || !has_all(c, m)) {
+    if (m->term < c->term || c->installing || !has_all(c, m) ||
+        (c->forgot.nonce != 0 && core_holds(c, RAFT_RULE_FORGOT_VOTE))) {
         return false;
     }
     if (m->pre_vote) {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "meta/raft/raft_entry.h"
+#include "meta/raft/raft_vote.h"
 
 struct raft_driver {
     const struct raft_io *io;
@@ -23,24 +24,29 @@ struct raft_driver {
 
 static void send(struct raft_driver *d, const struct raft_message *m)
 {
-    const struct raft_server *to =
-        raft_servers_find(raft_core_servers(d->core), m->peer);
-    struct buf bytes = {0};
+    struct buf bytes = {0}, note = {0};
 
     if (m->type == RAFT_CONFIRM) {
         d->io->confirm(d->arg, m->peer, m->term, m->round);
         return;
     }
+    if (m->type == RAFT_ASK_TARGET) {
+        d->io->ask_target(d->arg, m->peer, m->round);
+        return;
+    }
     raft_message_encode(m, &bytes);
-    d->io->send(d->arg, m->peer, to != NULL ? to->address : "", bytes.data,
-                bytes.len);
+    raft_note_encode(&m->note, &note);
+    d->io->send(d->arg, m->peer, &bytes, &note);
     buf_free(&bytes);
+    buf_free(&note);
 }
 
 static void store(struct raft_driver *d, const struct raft_actions *a)
 {
-    if (a->save) {
-        d->io->save(d->arg, a->term, a->vote);
+    if (a->save || a->save_terms) {
+        struct raft_vote v;
+        raft_core_vote(d->core, &v);
+        d->io->save(d->arg, &v);
     }
     if (a->cut != 0) {
         d->io->cut(d->arg, a->cut);
@@ -77,6 +83,8 @@ static void step(struct raft_driver *d, struct raft_event e)
     raft_core_step(d->core, &e, a);
     if (a->wrong != NULL) {
         d->io->wrong(d->arg, a->wrong);
+        d->busy = false;
+        return;
     }
     store(d, a);
     for (size_t i = 0; i < a->message_count; i++) {
@@ -100,13 +108,20 @@ void raft_driver_time(struct raft_driver *d)
 }
 
 int raft_driver_receive(struct raft_driver *d, uint64_t from, const void *bytes,
-                        size_t len, struct err *err)
+                        size_t len, const void *note, size_t note_len,
+                        struct err *err)
 {
     struct raft_message m;
-    int rc = raft_message_decode(bytes, len, &m, err);
+    struct raft_terms terms;
+    struct raft_note n;
+    int rc = raft_note_decode(note, note_len, &n, &terms, err);
 
     if (rc == 0) {
+        rc = raft_message_decode(bytes, len, &m, err);
+    }
+    if (rc == 0) {
         m.peer = from;
+        m.note = n;
         step(d, (struct raft_event){.type = RAFT_RECEIVE, .message = &m});
         raft_message_free(&m);
     }
@@ -118,6 +133,14 @@ void raft_driver_confirmed(struct raft_driver *d, uint64_t from, uint64_t term,
 {
     struct raft_message m = {
         .type = RAFT_CONFIRMED, .peer = from, .term = term, .round = round};
+
+    step(d, (struct raft_event){.type = RAFT_RECEIVE, .message = &m});
+}
+
+void raft_driver_target(struct raft_driver *d, uint64_t round, uint64_t index)
+{
+    struct raft_message m = {
+        .type = RAFT_TARGET, .round = round, .index = index};
 
     step(d, (struct raft_event){.type = RAFT_RECEIVE, .message = &m});
 }

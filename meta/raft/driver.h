@@ -16,6 +16,7 @@
 
 #include "meta/raft/core.h"
 
+struct buf;
 struct err;
 struct raft_driver;
 
@@ -23,8 +24,8 @@ struct raft_driver;
 struct raft_io {
     uint64_t (*now_ms)(void *arg); /* never goes back */
 
-    /* Then raft_driver_saved with the same. */
-    void (*save)(void *arg, uint64_t term, uint64_t vote);
+    /* Then raft_driver_saved with the same term and vote. */
+    void (*save)(void *arg, const struct raft_vote *v);
     /* Forget entries from @index on. Nothing is told. */
     void (*cut)(void *arg, uint64_t index);
     /* Then raft_driver_stored with the last index and @term. What waits for the
@@ -38,12 +39,16 @@ struct raft_io {
      * entries up to @cut, and raft_driver_put. */
     void (*put)(void *arg, const struct raft_base *base, uint64_t cut);
 
-    /* A message to another member; it may be lost. */
-    void (*send)(void *arg, uint64_t to, const char *address, const void *bytes,
-                 size_t len);
+    /* A message to another member; it may be lost. @note may be empty, and may
+     * be left out if the message is large. */
+    void (*send)(void *arg, uint64_t to, const struct buf *message,
+                 const struct buf *note);
     /* Ask @to for its term (docs/WIRE.md, CONFIRM); raft_driver_confirmed with
-     * the answer. What is asked answers raft_core_see's. */
+     * the answer. What is asked answers raft_core_see's read_term. */
     void (*confirm)(void *arg, uint64_t to, uint64_t term, uint64_t round);
+    /* Have @to commit a new entry, and then ask it for a read index. Pass that
+     * index to raft_driver_target. After a failure the core asks again. */
+    void (*ask_target)(void *arg, uint64_t to, uint64_t round);
 
     /* The next entry is committed, and on this member's disk. */
     void (*apply)(void *arg, struct raft_entry *e);
@@ -71,9 +76,11 @@ const struct raft_core *raft_driver_core(const struct raft_driver *d);
 void raft_driver_time(struct raft_driver *d);
 /* ERR_BAD_INPUT: that is no message. */
 int raft_driver_receive(struct raft_driver *d, uint64_t from, const void *bytes,
-                        size_t len, struct err *err);
+                        size_t len, const void *note, size_t note_len,
+                        struct err *err);
 void raft_driver_confirmed(struct raft_driver *d, uint64_t from, uint64_t term,
                            uint64_t round);
+void raft_driver_target(struct raft_driver *d, uint64_t round, uint64_t index);
 
 void raft_driver_saved(struct raft_driver *d, uint64_t term, uint64_t vote);
 void raft_driver_stored(struct raft_driver *d, uint64_t index, uint64_t term);

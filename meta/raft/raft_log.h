@@ -27,6 +27,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "meta/raft/raft_vote.h"
+
 struct err;
 struct raft_log;
 
@@ -113,10 +115,6 @@ size_t raft_log_spares(struct raft_log *l); /* ready ones */
 
 /* ---- term and vote ---- */
 
-struct raft_vote {
-    uint64_t term;
-    uint64_t vote; /* member id, 0: none */
-};
 /* Zeros when nothing was ever stored. ERR_CORRUPT when no slot is whole. */
 int raft_vote_load(struct raft_log *l, struct raft_vote *out, struct err *err);
 /* Durable on return. */

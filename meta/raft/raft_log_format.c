@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -11,6 +13,7 @@
 #define VOTE_MAGIC "GWRVOTE1"
 #define MAGIC_SIZE 8
 #define RECORD_MAGIC 0x31524c47u /* "GLR1" */
+#define VOTE_TERMS 41
 #define BLOCK_CRC (RAFT_LOG_BLOCK - 4)
 #define RECORD_CRC 44
 
@@ -125,18 +128,27 @@ bool raft_log_record_decode(const uint8_t *p, uint64_t left, uint64_t salt,
 void raft_vote_encode(uint8_t *block, const struct raft_vote *v,
                       uint64_t sequence)
 {
+    struct buf terms = {0};
+
     memset(block, 0, RAFT_LOG_BLOCK);
     memcpy(block, VOTE_MAGIC, MAGIC_SIZE);
     store_u32(block + 8, RAFT_LOG_VERSION);
     store_u64(block + 16, sequence);
     store_u64(block + 24, v->term);
     store_u64(block + 32, v->vote);
+    block[40] = v->forgot;
+    raft_terms_encode(v->terms.list, v->terms.count, &terms);
+    CHECK(terms.len <= BLOCK_CRC - VOTE_TERMS);
+    memcpy(block + VOTE_TERMS, terms.data, terms.len);
+    buf_free(&terms);
     seal_block(block);
 }
 
 bool raft_vote_decode(const uint8_t *block, struct raft_vote *out,
                       uint64_t *sequence)
 {
+    struct wire_reader terms;
+
     if (!whole_block(block, VOTE_MAGIC) ||
         load_u32(block + 8) != RAFT_LOG_VERSION) {
         return false;
@@ -144,5 +156,8 @@ bool raft_vote_decode(const uint8_t *block, struct raft_vote *out,
     *sequence = load_u64(block + 16);
     out->term = load_u64(block + 24);
     out->vote = load_u64(block + 32);
+    out->forgot = block[40] != 0;
+    wire_init(&terms, block + VOTE_TERMS, BLOCK_CRC - VOTE_TERMS);
+    raft_terms_decode(&terms, &out->terms); /* what is in order is kept */
     return true;
 }

@@ -36,7 +36,8 @@
  *      16    8  sequence; the higher of two whole slots counts
  *      24    8  term
  *      32    8  vote: member id, 0 for none
- *      40 4052  zero
+ *      40    1  1 if the member has forgotten, else 0
+ *      41 4051  terms (raft_terms.h), then zeros
  *    4092    4  CRC32C of bytes 0..4091
  *
  * The salt keeps what a user wrote into an object from ever looking like a

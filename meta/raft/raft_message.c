@@ -240,3 +240,46 @@ void raft_message_free(struct raft_message *m)
     }
     *m = (struct raft_message){0};
 }
+
+/* ---- notes ---- */
+
+void raft_note_encode(const struct raft_note *n, struct buf *out)
+{
+    if (!n->present) {
+        return;
+    }
+    put_u64(out, n->forgot);
+    put_u64(out, n->admitted);
+    put_u64(out, n->target);
+    put_u64(out, n->held.term);
+    put_u64(out, n->held.index);
+    put_u64(out, n->held.index_term);
+    raft_terms_encode(n->terms, n->term_count, out);
+}
+
+int raft_note_decode(const void *p, size_t len, struct raft_note *out,
+                     struct raft_terms *terms, struct err *err)
+{
+    struct raft_note n = {.present = true, .terms = terms->list};
+    struct wire_reader r;
+
+    if (len == 0) {
+        *out = (struct raft_note){0};
+        return 0;
+    }
+    wire_init(&r, p, len);
+    n.forgot = get_u64(&r);
+    n.admitted = get_u64(&r);
+    n.target = get_u64(&r);
+    n.held.term = get_u64(&r);
+    n.held.index = get_u64(&r);
+    n.held.index_term = get_u64(&r);
+    raft_terms_decode(&r, terms);
+    if (!wire_ok(&r)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "raft message: its note is malformed");
+    }
+    n.term_count = terms->count;
+    *out = n;
+    return 0;
+}

@@ -16,7 +16,13 @@
  *
  * Release 0.1 reads and writes the same. CONFIRM and CONFIRMED are no messages
  * there but a question of their own (docs/WIRE.md, service 3), which the
- * network asks and answers.
+ * network asks and answers. So are ASK_TARGET and TARGET.
+ *
+ * A message may come with a note, which travels where releases before 0.3 do
+ * not look (docs/WIRE.md). Later releases may add to its end.
+ *
+ *     u64 forgot; u64 admitted; u64 target; u64 term, u64 index and u64 term of
+ *     that entry, as held; terms (raft_terms.h)
  *
  * Threads: any.
  */
@@ -28,6 +34,7 @@
 #include <stdint.h>
 
 #include "meta/raft/raft_servers.h"
+#include "meta/raft/raft_terms.h"
 
 struct buf;
 struct err;
@@ -62,6 +69,28 @@ enum raft_message_type {
     RAFT_STAND,      /* TimeoutNow */
     RAFT_CONFIRM,    /* are you still in my term? For reads */
     RAFT_CONFIRMED,  /* its answer: the term in which the member is */
+    RAFT_ASK_TARGET, /* commit a new entry for me (core.h, F3) */
+    RAFT_TARGET,     /* its answer: a commit index at or after that entry */
+};
+
+/* What a member is known to have stored: a term, and a committed entry. It can
+ * lose neither unless it forgets. Zeros are unknown. */
+struct raft_held {
+    uint64_t term, index, index_term;
+};
+
+/* core.h explains F1 to F6. */
+struct raft_note {
+    bool present;
+    /* F2: a random number while the sender has forgotten, and otherwise 0. */
+    uint64_t forgot;
+    /* F4: that number of the recipient, and the recipient's target. */
+    uint64_t admitted, target;
+    struct raft_held held; /* F1: by the recipient */
+    /* F6: terms of the leader's log, from the entry before the first one sent.
+     * A SNAPSHOT has all of them. */
+    const struct raft_term *terms;
+    unsigned term_count;
 };
 
 /* What a type does not need is zero. */
@@ -80,7 +109,8 @@ struct raft_message {
     uint64_t candidate;
     bool pre_vote, disrupt, granted;
     const struct raft_base *base;
-    uint64_t round; /* CONFIRM, CONFIRMED */
+    uint64_t round; /* pairs CONFIRM or ASK_TARGET with its answer */
+    struct raft_note note;
 };
 
 void raft_message_encode(const struct raft_message *m, struct buf *out);
@@ -89,5 +119,11 @@ void raft_message_encode(const struct raft_message *m, struct buf *out);
 int raft_message_decode(const void *p, size_t len, struct raft_message *out,
                         struct err *err);
 void raft_message_free(struct raft_message *m); /* of a decoded one */
+
+/* A note that is not present has no bytes. */
+void raft_note_encode(const struct raft_note *n, struct buf *out);
+/* @out points into @terms. ERR_BAD_INPUT. */
+int raft_note_decode(const void *p, size_t len, struct raft_note *out,
+                     struct raft_terms *terms, struct err *err);
 
 #endif

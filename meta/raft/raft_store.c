@@ -71,7 +71,8 @@ struct job {
     struct raft_room_need need;
     struct raft_entry **entries;
     size_t count;
-    uint64_t term, vote, index, cut;
+    struct raft_vote *vote;
+    uint64_t term, index, cut;
     uint64_t bytes; /* of entries that a snapshot lets go of */
     struct buf file;
     int status;
@@ -91,6 +92,7 @@ static void job_back(struct loop_call *call)
         raft_entry_free(j->entries[i]);
     }
     free(j->entries);
+    free(j->vote);
     buf_free(&j->file);
     free(j);
 }
@@ -154,24 +156,21 @@ static bool tells(const struct job *j)
 
 static int save_run(struct job *j, struct err *err)
 {
-    struct raft_vote v = {.term = j->term, .vote = j->vote};
-
-    return raft_vote_store(j->store->log, &v, err);
+    return raft_vote_store(j->store->log, j->vote, err);
 }
 
 static void save_done(struct job *j)
 {
     if (tells(j)) {
-        raft_driver_saved(j->store->driver, j->term, j->vote);
+        raft_driver_saved(j->store->driver, j->vote->term, j->vote->vote);
     }
 }
 
-void raft_store_save(struct raft_store *s, uint64_t term, uint64_t vote)
+void raft_store_save(struct raft_store *s, const struct raft_vote *v)
 {
     struct job *j = job_new(s, "raft: save term and vote", save_run, save_done);
 
-    j->term = term;
-    j->vote = vote;
+    j->vote = mem_dup(v, sizeof *v);
     j->need.bytes = FILE_BYTES;
     job_start(s->writer, j);
 }
@@ -562,6 +561,8 @@ const struct raft_core_saved *raft_store_saved(const struct raft_store *s)
     *saved =
         (struct raft_core_saved){.term = s->vote.term,
                                  .vote = s->vote.vote,
+                                 .forgot = s->vote.forgot,
+                                 .terms = &s->vote.terms,
                                  .base = s->base.index > 0 ? &s->base : NULL,
                                  .entries = s->entries,
                                  .count = s->entry_count};

@@ -32,6 +32,7 @@ struct raft_driver;
 struct raft_entry;
 struct raft_log_files;
 struct raft_store;
+struct raft_vote;
 struct workers;
 
 struct raft_store_options {
@@ -62,7 +63,7 @@ void raft_store_start(struct raft_store *s, struct raft_driver *driver);
 
 /* ---- as struct raft_io has them ---- */
 
-void raft_store_save(struct raft_store *s, uint64_t term, uint64_t vote);
+void raft_store_save(struct raft_store *s, const struct raft_vote *v);
 void raft_store_cut(struct raft_store *s, uint64_t index);
 void raft_store_append(struct raft_store *s, struct raft_entry *const *entries,
                        size_t count, uint64_t term);

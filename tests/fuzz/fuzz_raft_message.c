@@ -13,8 +13,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct raft_message m;
+    struct raft_note note;
+    struct raft_terms terms;
     struct buf once = {0}, again = {0};
 
+    if (size > 0 && raft_note_decode(data, size, &note, &terms, NULL) == 0) {
+        raft_note_encode(&note, &once);
+        CHECK(once.len <= size && memcmp(once.data, data, once.len) == 0);
+        buf_clear(&once);
+    }
     if (raft_message_decode(data, size, &m, NULL) == 0) {
         raft_message_encode(&m, &once);
         raft_message_free(&m);

@@ -19,6 +19,13 @@
  *     make S voter | standby | spare | gone
  *     lead                                      all that makes it leader, told
  *                                               to nobody
+ *     open [forgot] [witnessed I] [applied I]   the start, with this evidence
+ *     target I [late]                           the answer to ASK_TARGET
+ *     see                                       says the term for reads
+ *
+ * A message may end with "note" and any of: forgot; admit to I; held I/T in T;
+ * terms T:I-I#ID ... Of the notes that are sent, only "forgot" and "admit" are
+ * said, and "held" after "notes".
  *
  * Actions are said alike, each ends in "; ". Heartbeats ("append to S" without
  * entries) are said only after a beat or another member's read.
@@ -36,6 +43,7 @@
 #include "base/check.h"
 #include "meta/raft/core.h"
 #include "meta/raft/raft_entry.h"
+#include "meta/raft/raft_vote.h"
 
 #define SCRIPT_ELECTION_MS 100
 #define SCRIPT_HEARTBEAT_MS 10
@@ -45,7 +53,13 @@ struct script {
     struct raft_core *core;
     struct raft_actions actions;
     uint64_t now_ms;
-    bool beat, asked;
+    bool beat, asked, notes;
+    /* As it was opened. */
+    unsigned voters;
+    uint64_t term, vote, broken;
+    const char *terms;
+    uint64_t nonce; /* of the last ASK_TARGET or note */
+    struct raft_terms noted;
     char text[SCRIPT_TEXT_MAX];
     size_t len;
 };
@@ -64,30 +78,28 @@ static struct raft_entry *script_entry(uint64_t index, uint64_t term,
     return e;
 }
 
-/* @voters of which this is the first; @terms of the entries, a digit each. The
- * first entry names the members. */
-static void script_open(struct script *s, unsigned voters, uint64_t term,
-                        uint64_t vote, const char *terms, uint32_t broken)
+static void script_start(struct script *s, struct raft_core_saved saved)
 {
     struct raft_core_options o = {.id = 1,
                                   .election_ms = SCRIPT_ELECTION_MS,
                                   .heartbeat_ms = SCRIPT_HEARTBEAT_MS,
-                                  .broken = broken};
+                                  .broken = s->broken};
     struct raft_entry *entries[32] = {0};
-    struct raft_core_saved saved = {
-        .term = term, .vote = vote, .entries = entries, .count = strlen(terms)};
     struct raft_servers servers = {0};
 
+    saved.term = s->term;
+    saved.vote = s->vote;
+    saved.entries = entries;
+    saved.count = strlen(s->terms);
     CHECK(saved.count < 32);
-    *s = (struct script){.now_ms = 1000};
-    for (unsigned i = 1; i <= voters; i++) {
+    for (unsigned i = 1; i <= s->voters; i++) {
         raft_servers_add(&servers, i, "a", RAFT_VOTER);
     }
     for (size_t i = 0; i < saved.count; i++) {
         entries[i] = i == 0 ? raft_servers_encode(&servers)
                             : script_entry(i + 1, 0, RAFT_ENTRY_COMMAND);
         entries[i]->index = i + 1;
-        entries[i]->term = (uint64_t)(terms[i] - '0');
+        entries[i]->term = (uint64_t)(s->terms[i] - '0');
     }
     s->core = raft_core_new(&o, &saved, s->now_ms);
     for (size_t i = 0; i < saved.count; i++) {
@@ -96,7 +108,21 @@ static void script_open(struct script *s, unsigned voters, uint64_t term,
     raft_servers_close(&servers);
     script_run(s, "fetch not"); /* term and vote are saved again */
     script_step(s, (struct raft_event){
-                       .type = RAFT_SAVED, .term = term, .server = vote});
+                       .type = RAFT_SAVED, .term = s->term, .server = s->vote});
+}
+
+/* @voters of which this is the first; @terms of the entries, a digit each. The
+ * first entry names the members. */
+static void script_open(struct script *s, unsigned voters, uint64_t term,
+                        uint64_t vote, const char *terms, uint64_t broken)
+{
+    *s = (struct script){.now_ms = 1000,
+                         .voters = voters,
+                         .term = term,
+                         .vote = vote,
+                         .terms = terms,
+                         .broken = broken};
+    script_start(s, (struct raft_core_saved){0});
 }
 
 static void script_close(struct script *s)
@@ -174,8 +200,29 @@ static void script_say_message(struct script *s, const struct raft_message *m)
             script_say(s, "confirm to %llu in %llu round %llu; ", to, term,
                        SCRIPT_ULL(m->round));
             break;
+        case RAFT_ASK_TARGET:
+            script_say(s, "ask %llu for target; ", to);
+            break;
         case RAFT_CONFIRMED:
+        case RAFT_TARGET:
             break; /* the network's */
+    }
+}
+
+static void script_say_note(struct script *s, const struct raft_message *m)
+{
+    const struct raft_note *n = &m->note;
+
+    if (n->forgot != 0) {
+        s->nonce = n->forgot;
+        script_say(s, "%s", m->type != RAFT_ASK_TARGET ? "forgot; " : "");
+    }
+    if (n->admitted != 0) {
+        script_say(s, "admit to %llu; ", SCRIPT_ULL(n->target));
+    }
+    if (s->notes && n->held.index != 0) {
+        script_say(s, "held %llu/%llu in %llu; ", SCRIPT_ULL(n->held.index),
+                   SCRIPT_ULL(n->held.index_term), SCRIPT_ULL(n->held.term));
     }
 }
 
@@ -189,8 +236,10 @@ static const char *script_outcome(enum raft_outcome outcome)
 static void script_say_stores(struct script *s, const struct raft_actions *a)
 {
     if (a->save) {
-        script_say(s, "save %llu for %llu; ", SCRIPT_ULL(a->term),
-                   SCRIPT_ULL(a->vote));
+        struct raft_vote v;
+        raft_core_vote(s->core, &v);
+        script_say(s, "save %llu for %llu%s; ", SCRIPT_ULL(v.term),
+                   SCRIPT_ULL(v.vote), v.forgot ? " forgot" : "");
     }
     if (a->cut != 0) {
         script_say(s, "cut from %llu; ", SCRIPT_ULL(a->cut));
@@ -228,20 +277,22 @@ static void script_say_answers(struct script *s, const struct raft_actions *a)
         script_say(s, "fetch %llu from %llu; ", SCRIPT_ULL(a->fetch->index),
                    SCRIPT_ULL(a->fetch_from));
     }
-    if (a->wrong != NULL) {
-        script_say(s, "WRONG: %s; ", a->wrong);
-    }
 }
 
 static void script_say_all(struct script *s)
 {
     const struct raft_actions *a = &s->actions;
 
+    if (a->wrong != NULL) { /* nothing else is carried out */
+        script_say(s, "WRONG: %s; ", a->wrong);
+        return;
+    }
     script_say_stores(s, a);
     for (size_t i = 0; i < a->message_count; i++) {
         const struct raft_message *m = &a->messages[i];
         if (m->type != RAFT_APPEND || m->count > 0 || s->beat || s->asked) {
             script_say_message(s, m);
+            script_say_note(s, m);
         }
     }
     script_say_answers(s, a);
@@ -300,9 +351,40 @@ static void script_snapshot(struct script *s, struct raft_message m)
     raft_base_close(&b);
 }
 
+/* Returns the number after @word, or 0. */
+static uint64_t script_number(const char *line, const char *word)
+{
+    const char *at = strstr(line, word);
+
+    return at != NULL ? strtoull(at + strlen(word), NULL, 10) : 0;
+}
+
+static struct raft_note script_note(struct script *s, const char *line)
+{
+    struct raft_note n = {.present = strstr(line, " note") != NULL,
+                          .forgot = strstr(line, " forgot") != NULL ? 7 : 0,
+                          .target = script_number(line, "admit to "),
+                          .terms = s->noted.list};
+    const char *at = strstr(line, "held ");
+    struct raft_term t;
+    int len;
+
+    n.admitted = n.target != 0 ? s->nonce : 0;
+    CHECK(at == NULL || sscanf(at, "held %lu/%lu in %lu", &n.held.index,
+                               &n.held.index_term, &n.held.term) == 3);
+    at = strstr(line, "terms");
+    for (at = at != NULL ? at + 5 : "";
+         sscanf(at, "%lu:%lu-%lu#%lu%n", &t.term, &t.first, &t.last, &t.id,
+                &len) == 4;
+         at += len) {
+        s->noted.list[n.term_count++] = t;
+    }
+    return n;
+}
+
 static bool script_message(struct script *s, const char *line)
 {
-    struct raft_message m = {0};
+    struct raft_message m = {.note = script_note(s, line)};
     int n = 0;
 
     if (sscanf(line, "append by %lu in %lu after %lu/%lu %n", &m.peer, &m.term,
@@ -338,6 +420,10 @@ static bool script_message(struct script *s, const char *line)
     } else if (sscanf(line, "confirmed by %lu in %lu round %lu", &m.peer,
                       &m.term, &m.round) == 3) {
         m.type = RAFT_CONFIRMED;
+        script_receive(s, m);
+    } else if (sscanf(line, "target %lu", &m.index) == 1) {
+        m.type = RAFT_TARGET;
+        m.round = s->nonce + (strstr(line, "late") != NULL);
         script_receive(s, m);
     } else {
         return false;
@@ -426,6 +512,19 @@ static void script_run(struct script *s, const char *line)
     }
     if (strcmp(line, "lead") == 0) {
         script_lead(s);
+    } else if (strncmp(line, "open", 4) == 0) {
+        raft_core_free(s->core);
+        script_start(s, (struct raft_core_saved){
+                            .forgot = strstr(line, "forgot") != NULL,
+                            .witnessed = script_number(line, "witnessed "),
+                            .applied = script_number(line, "applied ")});
+        s->text[0] = 0;
+    } else if (strcmp(line, "see") == 0) {
+        struct raft_core_view v;
+        raft_core_see(s->core, &v);
+        script_say(s, "reads in %llu; ", SCRIPT_ULL(v.read_term));
+    } else if (strcmp(line, "notes") == 0) {
+        s->notes = true;
     } else if (strcmp(line, "fetch") == 0 || strcmp(line, "fetch not") == 0) {
         e.type = line[5] == 0 ? RAFT_FETCHED : RAFT_NOT_FETCHED;
         script_step(s, e);

@@ -361,10 +361,9 @@ static struct world *world_new(void)
     }
     for (uint64_t i = 1; i <= WORLD_MEMBERS; i++) {
         struct world_member *m = &w->members[i];
-        if (i <= WORLD_VOTERS) {
-            m->log[m->log_count++] = raft_servers_encode(&first);
-            m->log[0]->index = m->log[0]->term = m->term = 1;
-        }
+        /* Nobody's log is empty, as nobody here answers ASK_TARGET. */
+        m->log[m->log_count++] = raft_servers_encode(&first);
+        m->log[0]->index = m->log[0]->term = m->term = 1;
         world_start(m, i);
     }
     raft_servers_close(&first);

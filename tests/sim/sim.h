@@ -10,6 +10,7 @@
  *     sim_member.c    a member's life: start, crash, what comes to it
  *     sim_core.c      what stands around core and driver in a member
  *     sim_disk.c      what outlives a crash
+ *     sim_forget.c    folders that are wiped, rolled back or cloned
  *     sim_log.c       entries and runs of them
  *     sim_net.c       links
  *     sim_state.c     state machines: a chain of digests, or the catalogue
@@ -31,13 +32,17 @@
 #include <stdint.h>
 
 #include "base/list.h"
+#include "meta/raft/raft_vote.h"
 
 #define SIM_MEMBERS_MAX 7
 #define SIM_QUEUE_MAX 64
 #define SIM_MS 1000ull
 #define SIM_SECOND 1000000ull
+#define SIM_HEARTBEAT_MS 50
 #define SIM_FAILURE_MAX 400
 
+struct buf;
+struct raft_driver;
 struct sim;
 struct sim_base;
 struct sim_core;
@@ -119,9 +124,11 @@ struct sim_snapshot {
 /* What outlives a crash. */
 struct sim_disk {
     struct sim_log log;
-    uint64_t term, vote;
+    struct raft_vote vote;
     struct sim_snapshot snapshot;
     struct sim_state state; /* the database */
+    uint64_t copied;        /* up to here it is another member's */
+    uint64_t witnessed;     /* the highest index that its drives saw applied */
 };
 
 /* ---- members ---- */
@@ -145,6 +152,14 @@ struct sim_member {
     uint64_t rate_ppm, offset_us;
     uint64_t paused_until;
     uint64_t slow_until; /* its disk */
+    bool old; /* of release 0.2: it knows no notes, and never goes back */
+    bool was_only_voter;
+
+    /* sim_forget.c */
+    struct sim_disk copy, original;
+    uint64_t lost_at, lost_before; /* times; 0: it has caught up */
+    bool has_lost;                 /* ever */
+    bool unaware;                  /* nothing on its disk shows the loss */
 
     /* Of this life. */
     struct sim_core *core;
@@ -156,7 +171,9 @@ struct sim_member {
     size_t queue_count;
     bool handing_over;
     uint64_t stop_at; /* at the latest, cleanly; 0: it stays */
+    bool told;        /* of its loss */
     /* For the checks. */
+    bool says_forgot[SIM_MEMBERS_MAX + 1]; /* in its last APPENDED */
     uint64_t seen_commit, seen_lead_term;
 };
 
@@ -183,8 +200,8 @@ struct sim_event {
     uint64_t life;
     unsigned from;
     uint64_t number;
-    uint8_t *bytes; /* of a message; freed with it */
-    size_t len;
+    uint8_t *bytes;       /* of a message; freed with it */
+    size_t len, note_len; /* the note follows */
 };
 
 struct sim_proposal {
@@ -193,12 +210,17 @@ struct sim_proposal {
     uint8_t *bytes;
     uint64_t acked; /* the index, or 0 */
     bool refused;   /* who proposed it was told that it never will be */
+    /* If a member proposes it to get its target. */
+    unsigned asker;
+    uint64_t round;
+    bool arrived;
 };
 
 /* What is known of an index: all entries that ever stood there, and the one
  * that was committed. */
 struct sim_variant {
     uint64_t term, chain;
+    uint64_t born; /* when it was first written */
 };
 
 struct sim_place {
@@ -212,7 +234,7 @@ struct sim_place {
 
 struct sim_options {
     uint64_t seed;
-    uint32_t broken; /* rules of the core: meta/raft/core_rules.h */
+    uint64_t broken; /* rules of the core: meta/raft/core_rules.h */
     bool trace;
 };
 
@@ -221,6 +243,7 @@ struct sim_knobs {
     unsigned voters, servers; /* the rest joins */
     bool real_state, fifo, members_change;
     bool crash, torn, partition, one_way, pause, slow, full, hand_over;
+    bool forget, mixed, diverge;
     uint64_t loss_ppm, again_ppm, delay_min, delay_max, long_ppm;
     uint64_t write_min, write_max;
     uint64_t fault_every, client_every, change_every;
@@ -246,14 +269,18 @@ struct sim {
     struct sim_proposal *proposals; /* by number; 0 is none */
     size_t proposal_count, proposal_room;
     uint64_t acked, last_acked_at;
-    uint64_t acked_index; /* the highest */
+    uint64_t acked_index;       /* the highest */
+    uint64_t committed;         /* the highest index */
+    bool has_had_pair;          /* a leader of two voters */
+    struct sim_member *witness; /* sim_diverge: it alone remembers */
+    bool witness_ended;
     uint64_t reads;
     struct random_command *commands; /* with a real state */
     bool failed;
     char failure[SIM_FAILURE_MAX];
     /* What happened, for the curious. */
     uint64_t elections, crashes, snapshots, installs, changes, messages;
-    uint64_t handed_over;
+    uint64_t handed_over, losses, divergences, stalls;
 };
 
 /* One history. True: all held. Else @failure says what did not; what happened
@@ -272,6 +299,7 @@ void sim_trace(struct sim *s, const struct sim_member *m, const char *fmt, ...)
 struct sim_event *sim_at(struct sim *s, uint64_t after,
                          enum sim_event_kind kind, struct sim_member *m);
 uint64_t sim_propose_new(struct sim *s); /* the number of a new proposal */
+void sim_run_until(struct sim *s, uint64_t until);
 
 /* ---- sim_member.c ---- */
 
@@ -303,9 +331,34 @@ void sim_core_end(struct sim_member *m);   /* what of its writes is there? */
 void sim_core_event(struct sim_member *m, struct sim_event *e);
 void sim_core_see(const struct sim_member *m, struct sim_view *out);
 bool sim_core_idle(const struct sim_member *m); /* it writes nothing */
+struct raft_driver *sim_core_driver(struct sim_member *m);
+void sim_core_propose(struct sim_member *m, uint64_t number);
+
+/* ---- sim_forget.c ---- */
+
+void sim_forget_fault(struct sim_member *m);
+void sim_forget_end(struct sim *s); /* of the faults */
+/* Returns true if @m does not know of its loss, and @e would not tell it. */
+bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e);
+void sim_forget_check_message(struct sim_member *m, const struct buf *bytes);
+uint64_t sim_forget_read_term(struct sim_member *m); /* and checks it */
+/* Have so many voters forgotten that there need be no leader? */
+bool sim_forget_may_stall(struct sim *s);
+/* After a history that ended well: all members but one are rolled back and go
+ * on without it. When it meets them, it must end with its disk unchanged. */
+void sim_diverge(struct sim *s);
+
+/* The steps by which a member gets its target. */
+#define SIM_READ_OF_TARGET ((uint64_t)1 << 63) /* and the proposal's number */
+void sim_target_ask(void *arg, uint64_t to, uint64_t round);
+void sim_target_committed(struct sim_member *m, uint64_t number);
+void sim_target_read(struct sim_member *m, uint64_t number, uint64_t index);
+void sim_target_receive(struct sim_member *m, const struct sim_event *e);
 
 /* ---- sim_disk.c ---- */
 
+void sim_disk_close(struct sim_disk *d); /* it is empty then */
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from);
 uint64_t sim_disk_time(struct sim_member *m); /* of a write */
 void sim_disk_append(struct sim_member *m, struct sim_entry *const *entries,
                      size_t n);
@@ -326,10 +379,15 @@ void sim_disk_keep(struct sim_member *m, const struct sim_snapshot *p);
 /* READ_INDEX, in the same form: the asker's term, and the last entry that was
  * acknowledged when its read began. */
 #define SIM_ASK_INDEX 0xf2
+/* In the same form: the number of a proposal, and an index. */
+#define SIM_TARGET_PROPOSE 0xf3
+#define SIM_TARGET_COMMITTED 0xf4
+#define SIM_TARGET_READ 0xf5
+#define SIM_TARGET_INDEX 0xf6
 #define SIM_TERM_BYTES 17
 
 void sim_net_send(struct sim_member *m, unsigned to, const void *bytes,
-                  size_t len);
+                  size_t len, size_t note_len);
 bool sim_net_arrives(struct sim *s, const struct sim_event *e);
 void sim_net_heal(struct sim *s);
 
@@ -342,6 +400,10 @@ void sim_check_entry(struct sim_member *m, const struct sim_entry *e);
 uint64_t sim_check_servers(const struct sim *s, uint64_t index);
 /* The digest up to an entry that was seen; 0: never seen. */
 uint64_t sim_check_chain(struct sim *s, uint64_t index, uint64_t term);
+/* When that entry was first written; 0: never. */
+uint64_t sim_check_born(struct sim *s, uint64_t index, uint64_t term);
+/* Forget all that came after entry @index, which all members have. */
+void sim_check_rewind(struct sim *s, uint64_t index);
 void sim_check_member(struct sim_member *m);
 void sim_check_acked(struct sim_member *m, uint64_t proposal, uint64_t index,
                      const void *data, size_t len);

@@ -21,16 +21,27 @@ static struct sim_place *place_of(struct sim *s, uint64_t index)
     return &s->places[index];
 }
 
-uint64_t sim_check_chain(struct sim *s, uint64_t index, uint64_t term)
+static struct sim_variant variant_of(struct sim *s, uint64_t index,
+                                     uint64_t term)
 {
     const struct sim_place *p = place_of(s, index);
 
     for (size_t i = 0; i < p->variant_count; i++) {
         if (p->variants[i].term == term) {
-            return p->variants[i].chain;
+            return p->variants[i];
         }
     }
-    return 0;
+    return (struct sim_variant){0};
+}
+
+uint64_t sim_check_chain(struct sim *s, uint64_t index, uint64_t term)
+{
+    return variant_of(s, index, term).chain;
+}
+
+uint64_t sim_check_born(struct sim *s, uint64_t index, uint64_t term)
+{
+    return variant_of(s, index, term).born;
 }
 
 uint64_t sim_check_servers(const struct sim *s, uint64_t index)
@@ -57,8 +68,8 @@ void sim_check_entry(struct sim_member *m, const struct sim_entry *e)
     }
     p->variants =
         mem_realloc(p->variants, (p->variant_count + 1) * sizeof *p->variants);
-    p->variants[p->variant_count++] =
-        (struct sim_variant){.term = e->term, .chain = e->chain};
+    p->variants[p->variant_count++] = (struct sim_variant){
+        .term = e->term, .chain = e->chain, .born = s->now};
 }
 
 /* State machine safety: what is committed at an index is so everywhere. */
@@ -71,6 +82,7 @@ static void check_committed(struct sim_member *m, const struct sim_view *v,
     if (p->truth == NULL) {
         p->truth = sim_entry_ref(e);
         p->truth_term = v->term;
+        s->committed = e->index > s->committed ? e->index : s->committed;
         p->truth_member = m->id;
         p->servers = e->type == SIM_SERVERS
                          ? e->index
@@ -164,6 +176,12 @@ void sim_check_member(struct sim_member *m)
 
     sim_core_see(m, &v);
     if (m->leading && v.leads) {
+        unsigned voters = 0;
+        for (unsigned i = 0; i < v.server_count; i++) {
+            voters += v.servers[i].role == SIM_VOTER;
+        }
+        m->was_only_voter = m->was_only_voter || voters == 1;
+        m->s->has_had_pair = m->s->has_had_pair || voters == 2;
         check_leader(m, v.term);
     }
     if (m->installing) {
@@ -321,12 +339,25 @@ void sim_check_end(struct sim *s)
     check_proposals(s);
 }
 
-void sim_check_free(struct sim *s)
+static void drop_places(struct sim *s, uint64_t from)
 {
-    for (size_t i = 0; i < s->place_count; i++) {
+    for (size_t i = from; i < s->place_count; i++) {
         sim_entry_free(s->places[i].truth);
         free(s->places[i].variants);
+        s->places[i] = (struct sim_place){0};
     }
+}
+
+void sim_check_rewind(struct sim *s, uint64_t index)
+{
+    drop_places(s, index + 1);
+    memset(s->leaders, 0, s->leader_count * sizeof *s->leaders);
+    s->acked_index = s->committed = index;
+}
+
+void sim_check_free(struct sim *s)
+{
+    drop_places(s, 0);
     free(s->places);
     free(s->leaders);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -14,7 +15,6 @@
 #include "tests/sim/sim.h"
 
 #define ELECTION_MS 500
-#define HEARTBEAT_MS 50
 #define ROOM_AGAIN_MS 250 /* a write that found none (raft_room.c) */
 
 enum write_kind {
@@ -31,7 +31,8 @@ enum write_kind {
 struct write {
     struct list_node node;
     enum write_kind kind;
-    uint64_t term, vote, index;
+    struct raft_vote *vote;
+    uint64_t term, index;
     struct sim_entry **entries;
     size_t count;
     struct sim_snapshot snapshot;
@@ -47,6 +48,7 @@ struct sim_core {
     struct raft_driver *driver;
     struct list_node writer, keeper, flights;
     uint64_t applied, snapshot_index;
+    unsigned promoting; /* a member that catches up to vote; or 0 */
 };
 
 /* ---- writes ---- */
@@ -65,6 +67,7 @@ static void write_free(struct write *w)
         sim_entry_free(w->entries[i]);
     }
     free(w->entries);
+    free(w->vote);
     free(w);
 }
 
@@ -74,6 +77,10 @@ static void write_start(struct sim_member *m, struct write *w)
         w->kind >= KEEP_OWN ? &m->core->keeper : &m->core->writer;
     bool first = list_empty(queue);
 
+    if (m == m->s->witness && w->kind != WRITE_VOTE && w->kind != KEEP_OWN &&
+        w->kind != WRITE_CUT) {
+        sim_fail(m->s, "member %u takes entries of another history", m->id);
+    }
     list_push(queue, &w->node);
     if (first) {
         sim_at(m->s, sim_disk_time(m),
@@ -88,8 +95,8 @@ static void write_do(struct sim_member *m, const struct write *w, size_t n)
 
     switch (w->kind) {
         case WRITE_VOTE:
-            d->term = w->term;
-            d->vote = w->vote;
+            d->vote = *w->vote;
+            m->unaware = m->unaware && !d->vote.forgot;
             break;
         case WRITE_TRUNCATE:
             sim_log_truncate(&d->log, w->index);
@@ -128,7 +135,7 @@ static void write_done(struct sim_member *m, const struct write *w)
 
     switch (w->kind) {
         case WRITE_VOTE:
-            raft_driver_saved(d, w->term, w->vote);
+            raft_driver_saved(d, w->vote->term, w->vote->vote);
             break;
         case WRITE_TRUNCATE:
             break;
@@ -188,12 +195,11 @@ static uint64_t io_now(void *arg)
     return sim_member_time_us(arg) / SIM_MS;
 }
 
-static void io_save(void *arg, uint64_t term, uint64_t vote)
+static void io_save(void *arg, const struct raft_vote *v)
 {
     struct write *w = write_new(WRITE_VOTE);
 
-    w->term = term;
-    w->vote = vote;
+    w->vote = mem_dup(v, sizeof *v);
     write_start(arg, w);
 }
 
@@ -225,6 +231,22 @@ static void check_change(struct sim_member *m, const struct raft_entry *e)
     }
 }
 
+static void check_promotion(struct sim_member *m, const struct raft_entry *e)
+{
+    unsigned id = m->core->promoting;
+    struct raft_servers now;
+
+    if (e->type != RAFT_ENTRY_MEMBERS || !m->leading || !m->says_forgot[id]) {
+        return;
+    }
+    CHECK(raft_servers_decode(&now, e->data, e->len));
+    if (raft_servers_vote(&now, id)) {
+        sim_fail(m->s, "member %u promotes %u, which has not caught up", m->id,
+                 id);
+    }
+    raft_servers_close(&now);
+}
+
 /* What waits for the disk is written at once. */
 static struct write *waiting_append(struct sim_member *m, uint64_t term)
 {
@@ -253,6 +275,7 @@ static void io_append(void *arg, struct raft_entry *const *entries,
         struct sim_entry *kept =
             sim_entry_new(&m->log, e->term, e->type, e->data, e->len);
         check_change(m, e);
+        check_promotion(m, e);
         if (kept->index != e->index) {
             sim_fail(m->s, "member %u: entry %llu comes after %llu", m->id,
                      (unsigned long long)e->index,
@@ -310,11 +333,16 @@ static void io_put(void *arg, const struct raft_base *base, uint64_t cut)
 
 /* ---- struct raft_io: network, state machine, answers ---- */
 
-static void io_send(void *arg, uint64_t to, const char *address,
-                    const void *bytes, size_t len)
+static void io_send(void *arg, uint64_t to, const struct buf *message,
+                    const struct buf *note)
 {
-    (void)address;
-    sim_net_send(arg, (unsigned)to, bytes, len);
+    struct buf both = {0};
+
+    sim_forget_check_message(arg, message);
+    buf_append(&both, message->data, message->len);
+    buf_append(&both, note->data, note->len);
+    sim_net_send(arg, (unsigned)to, both.data, message->len, note->len);
+    buf_free(&both);
 }
 
 static void io_confirm(void *arg, uint64_t to, uint64_t term, uint64_t round)
@@ -323,7 +351,7 @@ static void io_confirm(void *arg, uint64_t to, uint64_t term, uint64_t round)
 
     store_u64(question + 1, term);
     store_u64(question + 9, round);
-    sim_net_send(arg, (unsigned)to, question, sizeof question);
+    sim_net_send(arg, (unsigned)to, question, sizeof question, 0);
 }
 
 static void io_apply(void *arg, struct raft_entry *e)
@@ -331,6 +359,9 @@ static void io_apply(void *arg, struct raft_entry *e)
     struct sim_member *m = arg;
 
     m->core->applied = e->index;
+    if (e->index > m->disk.witnessed) {
+        m->disk.witnessed = e->index;
+    }
     if (e->type == RAFT_ENTRY_COMMAND) {
         sim_state_apply(m->s, &m->state, e->index, e->data, e->len);
     }
@@ -338,6 +369,9 @@ static void io_apply(void *arg, struct raft_entry *e)
         struct flight *f = LIST_OF(node, struct flight, node);
         if (f->index == e->index && f->term == e->term) {
             sim_check_acked(m, f->proposal, e->index, e->data, e->len);
+            if (m->s->proposals[f->proposal].asker != 0) {
+                sim_target_committed(m, f->proposal);
+            }
         }
         if (f->index <= e->index) {
             list_remove(node);
@@ -352,13 +386,18 @@ static void io_fetch(void *arg, uint64_t from, uint64_t index)
     struct sim_event *e =
         sim_at(m->s, sim_between(m->s, 5 * SIM_MS, SIM_SECOND), SIM_FETCHED, m);
 
+    if (m == m->s->witness) {
+        sim_fail(m->s, "member %u fetches the rows of another history", m->id);
+    }
     e->from = (unsigned)from;
     e->number = index;
 }
 
 static void io_read(void *arg, const struct raft_read *read)
 {
-    if (read->ok) {
+    if (read->ok && (read->read & SIM_READ_OF_TARGET) != 0) {
+        sim_target_read(arg, read->read & ~SIM_READ_OF_TARGET, read->index);
+    } else if (read->ok) {
         sim_check_read(arg, read->read, read->index);
     }
 }
@@ -367,6 +406,7 @@ static void io_changed(void *arg, enum raft_outcome outcome)
 {
     struct sim_member *m = arg;
 
+    m->core->promoting = 0;
     m->s->changes += outcome == RAFT_DONE;
     sim_trace(m->s, m, "change of members: %s",
               outcome == RAFT_DONE      ? "done"
@@ -388,6 +428,11 @@ static void io_wrong(void *arg, const char *why)
 {
     struct sim_member *m = arg;
 
+    if (m == m->s->witness && strcmp(why, RAFT_CORE_DIVERGED) == 0) {
+        sim_trace(m->s, m, "ends: %s", why);
+        m->s->witness_ended = true;
+        return;
+    }
     sim_fail(m->s, "member %u must end: %s", m->id, why);
 }
 
@@ -399,6 +444,7 @@ static const struct raft_io io = {.now_ms = io_now,
                                   .put = io_put,
                                   .send = io_send,
                                   .confirm = io_confirm,
+                                  .ask_target = sim_target_ask,
                                   .apply = io_apply,
                                   .fetch = io_fetch,
                                   .read = io_read,
@@ -408,7 +454,7 @@ static const struct raft_io io = {.now_ms = io_now,
 
 /* ---- what is asked of it ---- */
 
-static void propose(struct sim_member *m, uint64_t number)
+void sim_core_propose(struct sim_member *m, uint64_t number)
 {
     const struct sim_proposal *p = &m->s->proposals[number];
     struct raft_entry *e = raft_entry_new(RAFT_ENTRY_COMMAND, p->bytes, p->len);
@@ -430,13 +476,22 @@ static void propose(struct sim_member *m, uint64_t number)
 
 static void change(struct sim_member *m)
 {
+    struct raft_core_view v;
     struct sim_change c;
+    bool was_changing;
 
+    raft_core_see(raft_driver_core(m->core->driver), &v);
+    was_changing = v.changing;
     if (sim_draw_change(m, &c)) {
         sim_trace(m->s, m, "%s server %u, role %d",
                   c.remove ? "removes" : "has", c.id, c.role);
         raft_driver_change(m->core->driver, c.id, m->s->members[c.id].address,
                            (enum raft_role)c.role, c.remove);
+        raft_core_see(raft_driver_core(m->core->driver), &v);
+        if (v.changing && !was_changing && c.known && !c.remove &&
+            c.role == SIM_VOTER) {
+            m->core->promoting = c.id;
+        }
     }
 }
 
@@ -499,18 +554,27 @@ void sim_core_start(struct sim_member *m)
 {
     struct raft_core_options o = {.id = m->id,
                                   .election_ms = ELECTION_MS,
-                                  .heartbeat_ms = HEARTBEAT_MS,
+                                  .heartbeat_ms = SIM_HEARTBEAT_MS,
                                   .seed = sim_draw(m->s, UINT32_MAX),
                                   .broken = m->s->options.broken};
     struct raft_entry **entries =
         mem_calloc(m->log.count + 1, sizeof(struct raft_entry *));
     struct raft_base *base = load_base(m);
-    struct raft_core_saved saved = {.term = m->disk.term,
-                                    .vote = m->disk.vote,
+    struct raft_core_saved saved = {.term = m->disk.vote.term,
+                                    .vote = m->disk.vote.vote,
+                                    .forgot = m->disk.vote.forgot,
+                                    .terms = &m->disk.vote.terms,
                                     .base = base->index > 0 ? base : NULL,
                                     .entries = entries,
                                     .count = m->log.count};
 
+    if (m->state.applied > m->disk.copied) { /* as meta_recall */
+        saved.applied = saved.witnessed = m->state.applied;
+    }
+    if (m->state.applied < m->disk.witnessed) {
+        saved.witnessed = m->disk.witnessed;
+    }
+    o.broken |= (uint64_t)m->old << RAFT_RULE_GO_BACK;
     m->core = mem_alloc(sizeof *m->core);
     list_init(&m->core->writer);
     list_init(&m->core->keeper);
@@ -529,7 +593,7 @@ void sim_core_start(struct sim_member *m)
     free(entries);
     raft_base_close(base);
     free(base);
-    sim_at(m->s, HEARTBEAT_MS * SIM_MS, SIM_TICK, m);
+    sim_at(m->s, SIM_HEARTBEAT_MS * SIM_MS, SIM_TICK, m);
 }
 
 /* Of what was being written a part may be there. */
@@ -580,16 +644,16 @@ void sim_core_see(const struct sim_member *m, struct sim_view *out)
 
 /* The member asks itself and every other member for the read index, not only
  * the one that it takes for the leader. No answer may be stale. */
-static void start_read(struct sim_member *m, uint64_t term)
+static void start_read(struct sim_member *m)
 {
     uint8_t question[SIM_TERM_BYTES] = {SIM_ASK_INDEX};
 
     raft_driver_read(m->core->driver, m->s->acked_index, 0, 0);
-    store_u64(question + 1, term);
+    store_u64(question + 1, sim_forget_read_term(m));
     store_u64(question + 9, m->s->acked_index);
     for (unsigned to = 1; to <= m->s->knobs.servers; to++) {
         if (to != m->id) {
-            sim_net_send(m, to, question, sizeof question);
+            sim_net_send(m, to, question, sizeof question, 0);
         }
     }
 }
@@ -604,8 +668,10 @@ static void receive(struct sim_member *m, const struct sim_event *e)
     } else if (e->bytes[0] == SIM_ASK_INDEX) {
         raft_driver_read(m->core->driver, load_u64(e->bytes + 9), e->from,
                          load_u64(e->bytes + 1));
+    } else if (e->bytes[0] > SIM_ASK_INDEX) {
+        sim_target_receive(m, e);
     } else if (raft_driver_receive(m->core->driver, e->from, e->bytes, e->len,
-                                   &err) != 0) {
+                                   e->bytes + e->len, e->note_len, &err) != 0) {
         sim_fail(m->s, "a message cannot be decoded: %s", err.text);
     }
 }
@@ -634,8 +700,6 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
     raft_core_see(core, &before);
     switch (e->kind) {
         case SIM_TICK:
-            sim_at(m->s, sim_member_after(m, HEARTBEAT_MS * SIM_MS), SIM_TICK,
-                   m);
             raft_driver_time(m->core->driver);
             break;
         case SIM_MESSAGE:
@@ -652,8 +716,10 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
                                 sim_member_fetch(m, e->from, e->number));
             break;
         case SIM_CLIENT:
-            start_read(m, before.term);
-            propose(m, e->number);
+            start_read(m);
+            if (e->number != 0) {
+                sim_core_propose(m, e->number);
+            }
             break;
         case SIM_CHANGE:
             change(m);
@@ -678,6 +744,11 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
         }
         m->leading = leads;
     }
+}
+
+struct raft_driver *sim_core_driver(struct sim_member *m)
+{
+    return m->core->driver;
 }
 
 bool sim_core_idle(const struct sim_member *m)

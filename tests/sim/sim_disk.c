@@ -3,6 +3,23 @@
 
 #define SLOW_FACTOR 40
 
+void sim_disk_close(struct sim_disk *d)
+{
+    sim_log_free(&d->log);
+    sim_state_close(&d->state);
+    *d = (struct sim_disk){0};
+}
+
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from)
+{
+    sim_log_copy(&to->log, &from->log);
+    sim_state_copy(&to->state, &from->state);
+    to->vote = from->vote;
+    to->snapshot = from->snapshot;
+    to->copied = from->copied;
+    to->witnessed = from->witnessed;
+}
+
 uint64_t sim_disk_time(struct sim_member *m)
 {
     const struct sim_knobs *k = &m->s->knobs;

@@ -57,11 +57,11 @@ static bool number_option(const char *name, uint64_t *out, char ***argv)
     return true;
 }
 
-static uint32_t rule_named(const char *word)
+static uint64_t rule_named(const char *word)
 {
     for (size_t i = 0; i < RAFT_RULE_COUNT; i++) {
         if (strcmp(rules[i], word) == 0) {
-            return 1u << i;
+            return (uint64_t)1 << i;
         }
     }
     usage();
@@ -133,7 +133,8 @@ static int run_seeds(const struct plan *p, uint64_t first)
         "sim: %llu seeds, %llu failed, %.1f s; %.0f virtual s, %llu "
         "messages, %llu acknowledged of %zu, %llu elections, %llu crashes, "
         "%llu snapshots, %llu installed, %llu changes of members, "
-        "%llu handed over\n",
+        "%llu handed over, %llu losses, %llu left without a majority, %llu "
+        "diverged\n",
         (unsigned long long)done, (unsigned long long)failed,
         (double)(clock_mono_ms() - start) / 1000, (double)totals->now / 1e6,
         (unsigned long long)totals->messages, (unsigned long long)totals->acked,
@@ -142,7 +143,9 @@ static int run_seeds(const struct plan *p, uint64_t first)
         (unsigned long long)totals->snapshots,
         (unsigned long long)totals->installs,
         (unsigned long long)totals->changes,
-        (unsigned long long)totals->handed_over);
+        (unsigned long long)totals->handed_over,
+        (unsigned long long)totals->losses, (unsigned long long)totals->stalls,
+        (unsigned long long)totals->divergences);
     fflush(stdout);
     free(totals);
     return failed > 255 ? 255 : (int)failed;
@@ -174,7 +177,7 @@ static int run_jobs(const struct plan *p)
 static int hunt(const struct plan *p, unsigned rule)
 {
     struct sim *totals = calloc(1, sizeof *totals);
-    struct sim_options o = {.broken = 1u << rule};
+    struct sim_options o = {.broken = (uint64_t)1 << rule};
     char failure[SIM_FAILURE_MAX];
     uint64_t i = 0;
     bool held = true;

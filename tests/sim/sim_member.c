@@ -31,6 +31,8 @@ void sim_member_init(struct sim *s, struct sim_member *m, unsigned id)
     m->address[0] = (char)('0' + id);
     m->rate_ppm = sim_between(s, 900000, 1100000);
     m->offset_us = sim_draw(s, 1000 * SIM_SECOND);
+    m->old = s->knobs.mixed && sim_draw(s, 2) == 0;
+    m->was_only_voter = s->knobs.voters == 1 && id == 1;
     sim_state_init(&m->disk.state, s->knobs.real_state);
     sim_state_init(&m->state, s->knobs.real_state);
 }
@@ -49,7 +51,10 @@ void sim_member_bootstrap(struct sim_member *m)
     kept = sim_entry_new(&m->disk.log, 1, SIM_SERVERS, e->data, e->len);
     sim_log_push(&m->disk.log, kept);
     sim_check_entry(m, kept);
-    m->disk.term = 1;
+    m->disk.vote.term = 1;
+    if (m->s->knobs.forget) {
+        sim_disk_copy(&m->copy, &m->disk);
+    }
     raft_entry_free(e);
     raft_servers_close(&first);
 }
@@ -66,8 +71,9 @@ void sim_member_close(struct sim_member *m)
     if (m->up) {
         end_life(m);
     }
-    sim_log_free(&m->disk.log);
-    sim_state_close(&m->disk.state);
+    sim_disk_close(&m->disk);
+    sim_disk_close(&m->copy);
+    sim_disk_close(&m->original);
     sim_state_close(&m->state);
 }
 
@@ -99,7 +105,7 @@ void sim_member_start(struct sim_member *m)
     sim_disk_load(m);
     sim_trace(m->s, m, "starts with %llu entries in term %llu",
               (unsigned long long)sim_log_last(&m->log),
-              (unsigned long long)m->disk.term);
+              (unsigned long long)m->disk.vote.term);
     sim_core_start(m);
     sim_check_member(m);
 }
@@ -118,6 +124,7 @@ bool sim_member_fetch(struct sim_member *m, unsigned from, uint64_t index)
     if (f->state.applied > m->state.applied) { /* else the log was faster */
         sim_trace(s, m, "has the rows of %u up to %llu", from,
                   (unsigned long long)f->state.applied);
+        m->disk.copied = f->state.applied;
         sim_state_copy(&m->state, &f->state);
         sim_state_copy(&m->disk.state, &m->state);
     }
@@ -156,16 +163,14 @@ bool sim_draw_change(struct sim_member *m, struct sim_change *out)
 static bool is_asked_for_term(struct sim_member *m, const struct sim_event *e)
 {
     uint8_t answer[SIM_TERM_BYTES];
-    struct sim_view v;
 
     if (e->kind != SIM_MESSAGE || e->bytes[0] != SIM_ASK_TERM) {
         return false;
     }
-    sim_core_see(m, &v);
     memcpy(answer, e->bytes, sizeof answer);
     answer[0] = SIM_TELL_TERM;
-    store_u64(answer + 1, v.term);
-    sim_net_send(m, e->from, answer, sizeof answer);
+    store_u64(answer + 1, sim_forget_read_term(m));
+    sim_net_send(m, e->from, answer, sizeof answer, 0);
     return true;
 }
 
@@ -178,7 +183,14 @@ static bool stops(const struct sim_member *m)
 
 void sim_member_event(struct sim_member *m, struct sim_event *e)
 {
-    if (is_asked_for_term(m, e)) {
+    if (e->kind == SIM_TICK) {
+        sim_at(m->s, sim_member_after(m, SIM_HEARTBEAT_MS * SIM_MS), SIM_TICK,
+               m);
+    }
+    /* The witness never stands, so that it is the one to meet a leader. */
+    if (sim_forget_withholds(m, e) ||
+        (e->kind == SIM_TICK && m == m->s->witness) ||
+        is_asked_for_term(m, e)) {
         return;
     }
     sim_core_event(m, e);

@@ -5,7 +5,7 @@
 #include "tests/sim/sim.h"
 
 static void send_once(struct sim_member *m, unsigned to, const void *bytes,
-                      size_t len)
+                      size_t len, size_t note_len)
 {
     struct sim *s = m->s;
     const struct sim_knobs *k = &s->knobs;
@@ -25,12 +25,13 @@ static void send_once(struct sim_member *m, unsigned to, const void *bytes,
     e = sim_at(s, after, SIM_MESSAGE, &s->members[to]);
     e->life = 0; /* whoever then lives there */
     e->from = m->id;
-    e->bytes = mem_dup(bytes, len);
+    e->bytes = mem_dup(bytes, len + note_len);
     e->len = len;
+    e->note_len = m->old || s->members[to].old ? 0 : note_len;
 }
 
 void sim_net_send(struct sim_member *m, unsigned to, const void *bytes,
-                  size_t len)
+                  size_t len, size_t note_len)
 {
     struct sim *s = m->s;
 
@@ -40,9 +41,9 @@ void sim_net_send(struct sim_member *m, unsigned to, const void *bytes,
     if (!s->faults_over && sim_chance(s, s->knobs.loss_ppm)) {
         return;
     }
-    send_once(m, to, bytes, len);
+    send_once(m, to, bytes, len, note_len);
     if (!s->faults_over && sim_chance(s, s->knobs.again_ppm)) {
-        send_once(m, to, bytes, len);
+        send_once(m, to, bytes, len, note_len);
     }
 }
 

@@ -213,13 +213,18 @@ static bool believes_to_lead(const struct sim_member *m)
     return v.leads;
 }
 
-/* To whoever believes that it leads; there may be more than one. */
+/* Any member reads. Whoever believes that it leads also proposes; there may be
+ * more than one. */
 static void client(struct sim *s)
 {
     unsigned at = (unsigned)sim_draw(s, s->knobs.servers);
+    struct sim_member *reader = &s->members[at + 1];
 
     if (!s->load_over) {
         sim_at(s, around(s, s->knobs.client_every), SIM_CLIENT, NULL);
+    }
+    if (reader->up && reader->paused_until <= s->now && !s->faults_over) {
+        sim_member_event(reader, &(struct sim_event){.kind = SIM_CLIENT});
     }
     for (unsigned i = 0; i < s->knobs.servers; i++) {
         struct sim_member *m = &s->members[(at + i) % s->knobs.servers + 1];
@@ -337,6 +342,10 @@ static void fault(struct sim *s)
         return;
     }
     sim_at(s, around(s, k->fault_every), SIM_FAULT, NULL);
+    if (k->forget && sim_draw(s, 3) == 0) {
+        sim_forget_fault(m);
+        return;
+    }
     switch (sim_draw(s, 7)) {
         case 0:
             if (k->crash && sim_draw(s, 8) == 0) {
@@ -402,12 +411,17 @@ static void draw_knobs(struct sim *s)
 
     k->real_state = sim_draw(s, 20) == 0;
     k->members_change = sim_draw(s, 3) == 0;
-    k->voters = (unsigned)PICK(s, 3, 3, 3, 5, 5);
+    k->voters = (unsigned)PICK(s, 2, 3, 3, 3, 3, 5, 5, 5);
     if (k->members_change) {
-        k->voters = (unsigned)PICK(s, 1, 3, 3, 5);
+        k->voters = (unsigned)PICK(s, 1, 2, 3, 3, 5);
         joining = sim_between(s, k->voters == 1 ? 2 : 1, 2);
     }
     k->servers = k->voters + (unsigned)joining;
+    /* Copies of the real catalogue would only take time. */
+    k->forget = !k->real_state && sim_draw(s, 2) == 0;
+    k->mixed = !k->members_change && sim_draw(s, 5) == 0;
+    k->diverge = !k->real_state && !k->members_change && !k->mixed &&
+                 k->voters > 2 && sim_draw(s, 8) == 0;
     k->fifo = sim_draw(s, 2) == 0;
     k->crash = sim_draw(s, 4) > 0;
     k->torn = sim_draw(s, 2) == 0;
@@ -518,7 +532,7 @@ static void step(struct sim *s)
     event_free(e);
 }
 
-static void run_until(struct sim *s, uint64_t until)
+void sim_run_until(struct sim *s, uint64_t until)
 {
     while (!s->failed && s->event_count > 0 && s->events[0]->at <= until) {
         step(s);
@@ -561,6 +575,7 @@ static void end_well(struct sim *s)
 
     sim_trace(s, NULL, "no more faults");
     s->faults_over = true;
+    sim_forget_end(s);
     sim_net_heal(s);
     k->delay_max = k->delay_max < 30000 ? k->delay_max : 30000;
     k->write_max = k->write_max < 10000 ? k->write_max : 10000;
@@ -570,7 +585,11 @@ static void end_well(struct sim *s)
         s->members[i].full = false;
     }
     end = s->now + LOAD_SECONDS * SIM_SECOND;
-    run_until(s, end);
+    sim_run_until(s, end);
+    if (sim_forget_may_stall(s)) {
+        s->stalls++;
+        return;
+    }
     if (!s->failed && s->last_acked_at + LOAD_SECONDS / 2 * SIM_SECOND < end) {
         sim_fail(s, "nothing was acknowledged for %.1f s, without a fault",
                  (double)(end - s->last_acked_at) / 1e6);
@@ -581,13 +600,16 @@ static void end_well(struct sim *s)
     }
     end += QUIET_SECONDS * SIM_SECOND;
     while (!s->failed && s->now < end) {
-        run_until(s, s->now + SIM_SECOND);
+        sim_run_until(s, s->now + SIM_SECOND);
         if (converged(s)) {
             break;
         }
     }
     if (!s->failed) {
         sim_check_end(s);
+    }
+    if (!s->failed && k->diverge) {
+        sim_diverge(s);
     }
 }
 
@@ -604,6 +626,9 @@ static void add_totals(struct sim *totals, const struct sim *s)
     totals->changes += s->changes;
     totals->messages += s->messages;
     totals->handed_over += s->handed_over;
+    totals->losses += s->losses;
+    totals->stalls += s->stalls;
+    totals->divergences += s->divergences;
 }
 
 static void end(struct sim *s)
@@ -631,7 +656,7 @@ bool sim_run(const struct sim_options *options, char failure[SIM_FAILURE_MAX],
     bool held;
 
     begin(s, options);
-    run_until(s, s->knobs.run_for);
+    sim_run_until(s, s->knobs.run_for);
     if (!s->failed) {
         end_well(s);
     }

@@ -11,22 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/core_script.h"
-
-#define STEPS_MAX 12
-#define ANY "*" /* other rows say what is done here */
-#define KEPT(rule) (1u << RAFT_RULE_##rule)
-
-struct row {
-    const char *rule;
-    uint32_t kept;
-    unsigned voters;
-    uint64_t term, vote;
-    const char *log; /* terms of its entries */
-    struct {
-        const char *event, *actions;
-    } steps[STEPS_MAX];
-};
+#include "tests/lib/core_rows.h"
 
 static const struct row rows[] = {
     /* ---- 3.4, 9.6: elections ---- */
@@ -137,7 +122,7 @@ static const struct row rows[] = {
      0,
      2,
      0,
-     "",
+     "1",
      {{"ask by 2 in 3 last 1/1", "save 3 for 2; "},
       {"save 3 for 2", "vote to 2 in 3 yes; "},
       {"wait 500", ""}}},
@@ -566,7 +551,7 @@ static const struct row rows[] = {
       {"read 7 by 2 in 3", "append to 2 after 3/3 commit 3; read 7 at 3; "},
       {"read 8 by 2 in 3", "read 8 at 3; "}}},
     {"... but not if the asker is in another term",
-     KEPT(READ_MAJORITY),
+     KEPT(ASKER_TERM),
      3,
      2,
      0,
@@ -611,39 +596,19 @@ static const struct row rows[] = {
        "confirm to 4 in 3 round 1; confirm to 5 in 3 round 1; "}}},
 };
 
-/* Does the core do what @r says? @at gets the first step where it does not. */
-static bool holds(const struct row *r, uint32_t broken, struct script *s,
-                  size_t *at)
-{
-    bool same = true;
-
-    script_open(s, r->voters, r->term, r->vote, r->log, broken);
-    for (*at = 0; same && *at < STEPS_MAX && r->steps[*at].event != NULL;) {
-        const char *wanted = r->steps[*at].actions;
-        script_run(s, r->steps[*at].event);
-        same = strcmp(wanted, ANY) == 0 || strcmp(wanted, s->text) == 0;
-        *at += same;
-    }
-    script_close(s);
-    return same;
-}
+#define ROW_COUNT (sizeof rows / sizeof rows[0])
 
 static void each_rule_is_kept(void **state)
 {
-    bool all = true;
-
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct script s;
-        size_t at;
-        if (!holds(&rows[i], 0, &s, &at)) {
-            print_error("%s\n  at:     %s\n  wanted: %s\n  got:    %s\n",
-                        rows[i].rule, rows[i].steps[at].event,
-                        rows[i].steps[at].actions, s.text);
-            all = false;
-        }
-    }
-    assert_true(all);
+    rows_hold(rows, ROW_COUNT);
+}
+
+/* The later rules are in test_core_forgot.c. */
+static void a_rule_that_is_switched_off_is_not_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(rows_need(rows, ROW_COUNT), KEPT(FORGOT_EMPTY) - 1);
 }
 
 /* A read-only disk shows all that was ever acknowledged. */
@@ -674,23 +639,6 @@ static void who_is_alone_has_committed_what_it_stored(void **state)
     raft_entry_free(entries[0]);
     raft_entry_free(entries[1]);
     raft_servers_close(&servers);
-}
-
-/* Or a history that the simulator finds without it would prove nothing. */
-static void a_rule_that_is_switched_off_is_not_kept(void **state)
-{
-    uint32_t seen = 0;
-
-    (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct script s;
-        size_t at;
-        if (rows[i].kept != 0 && holds(&rows[i], rows[i].kept, &s, &at)) {
-            fail_msg("nothing changes without: %s", rows[i].rule);
-        }
-        seen |= rows[i].kept;
-    }
-    assert_int_equal(seen, (1u << RAFT_RULE_COUNT) - 1);
 }
 
 int main(void)

@@ -34,6 +34,8 @@ struct member {
     char *dir, *address;
     struct net *net;
     struct meta *meta;
+    struct meta_witness witnessed;
+    bool joins; /* even if it is the first */
 };
 
 struct world {
@@ -48,7 +50,7 @@ static void start(struct world *w, uint32_t id)
     struct member *mb = &w->members[id];
     struct meta_options o = {.dir = mb->dir,
                              .server = id,
-                             .join = id != 1,
+                             .join = id != 1 || mb->joins,
                              .log_segment_bytes = 1 << 20,
                              .snapshot_entries = w->snapshot_entries,
                              .trailing_entries = w->trailing_entries};
@@ -59,6 +61,7 @@ static void start(struct world *w, uint32_t id)
     if (mb->address == NULL) {
         mb->address = mem_strdup(net_address(mb->net));
     }
+    o.witnessed[0] = mb->witnessed;
     o.net = mb->net;
     o.address = mb->address;
     if (meta_open(&o, &mb->meta, &err) != 0) {
@@ -731,6 +734,72 @@ static void a_copy_that_broke_off_goes_on_where_it_was(void **state)
     link_proxy_free(wire);
 }
 
+static bool has_forgotten(struct world *w, uint32_t id)
+{
+    struct meta_stats s = {0};
+
+    while (s.term == 0) { /* until the first tick */
+        meta_stats(w->members[id].meta, &s);
+        clock_sleep_ms(1);
+    }
+    return s.forgot_ms != 0;
+}
+
+static void await_caught_up(struct world *w, uint32_t id)
+{
+    for (int i = 0; has_forgotten(w, id); i++) {
+        assert_true(i < 6000);
+        clock_sleep_ms(10);
+    }
+}
+
+static void the_drives_show_that_a_member_has_forgotten(void **state)
+{
+    struct world *w = *state;
+    struct meta_stats s;
+
+    must_make(w, 1, "kept");
+    must_see(w, 3, "kept");
+    meta_stats(w->members[3].meta, &s);
+    for (uint32_t i = 1; i <= MEMBERS; i++) {
+        stop(w, i);
+    }
+    w->members[3].witnessed.index = s.applied_index;
+    start(w, 3);
+    assert_false(has_forgotten(w, 3));
+    stop(w, 3);
+    w->members[3].witnessed.index += 1000;
+    start(w, 3);
+    assert_true(has_forgotten(w, 3));
+    stop(w, 3);
+    w->members[3].witnessed.index = 0; /* the state is on its disk by now */
+    start(w, 3);
+    assert_true(has_forgotten(w, 3));
+    start(w, 1);
+    start(w, 2);
+    await_caught_up(w, 3);
+    stop(w, 1);
+    must_make(w, 3, "by-two-and-three");
+}
+
+static void of_two_voters_the_one_that_remembers_goes_on(void **state)
+{
+    struct world *w = *state;
+    uint32_t first = await_leader(w), second = first % MEMBERS + 1;
+    struct member *wiped = &w->members[second];
+
+    change(w, second % MEMBERS + 1, META_STANDBY);
+    must_make(w, first, "kept");
+    stop(w, second);
+    free(wiped->dir);
+    wiped->dir = mem_printf("%s/empty", w->dir);
+    wiped->joins = true;
+    start(w, second);
+    await_caught_up(w, second);
+    must_see(w, second, "kept");
+    must_make(w, second, "by-both");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -743,6 +812,10 @@ int main(void)
         TEST(members_are_shown_with_their_roles),
         TEST(a_leader_gives_its_lead_away_and_nothing_is_lost),
         TEST(who_cannot_take_the_lead_does_not_get_it),
+        TEST(the_drives_show_that_a_member_has_forgotten),
+        cmocka_unit_test_setup_teardown(
+            of_two_voters_the_one_that_remembers_goes_on, setup_short,
+            teardown),
         cmocka_unit_test_setup_teardown(a_member_that_lags_takes_a_copy,
                                         setup_short, teardown),
         cmocka_unit_test_setup_teardown(no_copy_outlives_an_erasure,

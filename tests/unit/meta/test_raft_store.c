@@ -174,12 +174,20 @@ static void term_and_vote_come_back(void **state)
 
     (void)state;
     must_open(&l, dir);
-    raft_store_save(l.store, 5, 0);
-    raft_store_save(l.store, 5, 3);
+    raft_store_save(l.store, &(struct raft_vote){.term = 5});
+    raft_store_save(l.store,
+                    &(struct raft_vote){.term = 5,
+                                        .vote = 3,
+                                        .forgot = true,
+                                        .terms = {1, {{4, 1, 9, 77}}}});
     life_close(&l);
     must_open(&l, dir);
     assert_int_equal(raft_store_saved(l.store)->term, 5);
     assert_int_equal(raft_store_saved(l.store)->vote, 3);
+    assert_true(raft_store_saved(l.store)->forgot);
+    assert_int_equal(raft_store_saved(l.store)->terms->count, 1);
+    assert_int_equal(raft_store_saved(l.store)->terms->list[0].last, 9);
+    assert_int_equal(raft_store_saved(l.store)->terms->list[0].id, 77);
     expect_entries(&l, 1, 1); /* not bootstrapped again */
     life_close(&l);
     temp_dir_free(dir);
@@ -360,7 +368,7 @@ static void then_append(struct life *l)
 
 static void then_vote(struct life *l)
 {
-    raft_store_save(l->store, 9, 1);
+    raft_store_save(l->store, &(struct raft_vote){.term = 9, .vote = 1});
 }
 
 static void a_disk_that_refuses_ends_the_process(void **state)
