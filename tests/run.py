@@ -19,7 +19,8 @@ GODWIT names the server's binary for the Python tests (default: build/godwit).
 With UNDER="qemu-aarch64-static" or UNDER="$PWD/tests/stall.py 50 300", that
 command runs each test program.
 With DAYS_AHEAD=3653 each test program and its children run ten years from now. A file
-with a line such as CLOCK = "2026-12-22T00:00:00Z" always starts at that time instead.
+with a line such as CLOCK = "2026-12-22T00:00:00Z" always starts at that time instead,
+and one with CLOCK = "noon" at noon (UTC) of the day.
 With BELOW=10 programs that take 10 seconds or more by tests/costs.txt are left out.
 With COUNTS=FILE the two numbers are written there too.
 """
@@ -124,12 +125,14 @@ def remove_orphans() -> None:
 
 def start_time(path: str) -> float | None:
     """The time of day at which the test program is to start, or None for now."""
+    days = float(os.environ.get("DAYS_AHEAD") or 0)
+    now = time.time() + days * 86400
     if path.endswith(".py") and os.path.exists(path):
         with open(path, encoding="utf-8") as file:
             if line := re.search(r'^CLOCK = "(.*)"', file.read(), re.MULTILINE):
-                return datetime.datetime.fromisoformat(line[1]).timestamp()
-    days = float(os.environ.get("DAYS_AHEAD") or 0)
-    return time.time() + days * 86400 if days else None
+                return (now // 86400 * 86400 + 12 * 3600 if line[1] == "noon" else
+                        datetime.datetime.fromisoformat(line[1]).timestamp())
+    return now if days else None
 
 
 def environment(path: str, folder: str, **more: str) -> dict[str, str]:

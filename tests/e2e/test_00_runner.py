@@ -29,9 +29,10 @@ def test_a_program_that_hangs_is_a_failure(tmp_path):
 
 def test_programs_run_at_another_date(tmp_path):
     """So do their children and their files, and sleeping still works."""
-    now = time.time()
-    for name, first_line, start in (("ahead", "", now + 3653 * 86400),
-                                    ("fixed", 'CLOCK = "2001-09-09T01:46:40Z"', 1e9)):
+    ahead = time.time() + 3653 * 86400
+    for name, first_line, error in (("ahead", "", f"seen - {ahead}"),
+                                    ("fixed", 'CLOCK = "2001-09-09T01:46:40Z"', "seen - 1e9"),
+                                    ("noon", 'CLOCK = "noon"', "seen % 86400 - 12 * 3600")):
         (tmp_path / f"test_{name}.py").write_text(f"""{first_line}
 import os, subprocess, time
 
@@ -41,10 +42,10 @@ def test_it(tmp_path):
     file.write_text("new")
     child = int(subprocess.check_output(["date", "+%s"]))
     for seen in time.time(), child, file.stat().st_mtime:
-        assert abs(seen - {start}) < 3600
+        assert abs({error}) < 3600
     os.utime(file, (5, 7))
     assert file.stat().st_mtime == 7
 """)
     done = subprocess.run([sys.executable, RUN, *tmp_path.glob("test_*.py")], text=True,
                           capture_output=True, env={**os.environ, "DAYS_AHEAD": "3653"})
-    assert done.stdout.endswith("2 passed, 0 failed\n"), done.stdout + done.stderr
+    assert done.stdout.endswith("3 passed, 0 failed\n"), done.stdout + done.stderr

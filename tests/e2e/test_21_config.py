@@ -13,6 +13,7 @@ from sigv4 import uri_encode
 from util import blob, etag, eventually, md5, need, refused, run
 from year import Year, why_not
 
+CLOCK = "noon"  # for tests/run.py: lifecycle rules count days from midnight
 NS = "http://s3.amazonaws.com/doc/2006-03-01/"
 
 

@@ -19,6 +19,7 @@ import test_26_edge_store
 import test_46_edge_mqtt
 from test_26_edge_store import store  # noqa: F401, a fixture
 
+CLOCK = "noon"  # for tests/run.py: budgets and hours of delivery begin anew at midnight
 KIB = 1024
 MIB = 1 << 20
 

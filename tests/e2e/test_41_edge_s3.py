@@ -117,8 +117,7 @@ def test_all_arrives_as_it_was(make, store, flags):
 
 
 def test_many_small_ones_go_in_few_tars(make, store):
-    agent = make("--snowball", "--hours",
-                 "0-1" if time.gmtime().tm_hour else "5-6")
+    agent = make("--snowball", "--hours", util.distant_hours())
     for i in range(500):
         agent.give(f"k/{i}", b"%d" % i)
     agent.flush()
@@ -286,7 +285,7 @@ def test_what_is_not_there_is_deleted(tmp_path, odd):
 def test_a_store_that_takes_no_tars_gets_one_put_each(tmp_path, odd):
     agent = Agent(tmp_path, odd, "box", ("A", "S"), "--snowball")
     agent.stop()
-    agent.flags += ["--hours", "0-1" if time.gmtime().tm_hour else "5-6"]
+    agent.flags += ["--hours", util.distant_hours()]
     agent.start()
     for i in range(10):
         agent.give(f"k{i}", b"1")

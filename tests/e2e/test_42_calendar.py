@@ -15,6 +15,7 @@ import pytest
 from s3http import S3
 from users import KEYS, code, store_with_users
 
+CLOCK = "noon"  # for tests/run.py: lifecycle rules count days from midnight
 DAY_MS = 86400000
 
 

@@ -9,7 +9,6 @@ import socket
 import struct
 import subprocess
 import threading
-import time
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
@@ -319,7 +318,7 @@ def test_what_came_as_new_is_no_repeat(make_agent, tmp_path, odd):  # noqa: F811
         a = make_agent(listener.getsockname()[1], "--max-objects", "1",
                        "--s3-endpoint", odd, "--bucket", "inbox",
                        "--access-key-file", str(keys), "--hours",
-                       "0-1" if time.gmtime().tm_hour else "5-6")
+                       util.distant_hours())
         first.join()
         wires[0].publish(1, b"ok")
         assert wires[0].acknowledged() == 1

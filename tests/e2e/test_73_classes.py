@@ -27,6 +27,7 @@ from util import MIB, blob, eventually, refused
 from vault import Vault
 from year import Year, why_not
 
+CLOCK = "noon"  # for tests/run.py: transitions and restored copies count days from midnight
 QUICK = ("--lifecycle-interval", "100ms", "--gc-interval", "100ms", "--gc-delay",
          "0s", "--part-min", "1KiB", "--orphan-age", "1s")
 SIZE = 200_000

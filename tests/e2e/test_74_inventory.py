@@ -17,6 +17,8 @@ import pytest
 from users import KEYS, store_with_users
 from util import eventually, md5, refused
 
+CLOCK = "noon"  # for tests/run.py: a new report is due at midnight
+
 
 @pytest.fixture(scope="module")
 def store():

@@ -6,7 +6,6 @@ Method: agents at a real store, whose bucket keeps versions.
 import os
 import re
 import shutil
-import time
 
 import pytest
 
@@ -22,9 +21,8 @@ make_device = test_26_edge_store.make_device
 def offline(device, *flags):
     """Restarts it so that it delivers only at a flush. Its one hour of delivery
     is half a day away."""
-    hour = (time.gmtime().tm_hour + 12) % 24
     device.stop()
-    device.flags = ["--hours", f"{hour}-{hour + 1}", *flags]
+    device.flags = ["--hours", util.distant_hours(), *flags]
     device.start()
 
 

@@ -18,6 +18,7 @@ import test_26_edge_store
 import util
 from edge_device import AGE
 
+CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
 KIB = 1024
 store = test_26_edge_store.store
 
@@ -129,9 +130,8 @@ def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
     log = tmp_path / "app.log"
     wanted = [{"n": n} for n in range(300)]
     append(log, "".join(json.dumps(line) + "\n" for line in wanted))
-    hour = (time.gmtime().tm_hour + 12) % 24
     d = make_device("--tail", f"f={log}", "--lines-count", "20",
-                    "--max-objects", "2", "--hours", f"{hour}-{hour + 1}")
+                    "--max-objects", "2", "--hours", util.distant_hours())
     util.eventually(lambda: "lines are waiting" in d.text(), timeout=120)
     d.flags = d.flags[:4]
     for _ in range(4):

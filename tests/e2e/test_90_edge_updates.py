@@ -27,6 +27,8 @@ from server import GODWIT
 from test_18_edge import EDGE, Agent
 from test_25_edge_sync import cut, enroll
 
+CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
+
 gateway = test_25_edge_sync.gateway
 make_device = test_25_edge_sync.make_device
 ARCH = {"aarch64": "arm64"}.get(platform.machine(), platform.machine())

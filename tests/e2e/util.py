@@ -32,6 +32,12 @@ def content_md5(data):
     return base64.b64encode(hashlib.md5(data).digest()).decode()
 
 
+def distant_hours():
+    """A value for --hours that does not begin while a test runs."""
+    hour = (time.gmtime().tm_hour + 12) % 24
+    return f"{hour}-{hour + 1}"
+
+
 def profiles(folder, **stores):
     """A credentials file with a section for each store; gives its path."""
     path = os.path.join(folder, "credentials")
