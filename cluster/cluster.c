@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -153,12 +154,54 @@ static int renew_ca(struct cluster *c, struct err *err)
     return rc == 0 && renewed ? cluster_use_ca(c, err) : rc;
 }
 
+/* A clone that a service manager starts again and again would take the place of
+ * the original at its next restart. So the refusal is kept in a file. */
+static char *clone_path(const struct cluster *c)
+{
+    return mem_printf("%s/clone", c->identity.dir);
+}
+
+static int refuse_clone(const struct cluster *c, const char *path,
+                        struct err *err)
+{
+    return err_set(err, ERR_PRECONDITION,
+                   "this folder is a clone: server %u was already running in "
+                   "another process. To use this folder "
+                   "instead, stop that process for good and delete %s",
+                   c->identity.server, path);
+}
+
+static void on_clone(void *arg, uint32_t by)
+{
+    char *path = clone_path(arg);
+    struct err err;
+
+    if (fs_write(path, "", 0, 0600, &err) != 0) {
+        log_errf(LOG_WARN, "could not mark this folder as a clone", "%s",
+                 err.text);
+    }
+    refuse_clone(arg, path, &err);
+    log_errf(LOG_ERROR, "refused by the cluster, exiting",
+             "server %u reports that %s", by, err.text);
+    _exit(1);
+}
+
+static int check_clone(const struct cluster *c, struct err *err)
+{
+    char *path = clone_path(c);
+    int rc = access(path, F_OK) == 0 ? refuse_clone(c, path, err) : 0;
+
+    free(path);
+    return rc;
+}
+
 /* Listen, and be who this server is. It listens first: so who joins can say
  * where, and joins nowhere when it could not serve. */
 static int open_net(struct cluster *c, const struct cluster_options *o,
                     struct err *err)
 {
-    struct net_options no = {.listen = o->listen};
+    struct net_options no = {
+        .listen = o->listen, .on_clone = on_clone, .arg = c};
     struct tls_context *tls;
     int rc = net_open(&no, &c->net, err);
 
@@ -266,6 +309,9 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
     c->give_credentials = o->give_credentials;
     c->credentials_arg = o->arg;
     rc = identity_load(o->data, &c->identity, err);
+    if (rc == 0) {
+        rc = check_clone(c, err);
+    }
     if (rc == 0) {
         rc = cluster_load_drives(c, o, err);
     }

@@ -21,6 +21,8 @@
  *         36     4  CRC32C of bytes 0 to 35
  *         40        the head, then the body
  *
+ * The type of a ping or pong is an enum frame_ping.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_NET_FRAME_H
@@ -38,6 +40,17 @@ enum frame_kind {
     FRAME_MESSAGE = 3,
     FRAME_PING = 4,
     FRAME_PONG = 5,
+};
+
+/* Releases before 0.3 answer every ping with a FRAME_ALIVE. */
+enum frame_ping {
+    FRAME_ALIVE = 0,
+    /* The first ping on a connection, and its pong. The id is that of the
+     * sender's process. */
+    FRAME_HELLO = 1,
+    FRAME_PROBE = 2, /* the pong repeats the ping's id */
+    /* A pong that says that another process has the recipient's identity. */
+    FRAME_CLONE = 3,
 };
 
 /* The decoded fields of a frame's fixed header. */

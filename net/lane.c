@@ -8,7 +8,7 @@
 #define TICK_MS 25
 /* A tick that is this late shows that the thread stood still. */
 #define STALL_MS 500
-#define TRIM_MS 10000 /* between attempts to release the memory for bodies */
+#define TRIM_MS 10000 /* between attempts to release memory and end alarms */
 
 static bool is_first(const struct lane *lane)
 {
@@ -50,10 +50,11 @@ static void before_wait(void *arg, int *timeout_ms)
     }
 }
 
-static void trim_bodies(struct net *n, uint64_t now)
+static void tidy(struct net *n, uint64_t now)
 {
     if (now - n->trimmed_ms >= TRIM_MS) {
         n->trimmed_ms = now;
+        process_end_alarms(n);
         if (pool_used(n->bodies) == 0) {
             pool_trim(n->bodies);
         }
@@ -81,7 +82,7 @@ static void on_tick(struct loop_timer *t)
         link_unref(l);
     }
     if (is_first(lane)) {
-        trim_bodies(lane->net, now);
+        tidy(lane->net, now);
     }
     loop_timer_set(lane->loop, t, TICK_MS);
 }

@@ -30,6 +30,9 @@
 #define CONNECT_MS 3000
 #define PING_MS 1000
 #define DEAD_MS 5000
+#define PROBE_MS                                                \
+    2000 /* a restarted server waits so long for a dead machine \
+          */
 #define TEXT_MAX 300
 #define STRANGER_FRAME_MAX ((size_t)64 << 10) /* a request to join is small */
 
@@ -127,6 +130,7 @@ void link_close(struct link *l, int status, const struct err *why)
         atomic_fetch_sub(&l->net->links_open, 1);
     }
     l->state = LINK_CLOSED;
+    process_leave(l);
     loop_remove_fd(l->lane->loop, &l->fd);
     close(l->fd.fd);
     tls_stream_free(l->tls);
@@ -169,12 +173,95 @@ void link_fail(struct link *l, const char *text)
     link_close(l, 0, &why);
 }
 
-static void send_bare(struct link *l, enum frame_kind kind)
+/* ---- pings and pongs ---- */
+
+static void send_bare(struct link *l, enum frame_kind kind,
+                      enum frame_ping type, uint64_t id)
 {
     struct out_frame *o = mem_alloc(sizeof *o);
 
-    o->frame.kind = kind;
+    o->frame = (struct frame){.kind = kind, .type = (uint8_t)type, .id = id};
     link_send(l, o);
+}
+
+/* Bypasses the queue, of which nothing has been written yet. */
+static void send_first(struct link *l, enum frame_kind kind,
+                       enum frame_ping type)
+{
+    struct frame f = {
+        .kind = kind, .type = (uint8_t)type, .id = l->net->process_id};
+    uint8_t header[FRAME_BYTES];
+
+    frame_encode(&f, header);
+    tls_write(l->tls, header, sizeof header);
+}
+
+void link_probe(struct link *l, uint64_t rival)
+{
+    if (l->probed_ms == 0) {
+        l->probed_ms = clock_mono_ms();
+    }
+    send_bare(l, FRAME_PING, FRAME_PROBE, rival);
+}
+
+static void note_use(struct link *l)
+{
+    if (!l->used && l->peer != NULL) {
+        peer_answered(l);
+    }
+    l->used = true;
+}
+
+/* Takes the hello of the other end. The link may close. */
+static void greet(struct link *l, const struct frame *f)
+{
+    enum process_verdict verdict =
+        f->type == FRAME_HELLO && f->id != 0
+            ? process_admit(l, f->id)
+            : PROCESS_ADMITTED; /* an older release */
+    struct err why;
+
+    if (verdict == PROCESS_ADMITTED) {
+        if (l->peer == NULL) {
+            send_first(l, FRAME_PONG, FRAME_HELLO);
+        }
+        l->greeting = false;
+        note_use(l);
+        return;
+    }
+    if (verdict == PROCESS_CLONE) {
+        send_first(l, FRAME_PONG, FRAME_CLONE);
+    }
+    err_set(&why, 0, "another process is still connected as this server");
+    link_finish(l, 0, &why);
+}
+
+static void take_ping(struct link *l, const struct frame *f)
+{
+    if (f->type == FRAME_HELLO && l->server != 0 && l->peer == NULL &&
+        !l->used) {
+        greet(l, f);
+    } else {
+        send_bare(l, FRAME_PONG,
+                  f->type == FRAME_PROBE ? FRAME_PROBE : FRAME_ALIVE, f->id);
+    }
+}
+
+static void take_pong(struct link *l, const struct frame *f)
+{
+    struct net *n = l->net;
+
+    if (f->type == FRAME_CLONE && l->server != 0 &&
+        !peer_is_forbidden(n, l->server)) {
+        if (n->on_clone != NULL) {
+            n->on_clone(n->arg, l->server);
+        }
+        link_fail(l, "it knows another process as this server");
+    } else if (l->greeting) {
+        greet(l, f);
+    } else if (f->type == FRAME_PROBE) {
+        process_answered(l, f->id);
+    }
 }
 
 /* ---- frames that came ---- */
@@ -195,10 +282,9 @@ static bool prepare(struct link *l)
 {
     struct frame *f = &l->frame;
 
-    if (!l->used && l->peer != NULL) {
-        peer_answered(l);
+    if (!l->greeting && (f->kind != FRAME_PING || f->type != FRAME_HELLO)) {
+        note_use(l);
     }
-    l->used = true;
     if (l->peer == NULL && l->server == 0 &&
         (size_t)f->head_len + f->body_len > STRANGER_FRAME_MAX) {
         link_fail(l, "an unauthenticated peer sent too large a frame");
@@ -270,7 +356,9 @@ static bool whole(struct link *l)
         return l->state != LINK_CLOSED;
     }
     if (f.kind == FRAME_PING) {
-        send_bare(l, FRAME_PONG);
+        take_ping(l, &f);
+    } else if (f.kind == FRAME_PONG) {
+        take_pong(l, &f);
     } else if (f.kind == FRAME_REPLY && l->reply_to != NULL) {
         answer_call(l, l->reply_to);
     }
@@ -363,6 +451,9 @@ static bool on_ready(struct link *l)
         l->server = server;
         if (l->peer == NULL) {
             peer_reached_us(l->net, server);
+        } else if (l->peer->id != 0) {
+            l->greeting = true;
+            send_first(l, FRAME_PING, FRAME_HELLO);
         }
     }
     return true;
@@ -441,6 +532,7 @@ static void on_input(struct link *l)
         return;
     }
     l->heard_ms = l->moved_ms = clock_mono_ms();
+    l->probed_ms = 0;
     tls_received(l->tls, (size_t)n);
     read_on(l);
 }
@@ -565,6 +657,7 @@ void link_excuse(struct link *l, uint64_t ms)
 
     l->since_ms = l->since_ms + ms < now ? l->since_ms + ms : now;
     l->moved_ms = l->moved_ms + ms < now ? l->moved_ms + ms : now;
+    l->probed_ms = l->probed_ms != 0 ? now : 0;
 }
 
 void link_tick(struct link *l, uint64_t now)
@@ -594,10 +687,13 @@ void link_tick(struct link *l, uint64_t now)
         if (!is_full(l) && now - l->heard_ms > DEAD_MS &&
             now - l->moved_ms > DEAD_MS) {
             link_fail(l, "nothing was received for five seconds");
+        } else if (!is_full(l) && l->probed_ms != 0 &&
+                   now > l->probed_ms + PROBE_MS) {
+            link_fail(l, "another process has taken the place of this server");
         } else if (now - l->heard_ms > PING_MS &&
                    now - l->pinged_ms > PING_MS) {
             l->pinged_ms = now;
-            send_bare(l, FRAME_PING);
+            send_bare(l, FRAME_PING, FRAME_ALIVE, 0);
         }
     }
     link_unref(l);

@@ -172,7 +172,7 @@ void link_flush(struct link *l)
         const void *p;
         size_t len;
         ssize_t n;
-        if (l->state == LINK_OPEN && tls_unsent(l->tls) == 0) {
+        if (l->state == LINK_OPEN && !l->greeting && tls_unsent(l->tls) == 0) {
             encrypt_piece(l);
         }
         p = tls_pending(l->tls, &len);

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/pool.h"
+#include "base/rng.h"
 #include "base/wire.h"
 #include "net/net_internal.h"
 
@@ -564,7 +565,11 @@ int net_open(const struct net_options *options, struct net **out,
     n->resolve =
         options->resolve != NULL ? options->resolve : net_names_resolve;
     n->listen_fd = -1;
+    n->on_clone = options->on_clone;
+    n->arg = options->arg;
+    n->process_id = rng_u64() | 1;
     list_init(&n->peers);
+    list_init(&n->processes);
     CHECK(pthread_mutex_init(&n->mutex, NULL) == 0);
     if (options->listen != NULL) {
         rc = listen_on(n, options->listen, err);
@@ -636,6 +641,7 @@ void net_close(struct net *n)
     }
     net_names_close(n);
     peer_free_all(n);
+    process_free_all(n);
     if (n->listen_fd >= 0) {
         close(n->listen_fd);
     }

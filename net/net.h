@@ -15,6 +15,7 @@
  *
  * A connection without a certificate may make only NET_JOIN calls. A removed
  * server is refused by its id, even with a valid certificate (net_forbid).
+ * Only one process at a time is accepted as a server (net/process.c).
  *
  * Limits: there are at most NET_STRANGERS_MAX unauthenticated connections, and
  * each is closed after NET_STRANGER_MS. A frame carries a head (the service's
@@ -81,6 +82,11 @@ struct net_options {
      * separate thread or on the thread that called net_call_address. If this
      * field is NULL, the system's resolver is used. */
     int (*resolve)(const char *address, char **numeric, struct err *err);
+    /* Called when the server @by reports that another running process has this
+     * server's identity, and was there first. It may be called several times,
+     * and on any of this module's threads. It may be NULL. */
+    void (*on_clone)(void *arg, uint32_t by);
+    void *arg;
 };
 
 /* Opens the cluster port. Returns ERR_BAD_INPUT for an invalid address, and

@@ -3,6 +3,7 @@
  *     net.c         calls, requests and replies; opening and closing
  *     lane.c        a thread with its event loop and its links
  *     peer.c        the other servers: addresses, and pauses after failures
+ *     process.c     which process speaks for each server
  *     names.c       looks up host names
  *     link.c        one connection: its life, and the frames that it reads
  *     link_write.c  the frames that it writes
@@ -106,7 +107,10 @@ struct link {
     struct loop_fd fd;
     uint32_t events;
     struct tls_stream *tls;
-    uint32_t server; /* proven; 0: a stranger */
+    uint32_t server;         /* proven; 0: a stranger */
+    struct process *process; /* of that server; NULL: it has not said which */
+    bool greeting; /* outbound: nothing is sent until the hello is answered */
+    uint64_t probed_ms; /* when a probe was sent, if nothing came since; or 0 */
     uint64_t since_ms, heard_ms, pinged_ms;
     uint64_t moved_ms; /* bytes in bulk last went out, or any came */
     atomic_uint refs;  /* one for being open, one for each unanswered request;
@@ -189,6 +193,9 @@ struct net {
     uint32_t server;
     int listen_fd; /* until the start; -1: none */
     int (*resolve)(const char *address, char **numeric, struct err *err);
+    void (*on_clone)(void *arg, uint32_t by);
+    void *arg;
+    uint64_t process_id; /* random, not 0 */
     struct pool *bodies; /* of frames that come in */
     struct {
         void (*fn)(void *arg, struct net_request *r);
@@ -204,7 +211,7 @@ struct net {
 
     pthread_mutex_t mutex; /* guards all below */
     struct tls_context *tls;
-    struct list_node peers;
+    struct list_node peers, processes;
     struct workers *names; /* looks up; NULL until there is one */
 };
 
@@ -243,6 +250,22 @@ void peer_failed(const struct link *l, const struct err *why);
 void peer_reached_us(struct net *n, uint32_t server);
 void peer_free_all(struct net *n);
 
+/* ---- process.c; the link's lane ---- */
+
+enum process_verdict {
+    PROCESS_ADMITTED,
+    PROCESS_RIVAL, /* another process has links, and is being probed */
+    PROCESS_CLONE,
+};
+
+/* The other end of @l is the process @id, which is not 0. */
+enum process_verdict process_admit(struct link *l, uint64_t id);
+/* The probe that @rival caused was answered on @l. */
+void process_answered(const struct link *l, uint64_t rival);
+void process_leave(struct link *l);     /* it closes */
+void process_end_alarms(struct net *n); /* those that are old enough */
+void process_free_all(struct net *n);
+
 /* ---- lane.c ---- */
 
 void lane_init(struct lane *lane, struct net *n);
@@ -273,6 +296,8 @@ void link_close(struct link *l, int status, const struct err *why);
 void link_finish(struct link *l, int status, const struct err *why);
 void link_fail(struct link *l, const char *text);
 void link_unref(struct link *l);
+/* Asks for a sign of life because of @rival. Without one the link fails. */
+void link_probe(struct link *l, uint64_t rival);
 /* Tells the loop which events the link waits for now. */
 void link_watch(struct link *l);
 /* Make room for one more that nobody knows: end the oldest of those. */

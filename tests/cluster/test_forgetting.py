@@ -1,16 +1,18 @@
 """A server that was wiped or rolled back does not vote until it has caught up,
-and a server that knows better than its leader keeps its copy.
+a server that knows better than its leader keeps its copy, and a clone is
+refused.
 
 Method: three real servers with two partitions, whose folders are set aside or
 replaced by older copies while they are stopped.
 """
+import os
 import shutil
 import subprocess
 
 import pytest
 
 import server as server_module
-from cluster import Cluster, persist
+from cluster import Cluster, Member, persist
 from util import eventually
 
 WAIT = 90
@@ -115,6 +117,26 @@ def test_the_leader_tells_a_machine_that_it_was_rolled_back(healthy):
     eventually(lambda: "catalogue-needs-voter" in alarms(rolled_back), WAIT)
     healthy.start_all()
     assert_has(rolled_back, names)
+
+
+def test_a_clone_is_refused_and_stays_refused(healthy):
+    first, _, original = healthy.members
+    take_copy(original)
+    healthy.settle()
+    clone = Member(healthy, 4, original.zone)
+    clone.may_end = True
+    copy_folder(original.data + ".copy", clone.data)
+    assert clone.spawn().ended() == 1
+    assert "this folder is a clone" in clone.log()
+    eventually(lambda: "server-cloned" in alarms(first), WAIT)
+    assert_has(original, put_some(original, "original"))
+    healthy.kill_all()
+    assert clone.spawn().ended() == 1
+    # The operator may choose the copy instead.
+    os.remove(os.path.join(clone.data, "identity", "clone"))
+    healthy.members[2], clone.number = clone, original.number
+    healthy.start_all()
+    assert_has(clone, [f"original{i}" for i in range(8)])
 
 
 def test_a_server_that_knows_better_than_its_leader_keeps_its_copy(healthy):
