@@ -38,6 +38,7 @@
 #define SIM_QUEUE_MAX 64
 #define SIM_MS 1000ull
 #define SIM_SECOND 1000000ull
+#define SIM_ELECTION_MS 500
 #define SIM_HEARTBEAT_MS 50
 #define SIM_FAILURE_MAX 400
 
@@ -173,8 +174,9 @@ struct sim_member {
     uint64_t stop_at; /* at the latest, cleanly; 0: it stays */
     bool told;        /* of its loss */
     /* For the checks. */
-    bool says_forgot[SIM_MEMBERS_MAX + 1]; /* in its last APPENDED */
-    uint64_t seen_commit, seen_lead_term;
+    bool says_forgot[SIM_MEMBERS_MAX + 1];    /* in its last APPENDED */
+    uint64_t counted_at[SIM_MEMBERS_MAX + 1]; /* it last heard them count */
+    uint64_t seen_commit, seen_lead_term, led_at;
 };
 
 /* ---- the world ---- */
@@ -341,6 +343,8 @@ void sim_forget_end(struct sim *s); /* of the faults */
 /* Returns true if @m does not know of its loss, and @e would not tell it. */
 bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e);
 void sim_forget_check_message(struct sim_member *m, const struct buf *bytes);
+/* After a tick: a leader must have heard a majority that has not forgotten. */
+void sim_forget_check_heard(struct sim_member *m);
 uint64_t sim_forget_read_term(struct sim_member *m); /* and checks it */
 /* Have so many voters forgotten that there need be no leader? */
 bool sim_forget_may_stall(struct sim *s);

@@ -135,6 +135,7 @@ static void check_leader(struct sim_member *m, uint64_t term)
         return;
     }
     m->seen_lead_term = term;
+    m->led_at = s->now;
     if (term >= s->leader_count) {
         size_t n = term * 2 + 16;
         s->leaders = mem_realloc(s->leaders, n * sizeof *s->leaders);

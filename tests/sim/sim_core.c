@@ -14,7 +14,6 @@
 #include "meta/raft/raft_entry.h"
 #include "tests/sim/sim.h"
 
-#define ELECTION_MS 500
 #define ROOM_AGAIN_MS 250 /* a write that found none (raft_room.c) */
 
 enum write_kind {
@@ -553,7 +552,7 @@ static struct raft_base *load_base(const struct sim_member *m)
 void sim_core_start(struct sim_member *m)
 {
     struct raft_core_options o = {.id = m->id,
-                                  .election_ms = ELECTION_MS,
+                                  .election_ms = SIM_ELECTION_MS,
                                   .heartbeat_ms = SIM_HEARTBEAT_MS,
                                   .seed = sim_draw(m->s, UINT32_MAX),
                                   .broken = m->s->options.broken};
@@ -701,6 +700,7 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
     switch (e->kind) {
         case SIM_TICK:
             raft_driver_time(m->core->driver);
+            sim_forget_check_heard(m);
             break;
         case SIM_MESSAGE:
             receive(m, e);

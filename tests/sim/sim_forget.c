@@ -142,19 +142,28 @@ bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e)
             m->says_forgot[e->from] = n.forgot != 0;
         }
     }
+    if (e->kind == SIM_MESSAGE &&
+        (e->note_len == 0 || note_of(e).forgot == 0)) {
+        m->counted_at[e->from] = m->s->now;
+    }
     return m->unaware && !m->told && e->kind != SIM_WRITTEN &&
            e->kind != SIM_KEPT;
 }
 
 /* ---- what must hold ---- */
 
-/* Has it still stored nothing that was written after its loss? */
+/* Has it still stored no committed entry that was written after its loss? Of
+ * two voters, it is needed to commit that entry. */
 static bool is_lost(struct sim_member *m)
 {
-    const struct sim_log *l = &m->disk.log;
+    struct sim *s = m->s;
+    uint64_t index = sim_log_last(&m->disk.log);
 
+    if (index > s->committed && !s->has_had_pair) {
+        index = s->committed;
+    }
     if (m->lost_at != 0 && !m->unaware &&
-        sim_check_born(m->s, sim_log_last(l), sim_log_last_term(l)) >=
+        sim_check_born(s, index, sim_log_term(&m->disk.log, index)) >=
             m->lost_at) {
         m->lost_at = 0;
     }
@@ -180,6 +189,27 @@ void sim_forget_check_message(struct sim_member *m, const struct buf *bytes)
                  m->id, ULL(said.index));
     }
     raft_message_free(&said);
+}
+
+void sim_forget_check_heard(struct sim_member *m)
+{
+    uint64_t limit =
+        (SIM_ELECTION_MS + 2 * SIM_HEARTBEAT_MS) * SIM_MS; /* clocks differ */
+    unsigned heard = 1;
+    struct sim_view v;
+
+    sim_core_see(m, &v);
+    if (!v.leads || m->s->knobs.members_change || m->s->has_had_pair ||
+        m->s->now < m->led_at + limit) {
+        return;
+    }
+    for (unsigned i = 1; i <= m->s->knobs.voters; i++) {
+        heard += i != m->id && m->s->now < m->counted_at[i] + limit;
+    }
+    if (2 * heard <= m->s->knobs.voters) {
+        sim_fail(m->s, "member %u leads, and hears no majority that counts",
+                 m->id);
+    }
 }
 
 uint64_t sim_forget_read_term(struct sim_member *m)

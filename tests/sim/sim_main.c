@@ -1,8 +1,9 @@
 /* sim [--seed N] [--count M] [--seconds S] [--jobs J] [--trace]
- *     [--break RULE | --breaks]
+ *     [--break RULE] [--breaks]
  * Run the histories of seeds N, N + 1, ...; the exit status is 1 when something
  * that must always hold did not. With --breaks: for each rule of the core,
  * which seed finds out that it is switched off? The status is 1 when none does.
+ * With --break as well, only that rule is tried.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -36,7 +37,7 @@ static void usage(void)
     fprintf(stderr,
             "usage: sim [--seed N] [--count M] [--seconds S] "
             "[--jobs J] [--trace]\n"
-            "           [--break RULE | --breaks]\n"
+            "           [--break RULE] [--breaks]\n"
             "rules:");
     for (size_t i = 0; i < RAFT_RULE_COUNT; i++) {
         fprintf(stderr, " %s", rules[i]);
@@ -234,6 +235,9 @@ int main(int argc, char **argv)
     signal(SIGABRT, on_crash);
     if (p.jobs == 0) {
         usage();
+    }
+    if (p.breaks && p.broken != NULL) {
+        return hunt(&p, (unsigned)__builtin_ctzll(p.options.broken));
     }
     if (p.breaks) {
         return run_breaks(&p);

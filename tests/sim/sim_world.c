@@ -333,6 +333,20 @@ static void kill_leader(struct sim *s)
     }
 }
 
+/* Often the leader, and for so long that it wakes up deposed. */
+static void pause_one(struct sim *s, struct sim_member *m)
+{
+    for (unsigned i = 1; i <= s->knobs.servers; i++) {
+        if (s->members[i].up && s->members[i].leading && sim_draw(s, 3) > 0) {
+            m = &s->members[i];
+        }
+    }
+    if (m->up) {
+        m->paused_until = s->now + sim_between(s, 10 * SIM_MS, 3 * SIM_SECOND);
+        sim_trace(s, m, "stands still");
+    }
+}
+
 static void fault(struct sim *s)
 {
     const struct sim_knobs *k = &s->knobs;
@@ -365,10 +379,8 @@ static void fault(struct sim *s)
             }
             break;
         case 3:
-            if (k->pause && m->up) {
-                m->paused_until =
-                    s->now + sim_between(s, 10 * SIM_MS, 2 * SIM_SECOND);
-                sim_trace(s, m, "stands still");
+            if (k->pause) {
+                pause_one(s, m);
             }
             break;
         case 4:
@@ -520,7 +532,9 @@ static void step(struct sim *s)
     } else if (!m->up) {
         /* as above */
     } else if (m->paused_until > s->now) {
-        e->at = m->paused_until; /* the order stays */
+        /* The order stays for each sender, but any of them may be first. */
+        e->at = m->paused_until +
+                (m->paused_until + e->from) % (s->knobs.servers + 1);
         heap_add(s, e);
         return;
     } else {
