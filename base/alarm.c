@@ -143,6 +143,27 @@ void alarms_decode(struct wire_reader *in, uint32_t server, struct alarms *out)
     }
 }
 
+void alarms_merge(struct alarms *list)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        struct alarm *a = &list->items[i], *first = list->items;
+        while (first < list->items + count &&
+               (strcmp(first->name, a->name) != 0 ||
+                strcmp(first->says, a->says) != 0)) {
+            first++;
+        }
+        if (first == list->items + count) {
+            list->items[count++] = *a;
+        } else {
+            first->server = first->server == a->server ? a->server : 0;
+            free_texts(a);
+        }
+    }
+    list->count = count;
+}
+
 void alarms_free(struct alarms *list)
 {
     for (size_t i = 0; i < list->count; i++) {

@@ -33,7 +33,7 @@ struct alarm_kind {
 };
 
 struct alarm {
-    uint32_t server; /* 0 on a server without a cluster */
+    uint32_t server; /* 0 on a server without a cluster, or for several */
     char *name, *title, *todo;
     char *says; /* the details, which may name paths and buckets */
 };
@@ -58,6 +58,9 @@ void alarms_encode(struct buf *out);
 /* Appends to @out the alarms that @server encoded. Invalid input makes @in
  * fail, and only the alarms before it are appended. */
 void alarms_decode(struct wire_reader *in, uint32_t server, struct alarms *out);
+/* Replaces alarms that several servers have raised with the same details by one
+ * of the server 0. */
+void alarms_merge(struct alarms *list);
 void alarms_free(struct alarms *list);
 
 /* Appends the metrics godwit_alarms and godwit_alarm to @out. */

@@ -333,6 +333,7 @@ void cluster_alarms(struct cluster *c, struct alarms *out)
         }
     }
     pthread_mutex_unlock(&c->mutex);
+    alarms_merge(out);
 }
 
 void cluster_free_peers(struct cluster *c)

@@ -91,6 +91,25 @@ static void another_server_reads_them_or_notices_a_cut(void **state)
     buf_free(&wire);
 }
 
+static void the_same_alarm_of_several_servers_is_shown_once(void **state)
+{
+    struct alarms list = {0};
+
+    (void)state;
+    alarm_raise(&fire, 1, "everywhere");
+    alarms_list(1, &list);
+    alarm_raise(&fire, 2, "only here");
+    alarms_list(2, &list);
+    alarms_merge(&list);
+    assert_int_equal(list.count, 2);
+    assert_int_equal(list.items[0].server, 0);
+    assert_int_equal(list.items[1].server, 2);
+    assert_string_equal(list.items[1].says, "only here");
+    alarms_free(&list);
+    alarm_clear(&fire, 1);
+    alarm_clear(&fire, 2);
+}
+
 static void the_metrics_count_each_kind_once(void **state)
 {
     struct buf text = {0};
@@ -116,6 +135,7 @@ int main(void)
         cmocka_unit_test(an_alarm_stays_until_it_is_cleared),
         cmocka_unit_test(alarms_beyond_the_reported_ones_are_not_lost),
         cmocka_unit_test(another_server_reads_them_or_notices_a_cut),
+        cmocka_unit_test(the_same_alarm_of_several_servers_is_shown_once),
         cmocka_unit_test(the_metrics_count_each_kind_once),
     };
 
