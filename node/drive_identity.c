@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "node/drive_note.h"
 
 #define MAGIC 0x56445747u /* "GWDV" */
 #define FORMAT_VERSION 1
@@ -45,23 +46,33 @@ int drive_identity_decode(const uint8_t in[DRIVE_IDENTITY_BYTES],
     return 0;
 }
 
-static int check_file(const struct drive_ops *ops, struct drive_file *file,
-                      uint16_t drive, const uint8_t cluster[16],
-                      struct err *err)
+static int read_file(const struct drive_ops *ops, struct drive_file *file,
+                     struct drive_identity *out, struct err *err)
 {
     uint8_t bytes[DRIVE_IDENTITY_BYTES] = {0};
     struct iovec iov = {bytes, sizeof bytes};
-    struct drive_identity id;
     size_t got;
     int status = ops->read(ops->data, file, &iov, 1, 0, &got, err);
 
-    if (status != 0) {
-        return status;
+    return status == 0 ? drive_identity_decode(bytes, out, err) : status;
+}
+
+int drive_identity_read(const struct drive_ops *ops, const char *dir,
+                        struct drive_identity *out, struct err *err)
+{
+    struct drive_file *file;
+    int status = ops->open(ops->data, dir, DRIVE_IDENTITY_NAME, 0, &file, err);
+
+    if (status == 0) {
+        status = read_file(ops, file, out, err);
+        ops->close(ops->data, file);
     }
-    status = drive_identity_decode(bytes, &id, err);
-    if (status != 0) {
-        return status;
-    }
+    return status;
+}
+
+static int check_owner(struct drive_identity id, uint16_t drive,
+                       const uint8_t cluster[16], struct err *err)
+{
     if (memcmp(id.cluster, cluster, 16) != 0) {
         return err_set(err, ERR_MISMATCH, "is a drive of another cluster");
     }
@@ -91,11 +102,15 @@ static int write_small(const struct drive_ops *ops, const char *dir,
     return status;
 }
 
-/* What a new file system or a torn first start leaves is as good as empty. */
+bool drive_name_is_harmless(const char *name)
+{
+    return strcmp(name, "lost+found") == 0 || strcmp(name, NEW_NAME) == 0 ||
+           strcmp(name, TEST_NAME) == 0 || strcmp(name, DRIVE_NOTE_NAME) == 0;
+}
+
 static void find_other(void *arg, const char *name)
 {
-    if (strcmp(name, "lost+found") != 0 && strcmp(name, NEW_NAME) != 0 &&
-        strcmp(name, TEST_NAME) != 0) {
+    if (!drive_name_is_harmless(name)) {
         *(bool *)arg = true;
     }
 }
@@ -134,6 +149,7 @@ int drive_identity_open(const struct drive_ops *ops, const char *dir,
                         struct drive_file **lock, bool *made, struct err *err)
 {
     const unsigned flags = DRIVE_LOCK | DRIVE_FRESH;
+    struct drive_identity id;
     struct drive_file *file;
     int status =
         ops->open(ops->data, dir, DRIVE_IDENTITY_NAME, flags, &file, err);
@@ -151,7 +167,10 @@ int drive_identity_open(const struct drive_ops *ops, const char *dir,
     if (status != 0) {
         return status;
     }
-    status = check_file(ops, file, drive, cluster, err);
+    status = read_file(ops, file, &id, err);
+    if (status == 0) {
+        status = check_owner(id, drive, cluster, err);
+    }
     if (status != 0) {
         ops->close(ops->data, file);
         return status;
@@ -164,15 +183,10 @@ int drive_identity_check(const struct drive_ops *ops, const char *dir,
                          uint16_t drive, const uint8_t cluster[16],
                          struct err *err)
 {
-    struct drive_file *file;
-    int status = ops->open(ops->data, dir, DRIVE_IDENTITY_NAME, 0, &file, err);
+    struct drive_identity id;
+    int status = drive_identity_read(ops, dir, &id, err);
 
-    if (status != 0) {
-        return status;
-    }
-    status = check_file(ops, file, drive, cluster, err);
-    ops->close(ops->data, file);
-    return status;
+    return status == 0 ? check_owner(id, drive, cluster, err) : status;
 }
 
 int drive_write_test(const struct drive_ops *ops, const char *dir,

@@ -38,10 +38,17 @@ int drive_identity_open(const struct drive_ops *ops, const char *dir,
                         uint16_t drive, const uint8_t cluster[16],
                         struct drive_file **lock, bool *made, struct err *err);
 
+/* Reads the identity of @dir, whichever drive that is. */
+int drive_identity_read(const struct drive_ops *ops, const char *dir,
+                        struct drive_identity *out, struct err *err);
 /* The folder still has the identity: 0, or as drive_identity_open. */
 int drive_identity_check(const struct drive_ops *ops, const char *dir,
                          uint16_t drive, const uint8_t cluster[16],
                          struct err *err);
+
+/* Returns true if a folder with only such files is as good as empty. A new file
+ * system or a torn first start leaves them. */
+bool drive_name_is_harmless(const char *name);
 
 /* Write, sync and remove a small file. 0: the folder takes writes. */
 int drive_write_test(const struct drive_ops *ops, const char *dir,

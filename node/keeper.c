@@ -107,6 +107,9 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
             recovery_open(s->ops, s->path, s->drive, s->cluster,
                           s->failed_opens >= TOLERATE_AFTER, &v, &made, err);
     }
+    if (status == 0 && (status = note_attach(s, v, err)) != 0) {
+        volume_free(v);
+    }
     if (status != 0) {
         s->failed_opens++;
         return err_wrap(err, status, "%s", s->path);

@@ -51,6 +51,7 @@ static struct shard_store *store_new(const struct shard_store_options *o)
 static void store_free(struct shard_store *s)
 {
     volume_free(s->volume);
+    buf_free(&s->note);
     reader_free_spares(s);
     pthread_cond_destroy(&s->quiet_cond);
     pthread_cond_destroy(&s->keeper_cond);
@@ -328,6 +329,11 @@ enum drive_state shard_store_state(struct shard_store *s)
     state = s->state;
     pthread_mutex_unlock(&s->mutex);
     return state;
+}
+
+uint16_t shard_store_drive(const struct shard_store *s)
+{
+    return s->drive;
 }
 
 const char *shard_store_path(const struct shard_store *s)

@@ -43,6 +43,7 @@
 #include "base/err.h"
 #include "base/list.h"
 
+struct buf;
 struct drive_ops;
 struct shard_store;
 
@@ -175,6 +176,23 @@ bool shard_store_stat(struct shard_store *s, const struct shard_key *key,
 int shard_store_verify(struct shard_store *s, const struct shard_key *key,
                        struct err *err);
 
+/* The drive keeps one small note for the layers above (node/drive_note.h). */
+struct shard_note {
+    /* Changes whenever the drive's folder is opened, because it may then be
+     * another copy of the drive. It is never 0. */
+    uint64_t attachment;
+    bool was_empty; /* the drive had no shards at that time */
+};
+/* Describes the note and, unless @bytes is NULL, appends it there. Returns
+ * false if the drive has failed. */
+bool shard_store_note(struct shard_store *s, struct shard_note *out,
+                      struct buf *bytes);
+/* Replaces the note, unless the @attachment has changed. The call does not
+ * block. The note is written before any shard that is put later, and before the
+ * drive is closed. It survives a power cut only with @sync. */
+void shard_store_set_note(struct shard_store *s, uint64_t attachment,
+                          const struct buf *bytes, bool sync);
+
 struct shard_store_stats {
     enum drive_state state;
     char reason[ERR_TEXT_SIZE]; /* why the drive is FULL or FAILED */
@@ -204,6 +222,7 @@ struct shard_store_stats {
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
 /* Returns the drive's state. This is cheaper than shard_store_stats. */
 enum drive_state shard_store_state(struct shard_store *s);
+uint16_t shard_store_drive(const struct shard_store *s);
 const char *shard_store_path(const struct shard_store *s);
 
 /* Registers the callback @fn, which is called on the drive's thread whenever a

@@ -25,6 +25,8 @@
 
 #include <pthread.h>
 
+#include "base/buf.h"
+#include "node/drive_note.h"
 #include "node/recovery.h"
 #include "node/volume.h"
 
@@ -84,6 +86,11 @@ struct shard_store {
     bool retire_asked;    /* end the active segment after this batch */
     uint64_t batch_bytes; /* of the writer's batches lately, a running mean */
     pthread_cond_t writer_cond;
+
+    struct shard_note noted;
+    struct buf note;
+    bool note_changed, note_sync;
+    struct drive_note note_file; /* the writer's while it is busy */
 
     struct list_node gets;
     size_t gets_waiting;
@@ -157,6 +164,12 @@ void supply_trim(struct shard_store *s, unsigned keep);
 /* Keeper, lock held but let go for I/O: unlinks and forgets @g, which is on the
  * free list. */
 int supply_remove(struct shard_store *s, struct segment *g, struct err *err);
+
+/* shard_note.c. At store_attach, no lock held: reads the note of @v's drive. */
+int note_attach(struct shard_store *s, const struct volume *v, struct err *err);
+/* Writer, lock held but let go for I/O: writes the note if it has changed,
+ * and returns whether it had. */
+bool note_flush(struct shard_store *s);
 
 /* Lock held: end the active segment; the keeper gives it a footer. */
 void writer_retire(struct shard_store *s);

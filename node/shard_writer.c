@@ -698,6 +698,9 @@ void *writer_main(void *arg)
         list_move(&b->copies, &s->copies);
         list_move(&b->puts, &s->puts);
         list_move(&b->deletes, &s->deletes);
+        if (note_flush(s) && taken_empty(b)) {
+            continue; /* more may have come while the lock was let go */
+        }
         if (taken_empty(b)) {
             if (s->writer_stop) {
                 break;

@@ -1,0 +1,42 @@
+#include "node/drive_peek.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "node/drive_identity.h"
+#include "node/drive_note.h"
+
+struct names {
+    bool any, used;
+};
+
+static void see_name(void *arg, const char *name)
+{
+    struct names *n = arg;
+
+    n->any = n->any || !drive_name_is_harmless(name);
+    n->used = n->used || strstr(name, ".seg") != NULL ||
+              strcmp(name, DRIVE_NOTE_NAME) == 0;
+}
+
+void drive_peek(const char *dir, struct drive_peek *out, struct buf *note)
+{
+    const struct drive_ops *ops = drive_posix();
+    struct drive_identity id;
+    struct names names = {false, false};
+    struct drive_note file;
+    int status = ops->list(ops->data, dir, see_name, &names, NULL);
+
+    *out = (struct drive_peek){.is_empty = status == ERR_NOT_FOUND ||
+                                           (status == 0 && !names.any)};
+    if (drive_identity_read(ops, dir, &id, NULL) != 0) {
+        return;
+    }
+    out->is_drive = true;
+    out->used = names.used;
+    out->id = id.drive;
+    memcpy(out->cluster, id.cluster, sizeof out->cluster);
+    if (note != NULL) {
+        drive_note_read(ops, dir, &file, note, NULL);
+    }
+}
