@@ -1,7 +1,7 @@
 // The audit log: who was let in and who was not, and what that goes by.
 
 import { admin, send } from "./api.js";
-import { Chain } from "./chain.js";
+import { Chain, skipped } from "./chain.js";
 import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
   "./dom.js";
 import { count, some, time } from "./format.js";
@@ -85,9 +85,9 @@ export async function show(_, signal) {
   async function more() {
     const after = Math.max(s.base, from - PAGE);
     const page = (await lines({ after, max: from - after || 1 }, signal))
-      .map((line) => JSON.parse(line)).filter((e) => e.type === "entry");
+      .map((line) => JSON.parse(line)).filter((e) => e.type === "entry" && e.number <= from);
+    from = page.length > 0 ? page[0].number - 1 - skipped(page[0]) : after;
     entries = [...entries, ...page.reverse()];
-    from = after;
     draw();
   }
   async function check() {
@@ -113,7 +113,7 @@ export async function show(_, signal) {
   return { title: "Audit log", content: [
     head("Audit log", find,
       button("Settings", () => settings(s)), button("Verify", check, "primary")),
-    hint(`The log has ${some(s.number - s.base, "entry", "entries")}. It records ${
+    hint(`The newest entry has the number ${count(s.number)}. The log records ${
       LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
       s.keep_ms ? `for ${some(Math.ceil(s.keep_ms / DAY_MS), "day")}` : "forever"}.`),
     verdict, body, h("div", { class: "more" }, older),

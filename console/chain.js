@@ -71,6 +71,14 @@ async function isSigned(cluster, line, c) {
 }
 
 // Give it every line from the head on; throws at the first that is wrong.
+/**
+ * A restore or recovery skips the numbers that the lost history may have used.
+ * @param {any} e an entry
+ * @returns {number} how many numbers before it are unused
+ */
+export const skipped = (e) => e.kind === "change" &&
+  ["CATALOGUE_RESTORE", "CATALOGUE_RECOVER"].includes(e.operation) ? e.count : 0;
+
 export class Chain {
   constructor() {
     Object.assign(this, { entries: 0, checkpoints: 0, last: 0, base: 0, cut: 0,
@@ -85,7 +93,7 @@ export class Chain {
   }
 
   entry(line, e) {
-    if (e.number !== this.last + 1) {
+    if (e.number !== this.last + 1 + skipped(e)) {
       throw new Error(`Expected entry ${this.last + 1}, but found entry ${e.number}`);
     }
     this.hash = sha256(bytesOf(line, e, this.hash));

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_timeline.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_era.h"
@@ -397,6 +398,7 @@ uint32_t meta_format(const struct meta *m)
 /* 0 when the proposal may go to the log. */
 static int admit(struct meta *m, struct meta_proposal *p)
 {
+    const char *refused = atomic_load(&m->changes_refused);
     struct command c;
     int rc = command_decode(p->command, p->command_len, &c, &p->err);
 
@@ -405,6 +407,9 @@ static int admit(struct meta *m, struct meta_proposal *p)
             &p->err, ERR_UNSUPPORTED,
             "%s: unavailable until all servers of the cluster are upgraded",
             command_name((int)c.type));
+    }
+    if (rc == 0 && refused != NULL && command_is_change((int)c.type)) {
+        return err_set(&p->err, ERR_UNAVAILABLE, "%s", refused);
     }
     return rc == 0 ? meta_room_admit(m, (int)c.type, &p->err) : rc;
 }

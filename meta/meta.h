@@ -469,6 +469,10 @@ void meta_garbage_free(struct meta_garbage *g);
  * The function also returns true on an error, so that the caller deletes
  * nothing. */
 bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
+/* Like meta_run_known, but reports an error. Unless @current is set, it reads
+ * this server's copy without a read barrier. */
+int meta_run_find(struct meta *m, bool current, uint64_t hi, uint64_t lo,
+                  bool *known, struct err *err);
 /* Returns true if the bytes of a run (the chunks of one upload) are still
  * needed. The function works like meta_run_known, except that a reference from
  * the garbage list does not count. */

@@ -156,9 +156,11 @@ struct meta {
     _Atomic uint64_t access_revision; /* meta_user.h */
     _Atomic uint64_t clock_ms;        /* those of shown */
     _Atomic uint64_t latest_ms;
-    struct meta_watch on_events; /* meta_event.h */
-    struct meta_watch on_layout; /* meta_cluster.h */
-    struct meta_watch on_owed;   /* meta_link.h */
+    struct meta_watch on_events;         /* meta_event.h */
+    struct meta_watch on_layout;         /* meta_cluster.h */
+    struct meta_watch on_move;           /* meta_timeline.h */
+    const char *_Atomic changes_refused; /* why; NULL: they are accepted */
+    struct meta_watch on_owed;           /* meta_link.h */
     uint64_t term;
     bool is_leader;
     uint32_t leader_server;

@@ -127,6 +127,7 @@ static void apply_all(struct meta *m, struct meta_entry *list)
     m->shown_entries += count;
     tell(&m->on_events, m->apply.events);
     tell(&m->on_layout, m->apply.layouts);
+    tell(&m->on_move, m->apply.moves);
     tell(&m->on_owed, m->apply.owed);
     pthread_cond_broadcast(&m->apply_done);
     pthread_mutex_unlock(&m->apply_mutex);

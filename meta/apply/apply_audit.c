@@ -135,6 +135,9 @@ static bool is_change(const struct command *c)
         case COMMAND_ALLOWANCE_SET:
         case COMMAND_ROOT_ACCOUNT:
         case COMMAND_KEY_USED:
+        case COMMAND_TIMELINE_BEGIN:
+        case COMMAND_DOUBT_RAISE:
+        case COMMAND_DOUBT_FORGET:
             return false;
         case COMMAND_OBJECT_DELETE:
         case COMMAND_OBJECTS_DELETE:

@@ -387,6 +387,11 @@ int apply_rename(struct step *s, enum meta_statement get,
 /* The command was applied: if it is a change, let the audit log tell of it. */
 int audit_note_change(struct step *s);
 
+/* ---- apply_timeline.c ---- */
+
+/* The command was applied: if it is a change, records its index. */
+void timeline_note(struct step *s);
+
 /* ---- apply_device.c: deliveries ---- */
 
 /* May the command's device deliver this? */

@@ -172,6 +172,8 @@ int meta_apply_write_state(struct meta_apply *a, struct err *err)
     bind_u64(q, 3, a->state.objects);
     bind_u64(q, 4, a->state.uploads);
     bind_u64(q, 5, a->state.garbage);
+    bind_u64(q, 6, a->state.timeline);
+    bind_u64(q, 7, a->state.changed);
     if (sqlite3_step(q) != SQLITE_DONE) {
         return meta_db_error(a->db, "state", err);
     }
@@ -214,6 +216,7 @@ static int apply_one(struct meta_apply *a, uint64_t id,
     s.codes = result != NULL ? result->codes : NULL;
     rc = apply_delivery(&s);
     if (rc == 0) {
+        timeline_note(&s);
         rc = audit_note_change(&s);
     }
     free(s.made.tags);

@@ -39,6 +39,7 @@ struct meta_apply {
     uint64_t events;         /* events recorded, plus changes of targets */
     uint64_t layouts;        /* set since start */
     uint64_t owed;           /* rows that can be sent, since start */
+    uint64_t moves;  /* changes of the point or of a doubt, since start */
     uint64_t erased; /* index of the last entry that ended a pass of erasure */
     struct apply_bucket bucket;
     struct apply_usage usage;

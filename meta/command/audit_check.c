@@ -96,22 +96,12 @@ static int check_checkpoint(struct audit_check *c,
     return 0;
 }
 
-/* The one change after which the cluster's time may be earlier than before. */
-static bool sets_clock_back(const struct audit_entry *e)
-{
-    static const char name[] = "CLOCK_SET_BACK";
-    const struct audit_bytes *operation = &e->text[AUDIT_TEXT_OPERATION];
-
-    return e->kind == AUDIT_CHANGE && operation->len == sizeof name - 1 &&
-           memcmp(operation->p, name, sizeof name - 1) == 0;
-}
-
 static int check_entry(struct audit_check *c, const struct audit_line *l,
                        struct err *err)
 {
     const struct audit_entry *e = &l->entry;
 
-    if (e->number != c->last + 1) {
+    if (!audit_entry_follows(e, c->last)) {
         return err_set(err, ERR_CORRUPT,
                        "found entry %llu where %llu was expected: entries were "
                        "removed, added or moved",
@@ -125,7 +115,8 @@ static int check_entry(struct audit_check *c, const struct audit_line *l,
                        "not match the chain",
                        (unsigned long long)e->number);
     }
-    if (e->clock_ms < c->clock_ms && !sets_clock_back(e)) {
+    /* Only after this change may the cluster's time be earlier than before. */
+    if (e->clock_ms < c->clock_ms && !audit_entry_is(e, "CLOCK_SET_BACK")) {
         return err_set(err, ERR_CORRUPT,
                        "entry %llu: its cluster time is earlier than that of "
                        "the previous entry",

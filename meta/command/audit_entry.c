@@ -185,6 +185,22 @@ int audit_entry_read(const void *p, size_t len, struct audit_entry *out,
     return rc;
 }
 
+bool audit_entry_is(const struct audit_entry *e, const char *operation)
+{
+    const struct audit_bytes *own = &e->text[AUDIT_TEXT_OPERATION];
+
+    return e->kind == AUDIT_CHANGE && own->len == strlen(operation) &&
+           memcmp(own->p, operation, own->len) == 0;
+}
+
+bool audit_entry_follows(const struct audit_entry *e, uint64_t last)
+{
+    bool skips =
+        audit_entry_is(e, AUDIT_RESTORE) || audit_entry_is(e, AUDIT_RECOVER);
+
+    return e->number > last && e->number - last - 1 == (skips ? e->count : 0);
+}
+
 void audit_chain(uint8_t hash[AUDIT_HASH], const void *p, size_t len)
 {
     struct digest d;

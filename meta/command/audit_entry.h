@@ -4,7 +4,7 @@
  * something that such decisions depend on, such as a user or a policy. It is
  * encoded as follows, with little-endian integers:
  *
- *     0   u64   entry number, counting from 1 without gaps
+ *     0   u64   entry number, counting from 1 (audit_entry_follows)
  *     8   u64   cluster time in ms; 0: not yet set
  *     16  u8    format of the remaining bytes, always 1
  *     17  u8    kind (enum audit_kind)
@@ -15,7 +15,7 @@
  *     26  u64   time in ms on the server that proposed the entry
  *     34  u64   version of the object; 0: none was named
  *     42  u64   device; 0: none
- *     50  u64   count, for entries of the kinds LOST and CUT
+ *     50  u64   count, for the kinds LOST and CUT, and for a restore
  *     58        for each of AUDIT_TEXTS in order: u16 length, UTF-8
  *
  *     hash = SHA-256(hash of the previous entry || these bytes); the first
@@ -158,6 +158,15 @@ int audit_draft_read(const void *p, size_t len, struct audit_entry *out,
  * cluster time. */
 int audit_entry_read(const void *p, size_t len, struct audit_entry *out,
                      struct err *err);
+/* The operations of the entries that a restore and a recovery leave. */
+#define AUDIT_RESTORE "CATALOGUE_RESTORE"
+#define AUDIT_RECOVER "CATALOGUE_RECOVER"
+/* Returns true if @e is a change with this @operation. */
+bool audit_entry_is(const struct audit_entry *e, const char *operation);
+/* Returns true if @e may come next after the entry number @last. The numbers
+ * have no gaps, except that a restore or recovery skips @e->count of them,
+ * which the lost history may have used. */
+bool audit_entry_follows(const struct audit_entry *e, uint64_t last);
 /* Computes the next hash of the chain. Before the call, @hash must hold the
  * hash of the previous log entry. Afterwards it holds the hash of the log entry
  * at @p. */

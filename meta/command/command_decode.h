@@ -107,6 +107,8 @@ struct command {
      * @content holds the bucket's Object Lock setting. */
     uint8_t flags;
     struct command_bytes rules; /* BUCKET_SHADOW; NULL: none */
+    uint64_t timeline;          /* TIMELINE_BEGIN */
+    uint64_t evidence;          /* DOUBT_RAISE, DOUBT_FORGET */
     const uint8_t *amounts;     /* read with command_amount */
     /* Some commands store their arguments in fields with unrelated names:
      * - AUDIT_CHECKPOINT has its entry number in @revision, its public key in

@@ -1,16 +1,16 @@
 /* Commands of erasures, as bytes. */
 #include "base/buf.h"
 #include "base/check.h"
+#include "meta/command/command_erase_again.h"
 #include "meta/command/command_internal.h"
 
 #define BEGINS 1 /* flags of ERASE_SOME */
 #define ENDS 2
 #define SEES_COPIES 4
 
-void command_erase_begin(struct buf *out, const struct command_erase *e,
-                         uint64_t time_ms)
+static void put_request(struct buf *out, const struct command_erase *e,
+                        uint64_t time_ms)
 {
-    command_put_head(out, COMMAND_ERASE_BEGIN);
     put_text(out, e->bucket);
     put_u8(out, (uint8_t)e->selector);
     put_text(out, e->key);
@@ -20,6 +20,23 @@ void command_erase_begin(struct buf *out, const struct command_erase *e,
     put_text(out, e->reason);
     put_text(out, e->by);
     put_u64(out, time_ms);
+}
+
+void command_erase_begin(struct buf *out, const struct command_erase *e,
+                         uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_ERASE_BEGIN);
+    put_request(out, e, time_ms);
+}
+
+void command_erase_again(struct buf *out, uint64_t request,
+                         enum erase_again_mode mode,
+                         const struct command_erase *e, uint64_t created_ms)
+{
+    command_put_head(out, COMMAND_ERASE_AGAIN);
+    put_u64(out, request);
+    put_u8(out, (uint8_t)mode);
+    put_request(out, e, created_ms);
 }
 
 static void put_pass(struct buf *out, uint64_t request, bool begin, bool end,
@@ -103,6 +120,18 @@ static void take_begin(struct decoder *d, struct command *c)
     decode_time(d, c);
 }
 
+static void take_again(struct decoder *d, struct command *c)
+{
+    take_request(d, c);
+    decode_note(d, "mode");
+    c->flags = get_u8(&d->r);
+    if (c->flags < ERASE_AGAIN_RUN || c->flags > ERASE_AGAIN_LISTED ||
+        c->request == 0 || c->request > INT64_MAX) {
+        wire_fail(&d->r);
+    }
+    take_begin(d, c);
+}
+
 static void take_some(struct decoder *d, struct command *c)
 {
     uint8_t flags;
@@ -139,6 +168,9 @@ void decode_erase(struct decoder *d, struct command *c)
     switch (c->type) {
         case COMMAND_ERASE_BEGIN:
             take_begin(d, c);
+            break;
+        case COMMAND_ERASE_AGAIN:
+            take_again(d, c);
             break;
         case COMMAND_ERASE_SHARE:
             take_share(d, c);

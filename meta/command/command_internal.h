@@ -142,6 +142,11 @@ void decode_record(struct decoder *d, struct command *c);
 
 void decode_site(struct decoder *d, struct command *c);
 
+/* ---- command_timeline.c, command_doubt.c ---- */
+
+void decode_timeline(struct decoder *d, struct command *c);
+void decode_doubt(struct decoder *d, struct command *c);
+
 /* ---- command_usage.c ---- */
 
 void decode_usage(struct decoder *d, struct command *c);

@@ -100,6 +100,11 @@
     X(BUCKET_SHARE, 104, 8, link, bucket_share)               \
     X(OWED_HISTORY, 105, 8, link, owed_walk)                  \
     X(SITE_ITEMS, 106, 8, site, site_items)                   \
+    X(TIMELINE_BEGIN, 150, 9, timeline, timeline_begin)       \
+    X(DOUBT_RAISE, 151, 9, doubt, doubt_raise)                \
+    X(DELETION_RESUME, 152, 9, doubt, deletion_resume)        \
+    X(DOUBT_FORGET, 153, 9, doubt, doubt_forget)              \
+    X(ERASE_AGAIN, 154, 9, erase, erase_again)                \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

@@ -297,6 +297,8 @@ int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err)
     out->objects = column_u64(s, 2);
     out->uploads = column_u64(s, 3);
     out->garbage = column_u64(s, 4);
+    out->timeline = column_u64(s, 5);
+    out->changed = column_u64(s, 6);
     meta_db_done(db, STMT_STATE_GET);
     out->clock_ms = get_time(db, STMT_CLOCK_GET);
     out->latest_ms = get_time(db, STMT_CLOCK_LATEST_GET);

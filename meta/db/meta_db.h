@@ -42,6 +42,8 @@ struct err;
 #define META_FORMAT_NAMES 12
 /* The first format whose programs keep every table of the shared chunks. */
 #define META_FORMAT_BUNDLES 12
+/* The first format whose programs keep timelines, and obey the table doubt. */
+#define META_FORMAT_TIMELINES 13
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -515,10 +517,19 @@ static inline uint64_t version_name_in_row(uint64_t flags, uint64_t seq,
                                           : seq;
 }
 
+/* Returns a row if the database has passed through the point with the timeline
+ * ?1 and the index ?2 (meta/command/command_timeline.h). With ?1 = 0 it returns
+ * the timelines that have reached that index, the oldest first. */
+#define META_SQL_PASSED                                                 \
+    "SELECT t.id FROM timeline t, state s WHERE ?1 IN (0, t.id)"        \
+    " AND ?2 <= iif(t.id = s.timeline, s.changed, t.changed) ORDER BY " \
+    "t.number"
+
 /* The single rows of tables state, clock and clock_latest. */
 struct meta_state {
     uint64_t applied; /* Raft index of the last entry applied */
     uint64_t buckets, objects, uploads, garbage; /* rows */
+    uint64_t timeline, changed; /* meta/command/command_timeline.h */
     uint64_t clock_ms;  /* the cluster time, from table clock; 0 if never set */
     uint64_t latest_ms; /* the highest value that clock_ms has had */
 };

@@ -413,6 +413,22 @@ static const char *const bundles_left =
     " PRIMARY KEY (hi, lo, body)) STRICT, WITHOUT ROWID;"
     "CREATE INDEX bundle_left_by_body ON bundle_left (body);";
 
+/* Format 13. The catalogue's history (apply_timeline.c), what does not fit it
+ * (apply_doubt.c), and its last restore or recovery (meta_rebuild.c). */
+static const char *const timelines =
+    "ALTER TABLE state ADD COLUMN timeline INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE state ADD COLUMN changed INTEGER NOT NULL DEFAULT 0;"
+    "CREATE TABLE timeline ("
+    " number INTEGER PRIMARY KEY, id INTEGER NOT NULL UNIQUE,"
+    " changed INTEGER NOT NULL, begun INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE doubt ("
+    " drive INTEGER PRIMARY KEY, kind INTEGER NOT NULL,"
+    " evidence INTEGER NOT NULL, since INTEGER NOT NULL,"
+    " resolved INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE restored ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), as_of INTEGER NOT NULL,"
+    " place INTEGER NOT NULL, erasures INTEGER NOT NULL) STRICT;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -427,7 +443,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {NULL}};
+    {&timelines}};
 
 const char *meta_sql_step(int format, int n)
 {

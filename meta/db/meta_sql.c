@@ -55,11 +55,11 @@ const char *const meta_sql[STMT_COUNT] = {
     [STMT_ROLLBACK] = "ROLLBACK",
     [STMT_READ] = "BEGIN",
     [STMT_STATE_GET] =
-        "SELECT applied, buckets, objects, uploads, garbage"
+        "SELECT applied, buckets, objects, uploads, garbage, timeline, changed"
         " FROM state",
     [STMT_STATE_SET] =
-        "UPDATE state SET applied = ?1, buckets = ?2,"
-        " objects = ?3, uploads = ?4, garbage = ?5",
+        "UPDATE state SET applied = ?1, buckets = ?2, objects = ?3,"
+        " uploads = ?4, garbage = ?5, timeline = ?6, changed = ?7",
     [STMT_BUCKET_ID] =
         "SELECT id, flags, due, shared FROM bucket WHERE name = ?1",
     [STMT_BUCKET_DUE] = "UPDATE bucket SET due = ?2 WHERE id = ?1",
@@ -532,7 +532,8 @@ const char *const meta_sql[STMT_COUNT] = {
         "INSERT INTO erasure (id, bucket, selector, key, version, field,"
         " value, reason, who, created, state, versions, keys, bytes, held,"
         " retained, until, digest, done, entry) VALUES ("
-        " (SELECT ifnull(max(id), 0) + 1 FROM erasure), ?1, ?2, ?3, ?4, ?5,"
+        " (SELECT max(ifnull(max(id), 0), (SELECT ifnull(max(erasures), 0)"
+        " FROM restored)) + 1 FROM erasure), ?1, ?2, ?3, ?4, ?5,"
         " ?6, ?7, ?8, ?9, 1, 0, 0, 0, 0, 0, 0, ?10, 0, 0) RETURNING id",
     [STMT_ERASURE_SHARE] =
         "INSERT OR IGNORE INTO erasure (id, bucket, selector, key, version,"

@@ -210,7 +210,7 @@ static int follow(struct meta_db *db, uint64_t *number,
             break;
         }
         audit_chain(hash, p, len);
-        if (e.number != *number + 1 ||
+        if (!audit_entry_follows(&e, *number) ||
             sqlite3_column_bytes(s, 0) != AUDIT_HASH ||
             memcmp(sqlite3_column_blob(s, 0), hash, AUDIT_HASH) != 0) {
             rc = err_set(err, ERR_CORRUPT,
@@ -218,7 +218,7 @@ static int follow(struct meta_db *db, uint64_t *number,
                          (unsigned long long)*number + 1);
             break;
         }
-        (*number)++;
+        *number = e.number;
     }
     meta_db_done(db, STMT_AUDIT_LIST);
     return rc;

@@ -817,47 +817,6 @@ void meta_garbage_free(struct meta_garbage *g)
 }
 
 /* Is there a row of the run, and, for @named, does an object have it? */
-static bool run_known_in(struct meta *m, uint64_t hi, uint64_t lo, bool named)
-{
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = 0;
-    bool known;
-
-    if (meta_read_begin(m, &db, NULL) != 0) {
-        return true;
-    }
-    s = meta_db_stmt(db, STMT_RUN_GET);
-    bind_u64(s, 1, hi);
-    bind_u64(s, 2, lo);
-    known = meta_read_step(db, s, &rc, NULL) != 0;
-    if (known && rc == 0 && named) {
-        known = sqlite3_column_int64(s, 0) > 0;
-    }
-    meta_read_end(m, db);
-    return known;
-}
-
-static bool run_known(struct meta *m, uint64_t hi, uint64_t lo, bool named)
-{
-    bool known = false;
-
-    for (unsigned i = 0; i < meta_partitions(m) && !known; i++) {
-        known = run_known_in(meta_partition(m, i), hi, lo, named);
-    }
-    return known;
-}
-
-bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo)
-{
-    return run_known(m, hi, lo, false);
-}
-
-bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo)
-{
-    return run_known(m, hi, lo, true);
-}
-
 int meta_layout(struct meta *m, uint32_t *epoch, struct buf *out,
                 struct err *err)
 {

@@ -261,7 +261,12 @@ int meta_each_manifest(struct meta *m, manifest_fn fn, void *arg,
 /* ---- a dump ---- */
 
 static const char *const dumps[] = {
-    "SELECT 'state', * FROM state",
+    "SELECT 'state', id, applied, buckets, objects, uploads, garbage FROM "
+    "state",
+    "SELECT 'timeline', *, (SELECT changed FROM state WHERE timeline = t.id)"
+    " FROM timeline t ORDER BY number",
+    "SELECT 'doubt', * FROM doubt ORDER BY drive",
+    "SELECT 'restored', * FROM restored",
     "SELECT 'bucket', * FROM bucket ORDER BY id",
     "SELECT 'bucket_config', * FROM bucket_config ORDER BY bucket, kind",
     "SELECT 'version', * FROM version ORDER BY bucket, key, version",

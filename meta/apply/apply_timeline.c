@@ -1,0 +1,71 @@
+/* Timelines (meta/command/command_timeline.h). The table timeline has a row for
+ * each. The current point is in the table state, which every
+ * transaction writes anyway. */
+#include "meta/apply/apply_step.h"
+#include "meta/command/command_timeline.h"
+#include "meta/command/partition.h"
+#include "meta/db/query.h"
+
+static uint64_t entry_of(const struct step *s)
+{
+    return partition_unmark(s->id) / META_IDS_PER_ENTRY;
+}
+
+static int end_current(struct step *s)
+{
+    struct query q = query_open(
+        s->db, s->err, "UPDATE timeline SET changed = ?2 WHERE id = ?1");
+
+    bind_u64(q.row, 1, s->a->state.timeline);
+    bind_u64(q.row, 2, s->a->state.changed);
+    return query_run(&q);
+}
+
+static int forget_oldest(struct step *s)
+{
+    struct query q =
+        query_open(s->db, s->err,
+                   "DELETE FROM timeline"
+                   " WHERE number <= (SELECT max(number) FROM timeline) - ?1");
+
+    bind_u64(q.row, 1, META_TIMELINES_MAX);
+    return query_run(&q);
+}
+
+int apply_timeline_begin(struct step *s)
+{
+    struct query q = query_open(s->db, s->err,
+                                "INSERT OR IGNORE INTO timeline (id, changed,"
+                                " begun) VALUES (?1, 0, ?2)");
+    int rc;
+
+    bind_u64(q.row, 1, s->c->timeline);
+    bind_u64(q.row, 2, s->c->time_ms);
+    rc = query_run(&q);
+    if (rc != 0 || sqlite3_changes(s->db->sqlite) == 0) {
+        return rc;
+    }
+    rc = end_current(s);
+    if (rc == 0) {
+        rc = forget_oldest(s);
+    }
+    if (s->a->state.timeline ==
+        0) { /* anything before may have been a change */
+        s->a->state.changed = entry_of(s);
+    }
+    s->a->state.timeline = s->c->timeline;
+    s->a->moves++;
+    return rc == 0
+               ? meta_db_require_format(s->db, META_FORMAT_TIMELINES, s->err)
+               : rc;
+}
+
+void timeline_note(struct step *s)
+{
+    /* Before the first timeline, some copies may be kept by older programs. */
+    if (s->status == 0 && s->a->state.timeline != 0 &&
+        command_is_change((int)s->c->type)) {
+        s->a->state.changed = entry_of(s);
+        s->a->moves++;
+    }
+}

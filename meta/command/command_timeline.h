@@ -1,0 +1,29 @@
+/* command_timeline.h: names each point in the history of a catalogue.
+ *
+ * A log index cannot name such a point, because a catalogue that is restored or
+ * rolled back uses the same index again for other commands. So every start of a
+ * server begins a new *timeline* with a random id, in each partition. A *point*
+ * is a timeline and the index of the last change. The catalogue keeps the last
+ * point of each earlier timeline. So it has passed through a point exactly if
+ * it has that timeline, with at least that index.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_META_COMMAND_TIMELINE_H
+#define GODWIT_META_COMMAND_TIMELINE_H
+
+#include "meta/command/command.h"
+
+/* A partition forgets older timelines, so that a server that keeps restarting
+ * cannot fill it. A drive that was away for so many starts is in doubt. */
+#define META_TIMELINES_MAX 10000
+
+/* Begins the timeline @id, which is 1 to 2^63 - 1, in the partition to which
+ * the command is proposed. Does nothing if that timeline exists. */
+void command_timeline_begin(struct buf *out, uint64_t id, uint64_t time_ms);
+
+/* Returns true if a command of @type counts as a change. The others are
+ * bookkeeping that an idle store also does, and that nobody would miss. */
+bool command_is_change(int type);
+
+#endif
