@@ -1,0 +1,142 @@
+#include "meta/restore/losses.h"
+
+#include "base/err.h"
+#include "meta/restore/survivor.h"
+
+#define NAMES_MAX 20
+#define NAME_BYTES_MAX 200
+
+/* Runs @select in one catalogue, and counts the rows for which @probe finds a
+ * row in the other (survivor_join). The first column is the name to show, or
+ * NULL. */
+struct loss_kind {
+    const char *what;
+    enum { OF_BACKUP, OF_NEWER } rows;
+    bool everywhere; /* not only in the first partition */
+    const char *select, *probe;
+};
+
+#define NONE(select) "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM " select ")"
+#define VERSIONS(columns, where)                   \
+    "SELECT " columns " FROM version WHERE " where \
+    " UNION ALL SELECT " columns " FROM history WHERE " where
+#define SAME_VERSION "bucket = ?1 AND key = ?2 AND seq = ?3"
+#define NO_VERSION(where) \
+    NONE("(" VERSIONS("1", SAME_VERSION " AND " where) ")")
+#define KEY_WITH_TERMS "access_key k LEFT JOIN key_terms t ON t.id = k.id"
+/* The kinds from 100 on, and 16, record the progress of jobs. */
+#define SETTINGS                                                         \
+    "(SELECT group_concat(kind || ':' || hex(value)) FROM bucket_config" \
+    " WHERE bucket = b.id AND kind BETWEEN 1 AND 99 AND kind <> 16)"
+
+static const struct loss_kind kinds[] = {
+    {"removed users that come back", OF_BACKUP, false,
+     "SELECT name, name FROM user", NONE("user WHERE name = ?1")},
+    {"removed or changed access keys that work as before", OF_BACKUP, false,
+     "SELECT k.id, k.id, secret, terms FROM " KEY_WITH_TERMS,
+     NONE(KEY_WITH_TERMS " WHERE k.id = ?1 AND secret = ?2 AND terms IS ?3")},
+    {"users that get their old policy back", OF_BACKUP, false,
+     "SELECT name, name, policy FROM user",
+     "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
+    {"groups that get their old policy or members back", OF_BACKUP, false,
+     "SELECT name, name, policy, (SELECT group_concat(user) FROM group_member"
+     " WHERE user_group = name) FROM user_group",
+     NONE("user_group WHERE name = ?1 AND policy = ?2 AND ?3 IS (SELECT"
+          " group_concat(user) FROM group_member WHERE user_group = name)")},
+    {"revoked or removed devices that may deliver again", OF_BACKUP, false,
+     "SELECT name, name, number FROM device WHERE state = 1",
+     NONE("device WHERE name = ?1 AND number = ?2 AND state = 1")},
+    {"disabled master keys that work again", OF_NEWER, false,
+     "SELECT DISTINCT name, name FROM master_key WHERE disabled",
+     "SELECT 1 FROM master_key WHERE name = ?1 AND NOT disabled"},
+    {"buckets that get their old policy, lock or other settings back", OF_NEWER,
+     false, "SELECT name, name, " SETTINGS " FROM bucket b",
+     "SELECT 1 FROM bucket b WHERE name = ?1 AND ?2 IS NOT " SETTINGS},
+    {"new buckets that are lost", OF_NEWER, false,
+     "SELECT name, name FROM bucket", NONE("bucket WHERE name = ?1")},
+    {"new users that are lost", OF_NEWER, false, "SELECT name, name FROM user",
+     NONE("user WHERE name = ?1")},
+    {"versions whose lock, retention or legal hold is lost", OF_NEWER, true,
+     VERSIONS("(SELECT name FROM bucket b WHERE b.id = bucket) || '/' ||"
+              " CAST(key AS TEXT), bucket, key, seq, lock, retain, flags",
+              "lock <> 0 OR flags & 4 OR flags >> 16"),
+     NO_VERSION("lock >= ?4 AND retain >= ?5 AND flags & 4 >= ?6 & 4"
+                " AND flags >> 16 >= ?6 >> 16")},
+    {"new versions that are lost", OF_NEWER, true,
+     VERSIONS("NULL, bucket, key, seq, modified", "true"),
+     NO_VERSION("modified = ?4")},
+    {"deleted or overwritten versions that are listed again", OF_BACKUP, true,
+     VERSIONS("NULL, bucket, key, seq, modified", "true"),
+     NO_VERSION("modified = ?4")},
+};
+
+_Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
+
+struct sum {
+    uint64_t *count;
+    struct buf *names;
+};
+
+static bool add_row(void *arg, sqlite3_stmt *row)
+{
+    const struct sum *s = arg;
+    const char *name = (const char *)sqlite3_column_text(row, 0);
+
+    if (name != NULL && *s->count < NAMES_MAX) {
+        size_t at = s->names->len;
+        buf_printf(s->names, "%s%.*s", at > 0 ? ", " : "", NAME_BYTES_MAX,
+                   name);
+        for (; at < s->names->len; at++) { /* a name must not begin a line */
+            s->names->data[at] =
+                s->names->data[at] < ' ' ? '?' : s->names->data[at];
+        }
+    } else if (name != NULL && *s->count == NAMES_MAX) {
+        buf_str(s->names, " and more");
+    }
+    ++*s->count;
+    return true;
+}
+
+int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
+               struct meta_db *backup, struct err *err)
+{
+    int first = 0;
+
+    for (size_t i = 0; i < LOSS_KINDS; i++) {
+        const struct loss_kind *k = &kinds[i];
+        struct sum sum = {&l->count[i], &l->names[i]};
+        int rc = 0;
+        if (partition == 0 || k->everywhere) {
+            rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
+                               k->rows == OF_NEWER ? backup : newer, k->probe,
+                               add_row, &sum, first == 0 ? err : NULL);
+        }
+        first = first != 0 ? first : rc;
+    }
+    return first;
+}
+
+bool losses_print(const struct losses *l, struct buf *out)
+{
+    size_t before = out->len;
+
+    for (size_t i = 0; i < LOSS_KINDS; i++) {
+        if (l->count[i] == 0) {
+            continue;
+        }
+        buf_printf(out, "  %s: %llu", kinds[i].what,
+                   (unsigned long long)l->count[i]);
+        if (l->names[i].len > 0) {
+            buf_printf(out, " (%s)", (const char *)l->names[i].data);
+        }
+        buf_char(out, '\n');
+    }
+    return out->len > before;
+}
+
+void losses_free(struct losses *l)
+{
+    for (size_t i = 0; i < LOSS_KINDS; i++) {
+        buf_free(&l->names[i]);
+    }
+}

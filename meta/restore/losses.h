@@ -1,0 +1,33 @@
+/* losses.h: finds what a newer catalogue has, and a backup would undo.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_LOSSES_H
+#define GODWIT_META_LOSSES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+
+struct err;
+struct meta_db;
+
+#define LOSS_KINDS 12
+
+/* The sums over all partitions. They start zeroed. */
+struct losses {
+    uint64_t count[LOSS_KINDS];
+    struct buf names[LOSS_KINDS]; /* the first few */
+};
+
+/* Adds the losses in one @partition. It goes on after an error, and returns the
+ * first. */
+int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
+               struct meta_db *backup, struct err *err);
+/* Appends an indented line for each kind of loss. Returns false if there is
+ * none. */
+bool losses_print(const struct losses *l, struct buf *out);
+void losses_free(struct losses *l);
+
+#endif

@@ -1,0 +1,249 @@
+#include "meta/restore/lost_erasures.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/wire.h"
+#include "crypto/digest.h"
+#include "meta/db/query.h"
+#include "meta/read/meta_internal.h"
+#include "meta/restore/survivor.h"
+
+#define MAGIC 0x31414547u /* "GEA1" */
+#define FILE_MAX ((size_t)1 << 31)
+
+bool lost_erasure_is_whole(const struct lost_erasure *e)
+{
+    return e->request.state == META_ERASE_DONE &&
+           e->request.selector != META_ERASE_VERSION;
+}
+
+/* Doubles the array of @count items of @size whenever it is full. */
+static void *grown(void *items, size_t count, size_t size)
+{
+    bool full = (count & (count - 1)) == 0;
+
+    return full ? mem_realloc(items, (count > 0 ? 2 * count : 1) * size)
+                : items;
+}
+
+static struct lost_erasure *add_request(struct lost_erasures *l)
+{
+    l->items = grown(l->items, l->count, sizeof *l->items);
+    l->items[l->count] = (struct lost_erasure){.era = 0};
+    return &l->items[l->count++];
+}
+
+static struct meta_erased *add_version(struct lost_erasure *e)
+{
+    e->erased = grown(e->erased, e->erased_count, sizeof *e->erased);
+    e->erased[e->erased_count] = (struct meta_erased){.key = NULL};
+    return &e->erased[e->erased_count++];
+}
+
+void lost_erasures_free(struct lost_erasures *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        meta_erase_free(&l->items[i].request);
+        meta_erased_free(l->items[i].erased, l->items[i].erased_count);
+    }
+    free(l->items);
+    *l = (struct lost_erasures){0};
+}
+
+/* ---- from a database ---- */
+
+struct finding {
+    struct lost_erasures *list;
+    uint64_t era, *by_policy;
+};
+
+static bool take_request(void *arg, sqlite3_stmt *row)
+{
+    const struct finding *f = arg;
+    struct lost_erasure *e;
+
+    if (column_u64(row, 4) == META_ERASE_POLICY) {
+        ++*f->by_policy;
+        return true;
+    }
+    e = add_request(f->list);
+    e->era = f->era;
+    e->request = (struct meta_erase){
+        .id = column_u64(row, 1),
+        .created_ms = column_u64(row, 2),
+        .state = (enum meta_erase_state)column_u64(row, 3),
+        .selector = (enum meta_erase_selector)column_u64(row, 4),
+        .version = column_u64(row, 5),
+        .bucket = meta_column_text(row, 6),
+        .key = meta_column_text(row, 7),
+        .field = meta_column_text(row, 8),
+        .value = meta_column_text(row, 9),
+        .reason = meta_column_text(row, 10),
+        .by = meta_column_text(row, 11)};
+    return true;
+}
+
+int lost_erasures_find(struct lost_erasures *l, struct meta_db *survivor,
+                       uint64_t era, struct meta_db *replacement,
+                       uint64_t *by_policy, struct err *err)
+{
+    struct finding f = {l, era, by_policy};
+
+    /* The states 3 and 4 are the ended ones. */
+    return survivor_join(
+        survivor,
+        "SELECT 0, id, created, state, selector, version, bucket, key, field,"
+        " value, reason, who FROM erasure ORDER BY id",
+        replacement != NULL ? replacement : survivor,
+        replacement != NULL
+            ? "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM erasure WHERE id = ?1"
+              " AND created = ?2 AND (state >= 3 OR state = ?3))"
+            : "SELECT 1",
+        take_request, &f, err);
+}
+
+int lost_erasures_list(struct lost_erasures *l, size_t first,
+                       struct meta_db *survivor, struct err *err)
+{
+    struct query q = query_open(
+        survivor, err,
+        "SELECT key, version, size, etag, how FROM erased WHERE request = ?1");
+
+    for (size_t i = first; i < l->count && q.status == 0; i++) {
+        struct lost_erasure *e = &l->items[i];
+        sqlite3_reset(q.row);
+        bind_u64(q.row, 1, e->request.id);
+        while (!lost_erasure_is_whole(e) && query_next(&q)) {
+            struct meta_erased *v = add_version(e);
+            v->key = meta_column_text(q.row, 0);
+            v->version = column_u64(q.row, 1);
+            v->size_bytes = column_u64(q.row, 2);
+            meta_column_etag(q.row, 3, v->etag);
+            v->how = (enum meta_erased_how)column_u64(q.row, 4);
+        }
+    }
+    return query_close(&q);
+}
+
+/* ---- the file ---- */
+
+static void encode(struct buf *out, const struct lost_erasure *e)
+{
+    const struct meta_erase *r = &e->request;
+    const char *texts[] = {r->bucket, r->key,    r->field,
+                           r->value,  r->reason, r->by};
+
+    put_u64(out, e->era);
+    put_u64(out, r->id);
+    put_u64(out, r->created_ms);
+    put_u8(out, (uint8_t)r->state);
+    put_u8(out, (uint8_t)r->selector);
+    put_u64(out, r->version);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        put_text(out, texts[i]);
+    }
+    put_u32(out, (uint32_t)e->erased_count);
+    for (size_t i = 0; i < e->erased_count; i++) {
+        put_text(out, e->erased[i].key);
+        put_u64(out, e->erased[i].version);
+        put_u64(out, e->erased[i].size_bytes);
+        put_text(out, e->erased[i].etag);
+        put_u8(out, (uint8_t)e->erased[i].how);
+    }
+}
+
+static char *take_text(struct wire_reader *in, size_t max)
+{
+    char *text = get_text(in, max);
+
+    if (text == NULL) {
+        wire_fail(in);
+    }
+    return text;
+}
+
+static void decode(struct wire_reader *in, struct lost_erasure *e)
+{
+    struct meta_erase *r = &e->request;
+    char **texts[] = {&r->bucket, &r->key,    &r->field,
+                      &r->value,  &r->reason, &r->by};
+
+    e->era = get_u64(in);
+    r->id = get_u64(in);
+    r->created_ms = get_u64(in);
+    r->state = (enum meta_erase_state)get_u8(in);
+    r->selector = (enum meta_erase_selector)get_u8(in);
+    r->version = get_u64(in);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        *texts[i] = take_text(in, META_KEY_MAX);
+    }
+    for (uint32_t left = get_u32(in); left > 0 && wire_ok(in); left--) {
+        struct meta_erased *v = add_version(e);
+        char *etag;
+        v->key = take_text(in, META_KEY_MAX);
+        v->version = get_u64(in);
+        v->size_bytes = get_u64(in);
+        etag = take_text(in, META_ETAG_MAX);
+        strcpy(v->etag, etag != NULL ? etag : "");
+        free(etag);
+        v->how = (enum meta_erased_how)get_u8(in);
+    }
+}
+
+static char *path_of(const char *data)
+{
+    return mem_printf("%s/erase-again", data);
+}
+
+int lost_erasures_load(const char *data, struct lost_erasures *l,
+                       struct err *err)
+{
+    char *path = path_of(data);
+    struct buf file = {0};
+    struct wire_reader in;
+    int rc = fs_read(path, FILE_MAX, &file, err);
+    size_t len = file.len >= 4 ? file.len - 4 : 0;
+
+    wire_init(&in, file.data, len);
+    if (get_u32(&in) != MAGIC ||
+        load_u32(file.data + len) != crc32c(0, file.data, len)) {
+        wire_fail(&in);
+    }
+    while (wire_ok(&in) && in.left > 0) {
+        decode(&in, add_request(l));
+    }
+    if (rc == 0 && !wire_ok(&in)) {
+        rc = err_set(
+            err, ERR_CORRUPT,
+            "%s: this list of erasures to repeat is damaged: remove it, "
+            "and restore again or request the erasures again",
+            path);
+    }
+    buf_free(&file);
+    free(path);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int lost_erasures_save(const char *data, const struct lost_erasures *l,
+                       struct err *err)
+{
+    char *path = path_of(data);
+    struct buf file = {0};
+    int rc;
+
+    put_u32(&file, MAGIC);
+    for (size_t i = 0; i < l->count; i++) {
+        encode(&file, &l->items[i]);
+    }
+    put_u32(&file, crc32c(0, file.data, file.len));
+    rc = l->count > 0 ? fs_write(path, file.data, file.len, 0600, err)
+                      : fs_wipe(path, err);
+    buf_free(&file);
+    free(path);
+    return rc;
+}

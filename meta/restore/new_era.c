@@ -1,0 +1,157 @@
+#include "meta/restore/new_era.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "meta/apply/apply_step.h"
+#include "meta/command/command_doubt.h"
+#include "meta/command/command_timeline.h"
+#include "meta/db/meta_era.h"
+#include "meta/db/query.h"
+
+static const struct {
+    const char *select;
+    uint64_t least, per_second; /* what is skipped */
+    uint64_t end;               /* of the counter's range */
+} counters[ERA_COUNTERS] = {
+    [ERA_ERA] = {"SELECT id FROM era", 1, 0, META_ERA_MAX},
+    /* A version id has 40 bits for the index. */
+    [ERA_INDEX] = {"SELECT applied FROM state", 1u << 31, 1024, 1ull << 40},
+    [ERA_AUDIT] = {"SELECT number FROM audit_state", 1000000000, 10000,
+                   1ull << 53},
+    [ERA_ERASURE] = {"SELECT max((SELECT ifnull(max(id), 0) FROM erasure),"
+                     " (SELECT ifnull(max(erasures), 0) FROM restored))",
+                     10000, 10, 1ull << 53},
+    [ERA_SERVER] = {"SELECT next_server FROM cluster", 100, 0, UINT16_MAX},
+    [ERA_DRIVE] = {"SELECT next_drive FROM cluster", 1000, 0, UINT16_MAX},
+};
+
+void era_used_add(struct era_used *used, struct meta_db *db)
+{
+    for (size_t i = 0; i < ERA_COUNTERS; i++) {
+        uint64_t value = 0;
+        query_number(db, counters[i].select, &value, NULL);
+        used->value[i] = value > used->value[i] ? value : used->value[i];
+    }
+}
+
+uint64_t era_skip(enum era_counter counter, uint64_t used, uint64_t age_ms)
+{
+    uint64_t end = counters[counter].end;
+    uint64_t skip = counters[counter].least +
+                    age_ms / 100 * counters[counter].per_second / 10;
+    /* No number of restores may use up a range. */
+    uint64_t most = used < end ? (end - used) / 16 : 0;
+
+    return used + (skip < most ? skip : most);
+}
+
+static uint64_t skipped(const struct era_start *s, enum era_counter counter)
+{
+    return era_skip(counter, s->used.value[counter],
+                    s->now_ms > s->as_of_ms ? s->now_ms - s->as_of_ms : 0);
+}
+
+/* Applies @command as the next entry, and frees it. */
+static int apply_next(struct meta_apply *a, struct buf *command,
+                      struct err *err)
+{
+    size_t size = command_batch_size(1, command->len);
+    uint8_t *entry = mem_alloc(size);
+    int rc;
+
+    command_batch_put(command_batch_head(entry, 1), command->data,
+                      command->len);
+    rc = meta_apply_entry(a, a->state.applied + 1, entry, size, NULL, err);
+    free(entry);
+    buf_free(command);
+    return rc;
+}
+
+static int record_restore(struct meta_apply *a, const struct era_start *s,
+                          struct err *err)
+{
+    struct query q = query_open(
+        a->db, err, "INSERT OR REPLACE INTO restored VALUES (1, ?1, ?2, ?3)");
+
+    bind_u64(q.row, 1, s->as_of_ms);
+    bind_u64(q.row, 2, version_number_from(a->state.applied));
+    bind_u64(q.row, 3, skipped(s, ERA_ERASURE));
+    return query_run(&q);
+}
+
+/* Servers of older releases would delete what must be kept, so the registry
+ * shuts them out. */
+static int renew_registry(struct meta_apply *a, const struct era_start *s,
+                          struct err *err)
+{
+    struct query ids = query_open(
+        a->db, err, "UPDATE cluster SET next_server = ?1, next_drive = ?2");
+    struct query formats =
+        query_open(a->db, err, "UPDATE server SET format = max(format, ?1)");
+    int rc;
+
+    bind_u64(ids.row, 1, skipped(s, ERA_SERVER));
+    bind_u64(ids.row, 2, skipped(s, ERA_DRIVE));
+    bind_u64(formats.row, 1, META_FORMAT_DOUBTS);
+    rc = query_run(&ids);
+    return query_run(&formats) != 0 ? formats.status : rc;
+}
+
+static int audit_restore(struct meta_apply *a, const struct era_start *s,
+                         struct err *err)
+{
+    struct audit_entry e = {
+        .kind = AUDIT_CHANGE, .time_ms = s->now_ms, .server = s->server};
+    struct query q =
+        query_open(a->db, err, "UPDATE audit_state SET number = ?1");
+    struct buf draft = {0}, command = {0};
+    char when[TEXT_TIME_MAX], detail[TEXT_TIME_MAX + 16];
+    uint64_t last = 0;
+    int rc = query_number(a->db, counters[ERA_AUDIT].select, &last, err);
+
+    bind_u64(q.row, 1, skipped(s, ERA_AUDIT));
+    if (query_run(&q) != 0 || rc != 0) {
+        return rc != 0 ? rc : q.status;
+    }
+    e.count = skipped(s, ERA_AUDIT) - last;
+    text_iso8601(s->as_of_ms, when);
+    snprintf(detail, sizeof detail, "as_of=%s", when);
+    audit_set_text(&e, AUDIT_TEXT_OPERATION,
+                   s->recovered ? AUDIT_RECOVER : AUDIT_RESTORE);
+    audit_set_text(&e, AUDIT_TEXT_DETAIL, detail);
+    command_audit_draft(&draft, &e);
+    command_audit_append(&command, NULL, draft.data, draft.len, 1);
+    buf_free(&draft);
+    return apply_next(a, &command, err);
+}
+
+int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
+{
+    uint64_t era = skipped(s, ERA_ERA);
+    struct buf command = {0};
+    int rc;
+
+    era = s->now_ms > era ? s->now_ms : era;
+    /* The backup's timeline ends here, so that what it went on to do is
+     * lacking.
+     */
+    command_timeline_begin(&command, rng_u64() >> 1 | 1, s->now_ms);
+    rc = apply_next(a, &command, err);
+    meta_apply_empty(a, skipped(s, ERA_INDEX));
+    if (rc == 0) {
+        rc = record_restore(a, s, err);
+    }
+    if (rc == 0 && a->partition == 0) {
+        command_doubt_raise(&command, DOUBT_OF_CATALOGUE, DOUBT_RESTORED, era,
+                            s->as_of_ms);
+        rc = apply_next(a, &command, err);
+        rc = rc == 0 ? renew_registry(a, s, err) : rc;
+        rc = rc == 0 ? audit_restore(a, s, err) : rc;
+    }
+    return rc == 0 ? meta_era_set(a->db->sqlite, era, err) : rc;
+}

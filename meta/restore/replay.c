@@ -1,0 +1,110 @@
+#include "meta/restore/replay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/apply/meta_apply.h"
+#include "meta/raft/raft_entry.h"
+#include "meta/raft/raft_log.h"
+#include "meta/raft/raft_snapshot.h"
+
+#define BATCH_BYTES (4u << 20)
+
+struct replay {
+    struct meta_apply *apply;
+    bool commits;
+    uint64_t entries;
+    size_t bytes;
+};
+
+static int replay_entry(void *arg, const struct raft_log_entry *e,
+                        struct err *err)
+{
+    struct replay *r = arg;
+    int rc = 0;
+
+    if (e->index <= r->apply->state.applied) {
+        return 0;
+    }
+    if (e->type == RAFT_ENTRY_COMMAND) {
+        rc = meta_apply_entry(r->apply, e->index, e->data, e->len, NULL, err);
+        r->entries++;
+    } else {
+        meta_apply_empty(r->apply, e->index);
+    }
+    r->bytes += e->len;
+    if (rc == 0 && r->commits && r->bytes > BATCH_BYTES) {
+        r->bytes = 0;
+        rc = meta_apply_commit(r->apply, err);
+        if (rc == 0) {
+            rc = meta_apply_begin(r->apply, err);
+        }
+    }
+    return rc;
+}
+
+static int snapshot_index(const char *dir, uint64_t *out, struct err *err)
+{
+    char *path = mem_printf("%s/" SNAPSHOT_FILE, dir);
+    struct raft_base b;
+    int rc = raft_snapshot_read(path, &b, err);
+
+    *out = b.index;
+    raft_base_close(&b);
+    free(path);
+    return rc;
+}
+
+/* The log can be opened on a read-only disk, so it is told that it is on one.
+ */
+static int refuse_path(void *data, const char *path)
+{
+    (void)data;
+    (void)path;
+    errno = EROFS;
+    return -1;
+}
+
+static int refuse_open(void *data, const char *path, int flags)
+{
+    return (flags & O_ACCMODE) == O_RDONLY
+               ? raft_log_files_posix.open(data, path, flags)
+               : refuse_path(data, path);
+}
+
+static int refuse_rename(void *data, const char *from, const char *to)
+{
+    (void)to;
+    return refuse_path(data, from);
+}
+
+int replay_log(struct meta_apply *apply, const char *dir, bool commits,
+               uint64_t *entries, struct err *err)
+{
+    struct raft_log_files files = raft_log_files_posix;
+    struct raft_log_options o = {.dir = dir, .files = &files};
+    struct replay r = {.apply = apply, .commits = commits};
+    struct raft_log *log = NULL;
+    int rc = snapshot_index(dir, &o.after, err);
+
+    files.open = refuse_open;
+    files.rename = refuse_rename;
+    files.unlink = refuse_path;
+    if (rc == 0 && o.after > apply->state.applied) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "%s: the log begins after entry %llu, but the database "
+                     "ends with entry %llu",
+                     dir, (unsigned long long)o.after,
+                     (unsigned long long)apply->state.applied);
+    }
+    if (rc == 0) {
+        rc = raft_log_open(&o, replay_entry, &r, &log, err);
+        raft_log_close(rc == 0 ? log : NULL);
+    }
+    *entries += r.entries;
+    return rc == ERR_READ_ONLY ? 0
+                               : rc; /* there is no log, and none was made */
+}

@@ -1,0 +1,25 @@
+/* replay.h: applies the Raft log of a stopped server to a database.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_REPLAY_H
+#define GODWIT_META_REPLAY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+struct meta_apply;
+
+#define CATALOGUE_FILE "catalogue.db"
+#define SNAPSHOT_FILE "snapshot"
+
+/* Applies the entries of the log in @dir that @apply lacks, committed or not,
+ * and adds the number of those with commands to *@entries. The log's files do
+ * not change. @apply must be in a transaction, and is in one afterwards. With
+ * @commits, that may be a later one, so that none grows large. Returns
+ * ERR_CORRUPT if the log begins after the first entry that is needed. */
+int replay_log(struct meta_apply *apply, const char *dir, bool commits,
+               uint64_t *entries, struct err *err);
+
+#endif

@@ -1,0 +1,153 @@
+#include "meta/restore/survey.h"
+
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/meta_groups.h"
+#include "meta/restore/losses.h"
+#include "meta/restore/replay.h"
+#include "meta/restore/survivor.h"
+
+#define ERASURES_NAMED 20
+
+/* What one survivor has shown so far. */
+struct visit {
+    const char *dir;
+    size_t first_erasure;
+    uint64_t by_policy;
+    struct losses losses;
+    bool foreign, continues;
+    struct err trouble; /* the first */
+};
+
+static void note(struct visit *v, int rc, const struct err *err)
+{
+    if (rc != 0 && v->trouble.text[0] == '\0') {
+        v->trouble = *err;
+    }
+}
+
+/* @made is NULL if there is no new catalogue. */
+static void compare(struct survey *s, struct visit *v, unsigned partition,
+                    struct survivor *old, struct meta_db *made)
+{
+    struct err err = {{0}};
+
+    if (partition == 0) {
+        v->foreign = made != NULL && !survivor_is_related(old, made);
+    }
+    if (v->foreign) {
+        return;
+    }
+    if (partition == 0) {
+        note(v,
+             lost_erasures_find(&s->erasures, &old->db, old->era, made,
+                                &v->by_policy, &err),
+             &err);
+    }
+    note(v, lost_erasures_list(&s->erasures, v->first_erasure, &old->db, &err),
+         &err);
+    if (made == NULL) {
+        return;
+    }
+    era_used_add(&s->used[partition], &old->db);
+    if (survivor_continues(old, made)) {
+        v->continues = true;
+        note(v, losses_add(&v->losses, partition, &old->db, made, &err), &err);
+    }
+}
+
+static void visit_partition(struct survey *s, struct visit *v,
+                            unsigned partition)
+{
+    char *dir = meta_partition_dir(v->dir, partition);
+    char *made_dir =
+        s->made != NULL ? meta_partition_dir(s->made, partition) : NULL;
+    char *path =
+        s->made != NULL ? mem_printf("%s/" CATALOGUE_FILE, made_dir) : NULL;
+    struct meta_db made = {0};
+    struct survivor old;
+    struct err err = {{0}};
+    int rc = survivor_open(&old, dir, partition, path, &err);
+
+    if (rc == 0) {
+        rc = path != NULL ? meta_db_open(&made, path, META_DB_READER, &err) : 0;
+        if (rc == 0) {
+            compare(s, v, partition, &old, path != NULL ? &made : NULL);
+        }
+        meta_db_close(&made);
+        survivor_close(&old);
+    }
+    note(v, rc, &err);
+    /* Without its first partition, nothing shows whose catalogue it is. */
+    v->foreign = v->foreign || (rc != 0 && partition == 0);
+    free(path);
+    free(made_dir);
+    free(dir);
+}
+
+static void print_erasures(const struct survey *s, const struct visit *v,
+                           struct buf *out)
+{
+    size_t count = s->erasures.count - v->first_erasure;
+
+    for (size_t i = 0; i < count && i < ERASURES_NAMED; i++) {
+        if (i == 0) {
+            buf_printf(out,
+                       "  erasures that are applied again at the start: %zu (",
+                       count);
+        }
+        buf_printf(out, "%snumber %llu", i > 0 ? ", " : "",
+                   (unsigned long long)s->erasures.items[v->first_erasure + i]
+                       .request.id);
+    }
+    if (count > 0) {
+        buf_str(out, count > ERASURES_NAMED ? " and more)\n" : ")\n");
+    }
+    if (v->by_policy > 0) {
+        buf_printf(out,
+                   "  erasures by a bucket's policy, which that policy repeats "
+                   "when deletion resumes: %llu\n",
+                   (unsigned long long)v->by_policy);
+    }
+}
+
+static void report(struct survey *s, const struct visit *v)
+{
+    struct buf lines = {0};
+
+    print_erasures(s, v, &lines);
+    losses_print(&v->losses, &lines);
+    if (lines.len > 0) {
+        buf_printf(&s->report, "%s has changes that this undoes:\n%s", v->dir,
+                   (const char *)lines.data);
+    }
+    if (v->trouble.text[0] != '\0') {
+        buf_printf(&s->report, "%s cannot be read in full: %s\n", v->dir,
+                   v->trouble.text);
+    } else if (v->foreign) {
+        buf_printf(&s->report, "%s is the catalogue of another store\n",
+                   v->dir);
+    } else {
+        s->found_current = s->found_current || v->continues;
+    }
+    buf_free(&lines);
+}
+
+void survey_add(struct survey *s, const char *dir)
+{
+    struct visit v = {.dir = dir, .first_erasure = s->erasures.count};
+
+    for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {
+        visit_partition(s, &v, i);
+    }
+    report(s, &v);
+    losses_free(&v.losses);
+}
+
+void survey_free(struct survey *s)
+{
+    lost_erasures_free(&s->erasures);
+    buf_free(&s->report);
+}

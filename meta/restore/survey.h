@@ -1,0 +1,30 @@
+/* survey.h: compares a database that is about to become the catalogue with all
+ * that has survived of other ones.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_SURVEY_H
+#define GODWIT_META_SURVEY_H
+
+#include "base/buf.h"
+#include "meta/restore/lost_erasures.h"
+#include "meta/restore/new_era.h"
+
+struct survey {
+    /* The folder of each partition of the new catalogue is below @made. NULL if
+     * there is none, as when a server rejoins. */
+    const char *made;
+    unsigned partitions;
+    /* The results, which start zeroed: */
+    struct era_used *used; /* the caller's, one for each partition */
+    struct lost_erasures erasures;
+    struct buf report;  /* lines for the operator */
+    bool found_current; /* a survivor shows what happened after the backup */
+};
+
+/* Adds what the catalogue in the folder @dir has. What cannot be read is
+ * reported, and is no error. */
+void survey_add(struct survey *s, const char *dir);
+void survey_free(struct survey *s);
+
+#endif

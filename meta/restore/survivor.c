@@ -1,0 +1,144 @@
+#include "meta/restore/survivor.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/db/meta_era.h"
+#include "meta/db/query.h"
+#include "meta/restore/replay.h"
+
+/* On failure nothing is left open. */
+static int open_database(struct survivor *s, const char *path,
+                         unsigned partition, struct err *err)
+{
+    int rc = access(path, F_OK) == 0 ? 0 : err_errno(err, "%s", path);
+
+    *s = (struct survivor){.era = 0};
+    if (rc == 0) {
+        rc = meta_db_open(&s->db, path, META_DB_WRITER, err);
+    }
+    if (rc == 0) {
+        rc = meta_apply_init(&s->apply, &s->db, err);
+        s->apply.partition = partition;
+    }
+    if (rc == 0) {
+        rc = meta_era_get(s->db.sqlite, &s->era, err);
+    }
+    if (rc != 0) {
+        survivor_close(s);
+    }
+    return rc;
+}
+
+static int add_log(struct survivor *s, const char *dir)
+{
+    uint64_t entries = 0;
+    int rc = meta_apply_begin(&s->apply, NULL);
+
+    if (rc == 0) {
+        rc = replay_log(&s->apply, dir, false, &entries, NULL);
+    }
+    if (rc == 0) {
+        rc = meta_apply_write_state(&s->apply, NULL);
+    }
+    if (rc != 0) {
+        meta_apply_rollback(&s->apply, NULL);
+    }
+    return rc == 0 && entries == 0 ? ERR_NOT_FOUND : rc;
+}
+
+int survivor_open(struct survivor *s, const char *dir, unsigned partition,
+                  const char *older, struct err *err)
+{
+    char *path = mem_printf("%s/" CATALOGUE_FILE, dir);
+    int rc = open_database(s, path, partition, err);
+
+    if (rc == 0) {
+        add_log(s, dir); /* without it, only the last moments are missing */
+    } else if (older != NULL && open_database(s, older, partition, NULL) == 0) {
+        if (add_log(s, dir) == 0) {
+            rc = 0;
+        } else {
+            survivor_close(s);
+        }
+    }
+    free(path);
+    return rc;
+}
+
+void survivor_close(struct survivor *s)
+{
+    meta_db_close(&s->db); /* which rolls back */
+}
+
+int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,
+                  const char *probe,
+                  bool (*found)(void *arg, sqlite3_stmt *row), void *arg,
+                  struct err *err)
+{
+    struct query rows = query_open(from, err, select);
+    struct query q = query_open(in, err, probe);
+    bool more = true;
+    int rc;
+
+    while (more && q.status == 0 && query_next(&rows)) {
+        sqlite3_reset(q.row);
+        for (int i = 1; i < sqlite3_column_count(rows.row); i++) {
+            sqlite3_bind_value(q.row, i, sqlite3_column_value(rows.row, i));
+        }
+        more = !query_next(&q) || found(arg, rows.row);
+    }
+    rc = query_close(&q);
+    return query_close(&rows) != 0 ? rows.status : rc;
+}
+
+static bool note_any(void *arg, sqlite3_stmt *row)
+{
+    (void)row;
+    *(bool *)arg = true;
+    return false;
+}
+
+static bool shares(struct meta_db *other, const char *select,
+                   struct survivor *s, const char *probe)
+{
+    bool any = false;
+
+    survivor_join(other, select, &s->db, probe, note_any, &any, NULL);
+    return any;
+}
+
+bool survivor_is_related(struct survivor *s, struct meta_db *other)
+{
+    /* The catalogue of a single server does not hold the store's id. A name
+     * that was created in the same millisecond is as good. */
+    static const char *const kin[][2] = {
+        {"SELECT 0, id FROM timeline", "SELECT 1 FROM timeline WHERE id = ?1"},
+        {"SELECT 0, id FROM cluster", "SELECT 1 FROM cluster WHERE id = ?1"},
+        {"SELECT 0, name, created FROM master_key",
+         "SELECT 1 FROM master_key WHERE name = ?1 AND created = ?2"},
+        {"SELECT 0, name, created FROM bucket",
+         "SELECT 1 FROM bucket WHERE name = ?1 AND created = ?2"}};
+    bool related = false;
+
+    for (size_t i = 0; i < sizeof kin / sizeof kin[0] && !related; i++) {
+        related = shares(other, kin[i][0], s, kin[i][1]);
+    }
+    return related;
+}
+
+bool survivor_continues(struct survivor *s, struct meta_db *other)
+{
+    struct meta_state state = {0};
+
+    if (meta_state_get(other, &state, NULL) != 0) {
+        return false;
+    }
+    if (state.timeline == 0) { /* a backup of an older release */
+        return s->apply.state.applied >= state.applied;
+    }
+    return shares(other, "SELECT 0, timeline, changed FROM state", s,
+                  META_SQL_PASSED);
+}

@@ -1,0 +1,39 @@
+/* survivor.h: reads a catalogue that a restore replaces or finds beside it.
+ *
+ * The survivor's log is applied in a transaction that is never committed, so
+ * its rows stay as they are, and it can be put back.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_SURVIVOR_H
+#define GODWIT_META_SURVIVOR_H
+
+#include "meta/apply/meta_apply.h"
+
+struct survivor {
+    struct meta_db db;
+    struct meta_apply apply;
+    uint64_t era;
+};
+
+/* Opens @partition of the catalogue, whose folder is @dir. If its database
+ * cannot be read, its log is applied to the database @older instead, unless
+ * that is NULL. */
+int survivor_open(struct survivor *s, const char *dir, unsigned partition,
+                  const char *older, struct err *err);
+void survivor_close(struct survivor *s);
+
+/* Returns true if the two first partitions come from the same store. */
+bool survivor_is_related(struct survivor *s, struct meta_db *other);
+/* Returns true if the survivor has all changes of @other, and perhaps more. */
+bool survivor_continues(struct survivor *s, struct meta_db *other);
+
+/* For each row of @select in @from, runs @probe in @in with the row's columns
+ * after the first as parameters. Calls @found with the row if @probe returns a
+ * row, until @found returns false. */
+int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,
+                  const char *probe,
+                  bool (*found)(void *arg, sqlite3_stmt *row), void *arg,
+                  struct err *err);
+
+#endif

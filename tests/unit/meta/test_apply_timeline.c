@@ -1,0 +1,190 @@
+/* test_apply_timeline.c: the catalogue's history, and doubts about it.
+ *
+ * Goal: a catalogue has passed exactly the points that it went through; a doubt
+ * stays open until an operator resolves it; no counter goes back after a
+ * restore; the commands' bytes stay what they are.
+ * Method: commands on a database in memory.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/fs.h"
+#include "base/wire.h"
+#include "meta/command/command_doubt.h"
+#include "meta/command/command_erase_again.h"
+#include "meta/command/command_timeline.h"
+#include "meta/db/query.h"
+#include "meta/restore/new_era.h"
+#include "tests/lib/apply_base.h"
+
+#define GOLDEN "tests/golden/commands-timeline-v9.bin"
+#define YEAR_MS ((uint64_t)365 * 86400000)
+
+static void begin(struct base *b, uint64_t id)
+{
+    command_timeline_begin(&b->command, id, 1);
+    assert_int_equal(go(b), 0);
+}
+
+static int change(struct base *b, const char *bucket)
+{
+    command_bucket_create(&b->command, bucket, "o", 1);
+    return go(b);
+}
+
+static bool passed(struct base *b, uint64_t timeline, uint64_t index)
+{
+    struct query q = query_open(&b->db, NULL, META_SQL_PASSED);
+    bool found;
+
+    bind_u64(q.row, 1, timeline);
+    bind_u64(q.row, 2, index);
+    found = query_next(&q);
+    assert_int_equal(query_close(&q), 0);
+    return found;
+}
+
+static void only_changes_move_the_point(void **state)
+{
+    struct base b;
+    uint64_t index;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(change(&b, "before"), 0);
+    assert_int_equal(b.apply.state.changed, 0);
+    begin(&b, 7);
+    assert_int_equal(change(&b, "one"), 0);
+    index = b.apply.state.applied;
+    assert_int_equal(change(&b, "one"), ERR_BUCKET_EXISTS);
+    command_clock_follow(&b.command, &(struct command_clock){0, 5}, 1);
+    assert_int_equal(go(&b), 0);
+    assert_true(passed(&b, 7, index));
+    assert_false(passed(&b, 7, index + 1));
+    begin(&b, 8);
+    assert_int_equal(change(&b, "two"), 0);
+    begin(&b, 7); /* a repeated command */
+    assert_int_equal(b.apply.state.timeline, 8);
+    assert_true(passed(&b, 7, index));
+    assert_false(passed(&b, 7, index + 1));
+    assert_true(passed(&b, 8, index + 1));
+    assert_false(passed(&b, 9, 1));
+    base_close(&b);
+}
+
+static void the_oldest_timelines_are_forgotten(void **state)
+{
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    begin(&b, 1);
+    begin(&b, 2);
+    assert_int_equal(
+        meta_db_exec(&b.db, "UPDATE timeline SET number = 10000 WHERE id = 2",
+                     NULL),
+        0);
+    begin(&b, 3);
+    assert_false(passed(&b, 1, 0));
+    assert_true(passed(&b, 2, 0));
+    base_close(&b);
+}
+
+/* Returns the open doubt's kind, or 0. */
+static uint64_t raise_doubt(struct base *b, enum doubt_kind kind,
+                            uint64_t evidence)
+{
+    command_doubt_raise(&b->command, 3, kind, evidence, 1);
+    assert_int_equal(go(b), 0);
+    return number(b, "SELECT kind * NOT resolved FROM doubt");
+}
+
+static void a_resolved_doubt_permits_only_what_was_seen(void **state)
+{
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(raise_doubt(&b, DOUBT_ORPHANS, 1), DOUBT_ORPHANS);
+    assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 2), DOUBT_HISTORY);
+    assert_int_equal(raise_doubt(&b, DOUBT_ORPHANS, 3), DOUBT_HISTORY);
+    command_deletion_resume(&b.command, 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 2), 0);
+    assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 4), DOUBT_HISTORY);
+    command_doubt_forget(&b.command, 3, 2);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM doubt"), 1);
+    command_doubt_forget(&b.command, 3, 4);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM doubt"), 0);
+    base_close(&b);
+}
+
+static void no_number_of_restores_uses_up_a_counter(void **state)
+{
+    uint64_t index = 1, server = 1;
+
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        uint64_t next = era_skip(ERA_INDEX, index, 10 * YEAR_MS);
+        assert_in_range(next, index + 1000000, (1ull << 40) - 1);
+        index = next;
+    }
+    for (int i = 0; i < 1000; i++) {
+        server = era_skip(ERA_SERVER, server, 0);
+    }
+    assert_true(server < UINT16_MAX);
+    assert_true(era_skip(ERA_ERASURE, 5, 2000) >
+                era_skip(ERA_ERASURE, 5, 1000));
+}
+
+static void the_golden_file_is_written_and_read_the_same(void **state)
+{
+    const struct command_erase e = {
+        "bkt", META_ERASE_PREFIX, "a/", 5, "", "", "why", "who"};
+    struct buf one[5] = {{0}}, all = {0}, have = {0};
+    struct command c;
+
+    (void)state;
+    command_timeline_begin(&one[0], 7, 12);
+    command_doubt_raise(&one[1], 3, DOUBT_HISTORY, 9, 13);
+    command_deletion_resume(&one[2], 14);
+    command_doubt_forget(&one[3], 3, 9);
+    command_erase_again(&one[4], 4, ERASE_AGAIN_RUN, &e, 15);
+    for (size_t i = 0; i < 5; i++) {
+        assert_int_equal(command_decode(one[i].data, one[i].len, &c, NULL), 0);
+        assert_int_equal(command_decode(one[i].data, one[i].len - 1, &c, NULL),
+                         ERR_BAD_INPUT);
+        put_blob(&all, one[i].data, one[i].len);
+        buf_free(&one[i]);
+    }
+    if (getenv("GOLDEN_WRITE") != NULL) {
+        assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);
+    }
+    assert_int_equal(fs_read(GOLDEN, 1 << 20, &have, NULL), 0);
+    assert_int_equal(have.len, all.len);
+    assert_memory_equal(have.data, all.data, all.len);
+    buf_free(&all);
+    buf_free(&have);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_changes_move_the_point),
+        cmocka_unit_test(the_oldest_timelines_are_forgotten),
+        cmocka_unit_test(a_resolved_doubt_permits_only_what_was_seen),
+        cmocka_unit_test(no_number_of_restores_uses_up_a_counter),
+        cmocka_unit_test(the_golden_file_is_written_and_read_the_same),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
