@@ -359,6 +359,14 @@ int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
     return 0;
 }
 
+bool fs_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
+           x.st_ino == y.st_ino;
+}
+
 char *fs_mount_point(const char *path)
 {
     char *mount = realpath(path, NULL);

@@ -8,6 +8,7 @@
 #ifndef GODWIT_BASE_FS_H
 #define GODWIT_BASE_FS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -57,6 +58,9 @@ int fs_lock(const char *path, int *fd, struct err *err);
  * ERR_READ_ONLY if the file system is mounted read-only. */
 int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
              struct err *err);
+
+/* Returns true if both paths exist and lead to the same file or folder. */
+bool fs_same_file(const char *a, const char *b);
 
 /* Returns the mount point that contains the folder @path, as an absolute path
  * without symbolic links, or NULL if the folder does not exist. The caller

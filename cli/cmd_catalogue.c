@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
@@ -24,13 +25,13 @@ struct options {
     struct cli_options common;
     char *data, *output, *from;
     char *master_key, *master_key_passphrase, *master_key_command;
-    bool force, yes;
+    bool force, yes, dry_run;
 };
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "data", STRING, data, NULL, 0, 0, "DIR",
-            "The data folder of the local server. Without it, backup and "
-            "shrink use the server at --endpoint."),
+            "The data folder of the local server. Without it, backup, "
+            "shrink and resume use the server at --endpoint."),
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
             "backup: write the backup to this new file."),
     CLI_ROW(struct options, "from", STRING, from, NULL, 0, 0, "FILE",
@@ -48,7 +49,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "restore: move an existing catalogue in DIR aside."),
     CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
-            "recover, rejoin: confirm that you want to proceed."),
+            "recover, rejoin, resume: confirm that you want to proceed."),
+    CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
+            "restore: only say what the restore would undo."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -184,12 +187,43 @@ static int ask_shrink(const struct options *o, struct err *err)
     return rc;
 }
 
-/* ---- restore, recover, rejoin ---- */
+/* ---- restore, recover, rejoin, resume ---- */
+
+#define PAUSED_TEXT \
+    "deletion stays paused until you run godwit catalogue resume\n"
+
+static void print_report(const char *report)
+{
+    while (*report != '\0') {
+        char *line = mem_strndup(report, strcspn(report, "\n"));
+        cli_print_name(line);
+        putchar('\n');
+        report += strlen(line) + (report[strlen(line)] != '\0');
+        free(line);
+    }
+    fflush(stdout);
+}
+
+static int confirm_restore(const struct meta_rebuild *r, const char *report,
+                           struct err *err)
+{
+    const struct options *o = r->arg;
+    char made[40];
+
+    (void)err;
+    printf("The backup is of %s UTC, log entry %llu.\n",
+           cli_time(r->made_ms, made), (unsigned long long)r->applied);
+    print_report(*report != '\0' ? report : "No later change is known here.");
+    return o->dry_run ? ERR_CLOSED : 0;
+}
 
 static int restore(const struct options *o, struct err *err)
 {
     const struct server_options server = of_server(o);
-    struct meta_rebuild r = {.from = o->from, .replace = o->force};
+    struct meta_rebuild r = {.from = o->from,
+                             .replace = o->force,
+                             .confirm = confirm_restore,
+                             .arg = (void *)o};
     char made[40];
     int rc = need(o->data, "--data DIR", err);
 
@@ -202,6 +236,10 @@ static int restore(const struct options *o, struct err *err)
             err_wrap(err, rc,
                      "add --force to move the existing catalogue aside");
         }
+    }
+    if (rc == ERR_CLOSED && o->dry_run) {
+        printf("nothing was changed\n");
+        return 0;
     }
     if (rc == 0) {
         printf(
@@ -216,6 +254,7 @@ static int restore(const struct options *o, struct err *err)
                 "on each other server: stop it, run godwit catalogue rejoin "
                 "--data DIR --yes, and start it\n");
         }
+        printf(PAUSED_TEXT);
     }
     free(r.aside);
     return rc;
@@ -231,10 +270,27 @@ static int sure(const struct options *o, const char *what, struct err *err)
     return rc;
 }
 
+static int confirm_recovery(const struct meta_rebuild *r, const char *report,
+                            struct err *err)
+{
+    const struct options *o = r->arg;
+
+    if (!r->member && !r->behind) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%s: this server is not in a cluster, so it cannot have "
+            "lost a majority, and its catalogue is not older than its "
+            "drives",
+            o->data);
+    }
+    print_report(report);
+    return 0;
+}
+
 static int recover(const struct options *o, struct err *err)
 {
     const struct server_options server = of_server(o);
-    struct meta_rebuild r = {0};
+    struct meta_rebuild r = {.confirm = confirm_recovery, .arg = (void *)o};
     int rc = sure(o,
                   "recover makes this server the only voter. Writes that never "
                   "reached this server will be lost. The other voters must "
@@ -248,11 +304,13 @@ static int recover(const struct options *o, struct err *err)
         printf(
             "recovered up to log entry %llu, including %llu entries that were "
             "not applied yet; this server is the only voter\n"
-            "the previous catalogue was moved to %s\n"
-            "on each other remaining server: stop it, run godwit catalogue "
-            "rejoin --data DIR --yes, and start it\n",
+            "the previous catalogue was moved to %s\n%s" PAUSED_TEXT,
             (unsigned long long)r.applied, (unsigned long long)r.log_unread,
-            r.aside);
+            r.aside,
+            r.member ? "on each other remaining server: stop it, run godwit "
+                       "catalogue "
+                       "rejoin --data DIR --yes, and start it\n"
+                     : "");
     }
     free(r.aside);
     return rc;
@@ -278,13 +336,43 @@ static int rejoin(const struct options *o, struct err *err)
     return rc;
 }
 
+static int resume(const struct options *o, struct err *err)
+{
+    struct buf json = {0};
+    int rc;
+
+    if (!o->yes) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "resume accepts the present catalogue for good. Lifecycle "
+            "rules, expiry and garbage collection run again, and the "
+            "shards that this catalogue does not know are deleted, so "
+            "no other catalogue can be put back. godwit status shows "
+            "what is kept. Add --yes to confirm");
+    }
+    rc = cli_ask(&o->common, o->data, "POST", "/-/catalogue/resume", NULL,
+                 &json, err);
+    if (rc == 0) {
+        puts(json_true((const char *)json.data, "resumed")
+                 ? "deletion has resumed; the kept shards are freed once they "
+                   "are older than --orphan-age"
+                 : "nothing was paused or kept");
+    }
+    buf_free(&json);
+    return rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     struct options *o = options;
     int rc;
 
     (void)rest;
-    if (strcmp(argv[1], "backup") == 0) {
+    if (o->dry_run && strcmp(argv[1], "restore") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "--dry-run: only restore takes it");
+    } else if (strcmp(argv[1], "resume") == 0) {
+        rc = resume(o, err);
+    } else if (strcmp(argv[1], "backup") == 0) {
         rc = backup(o, err);
     } else if (strcmp(argv[1], "shrink") == 0) {
         rc = ask_shrink(o, err);
@@ -295,8 +383,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "rejoin") == 0) {
         rc = rejoin(o, err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "expected backup, shrink, restore, recover or rejoin");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected backup, shrink, restore, recover, rejoin or resume");
     }
     return rc;
 }
@@ -310,7 +399,7 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_catalogue = {
     "catalogue",
-    "backup|shrink|restore|recover|rejoin [options]",
+    "backup|shrink|restore|recover|rejoin|resume [options]",
     "back up, shrink, restore or recover the catalogue",
     "backup writes the whole catalogue (buckets, object names and shard "
     "locations, but not the objects' data) to one file with a checksum. It "
@@ -318,18 +407,25 @@ const struct cli_command cli_catalogue = {
     "shrink makes a running server return its database's free space to the "
     "disk. This also happens automatically when more than half of the database "
     "is free.\n\n"
-    "The other commands need a stopped server. restore creates the server's "
-    "catalogue from a backup. Writes made after the backup are lost, and "
-    "objects that were deleted after the backup may be listed again, although "
-    "their data is gone.\n\n"
+    "restore, recover and rejoin need a stopped server. restore creates the "
+    "server's catalogue from a backup. It first says what that undoes, as far "
+    "as "
+    "the catalogues in DIR show it, and their erasures are applied again. "
+    "Writes "
+    "made after the backup are lost, and objects that were deleted after the "
+    "backup may be listed again, although their data is gone.\n\n"
     "Use recover when a majority of the voters is permanently lost. Run it on "
     "the remaining server that has the newest copy of the catalogue. That "
     "server becomes the only voter. Acknowledged writes that only the lost "
-    "servers had are lost.\n\n"
+    "servers had are lost. recover also accepts a catalogue that was rolled "
+    "back.\n\n"
     "After restore or recover, other servers exit when they notice that their "
     "catalogue is outdated. rejoin moves that catalogue aside, so that the "
     "server fetches a new copy at its next start. Nothing is deleted: the old "
-    "catalogue stays as DIR/meta.aside-N.",
+    "catalogue stays as DIR/meta.aside-N, and can be put back.\n\n"
+    "resume tells a running store that its catalogue is the right one. Until "
+    "then, a store that was restored or recovered, or whose drives do not fit "
+    "its catalogue, deletes nothing.",
     table,
     run,
 };

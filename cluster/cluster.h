@@ -215,12 +215,12 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
  * other servers named in their last heartbeat. @c may be NULL. */
 void cluster_alarms(struct cluster *c, struct alarms *out);
 
-/* Returns true if another server is still writing the run with the id @hi, @lo.
- * Also returns true if any server does not answer, because that server might be
- * the writer. A run consists of the chunks of one upload. The run's id is the
- * id of any of these chunks, with the low 24 bits of @lo cleared. The call
- * blocks. */
-bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo);
+/* Sets *@flies to whether another server is still writing the run with the id
+ * @hi, @lo. Fails if a server does not answer or is not ready. A run consists
+ * of the chunks of one upload. The run's id is the id of any of these chunks,
+ * with the low 24 bits of @lo cleared. The call blocks. */
+int cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo,
+                          bool *flies);
 
 /* Lists the shard moves in progress. A move copies the shards of one slot of a
  * placement group to a new drive, and the layout shows that drive only once the

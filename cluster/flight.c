@@ -6,14 +6,12 @@
 #include "cluster/cluster_internal.h"
 #include "object/object_gc.h"
 
-#define TIMEOUT_MS 5000
-
 void cluster_answer_flight(struct cluster *c, struct net_request *r)
 {
     struct object_store *objects = cluster_objects_take(c);
     struct wire_reader in;
     uint64_t hi, lo;
-    uint8_t flies = 0; /* who has not opened its objects puts nothing */
+    uint8_t flies = 0;
     int rc = 0;
 
     wire_init(&in, r->head, r->head_len);
@@ -21,7 +19,10 @@ void cluster_answer_flight(struct cluster *c, struct net_request *r)
     lo = get_u64(&in);
     if (!wire_done(&in)) {
         rc = ERR_BAD_INPUT;
-    } else if (objects != NULL) {
+    } else if (objects == NULL) {
+        /* Its drives may yet show that the catalogue lacks changes. */
+        rc = ERR_UNAVAILABLE;
+    } else {
         flies = object_put_in_flight(objects, hi, lo);
     }
     if (objects != NULL) {
@@ -31,36 +32,37 @@ void cluster_answer_flight(struct cluster *c, struct net_request *r)
               NULL);
 }
 
-/* Also when it does not say. */
-static bool flies_at(struct cluster *c, uint32_t server, const struct buf *run)
+static int ask(struct cluster *c, uint32_t server, const struct buf *run,
+               bool *flies)
 {
-    struct net_call call = {.service = NET_CLUSTER,
-                            .type = CLUSTER_FLIGHT,
-                            .head = run->data,
-                            .head_len = run->len,
-                            .timeout_ms = TIMEOUT_MS};
-    bool lands = net_call_wait(c->net, server, &call) == 0 &&
-                 call.reply_head.len == 1 && call.reply_head.data[0] == 0;
+    struct buf answer = {0};
+    int rc = cluster_ask(c, server, CLUSTER_FLIGHT, run, &answer, NULL);
 
-    buf_free(&call.reply_head);
-    buf_free(&call.reply_body);
-    return !lands;
+    if (rc == 0 && answer.len != 1) {
+        rc = ERR_CORRUPT;
+    }
+    *flies = rc != 0 || answer.data[0] != 0;
+    buf_free(&answer);
+    return rc;
 }
 
-bool cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo)
+int cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo,
+                          bool *flies)
 {
     struct meta_registry r = {0};
     struct buf run = {0};
-    bool flies = meta_registry_get(c->meta, &r, NULL) != 0;
+    int rc = meta_registry_get(c->meta, &r, NULL);
 
+    *flies = rc != 0;
     put_u64(&run, hi);
     put_u64(&run, lo);
-    for (size_t i = 0; i < r.server_count && !flies; i++) {
-        flies = r.servers[i].state != META_SERVER_REMOVED &&
-                r.servers[i].id != c->identity.server &&
-                flies_at(c, r.servers[i].id, &run);
+    for (size_t i = 0; i < r.server_count && !*flies; i++) {
+        if (r.servers[i].state != META_SERVER_REMOVED &&
+            r.servers[i].id != c->identity.server) {
+            rc = ask(c, r.servers[i].id, &run, flies);
+        }
     }
     meta_registry_free(&r);
     buf_free(&run);
-    return flies;
+    return rc;
 }

@@ -133,6 +133,18 @@ paths:
       summary: Let this server's database give back what is free in it
       responses:
         "200": {$ref: "#/components/responses/Done"}
+  /-/catalogue/resume:
+    post:
+      operationId: AdminCatalogueResume
+      tags: [cluster]
+      summary: Accept the catalogue, resume deletion, and free the shards that were kept in doubt
+      responses:
+        "200":
+          description: resumed is false if nothing was in doubt
+          content:
+            application/json:
+              schema: {type: object, required: [resumed], properties: {resumed: {type: boolean}}}
+        "412": {$ref: "#/components/responses/Error"}
   /-/tokens:
     get:
       operationId: AdminTokens
@@ -1565,7 +1577,7 @@ components:
             additionalProperties: false
             properties:
               name: {type: string}
-              server: {type: integer, description: 0 on a single server}
+              server: {type: integer, description: "0 on a single server, and if several servers have the same alarm"}
               title: {type: string}
               says: {type: string, description: The details}
               todo: {type: string}

@@ -15,68 +15,24 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
+#include "meta/command/partition.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
-#include "meta/db/meta_era.h"
+#include "meta/db/query.h"
 #include "meta/meta_groups.h"
-#include "meta/raft/raft_entry.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
+#include "meta/read/meta_timeline.h"
+#include "meta/restore/replay.h"
+#include "meta/restore/survey.h"
 
-#define DB_FILE "catalogue.db"
-#define SNAPSHOT_FILE "snapshot"
 #define TERM 1 /* of a new era, so it may begin again */
-#define BATCH_BYTES (4u << 20)
 
 /* ---- the log on top of a database ---- */
-
-struct replay {
-    struct meta_apply *apply;
-    uint64_t entries, last;
-    size_t bytes;
-};
-
-static int replay_entry(void *arg, const struct raft_log_entry *e,
-                        struct err *err)
-{
-    struct replay *r = arg;
-    int rc = 0;
-
-    r->last = e->index;
-    if (e->index <= r->apply->state.applied) {
-        return 0;
-    }
-    if (e->type == RAFT_ENTRY_COMMAND) {
-        rc = meta_apply_entry(r->apply, e->index, e->data, e->len, NULL, err);
-        r->entries++;
-    } else {
-        meta_apply_empty(r->apply, e->index);
-    }
-    r->bytes += e->len;
-    if (rc == 0 && r->bytes > BATCH_BYTES) {
-        r->bytes = 0;
-        rc = meta_apply_commit(r->apply, err);
-        if (rc == 0) {
-            rc = meta_apply_begin(r->apply, err);
-        }
-    }
-    return rc;
-}
-
-static int snapshot_index(const char *dir, uint64_t *out, struct err *err)
-{
-    char *path = mem_printf("%s/" SNAPSHOT_FILE, dir);
-    struct raft_base b;
-    int rc = raft_snapshot_read(path, &b, err);
-
-    *out = b.index;
-    raft_base_close(&b);
-    free(path);
-    return rc;
-}
 
 /* Close @db, with which @rc came about. */
 static int finish(struct meta_db *db, int rc, struct err *err)
@@ -94,9 +50,6 @@ static int replay(const char *path, const char *dir, unsigned partition,
 {
     struct meta_db db;
     struct meta_apply apply;
-    struct replay r = {.apply = &apply};
-    struct raft_log_options o = {.dir = dir};
-    struct raft_log *log = NULL;
     int rc = meta_db_open(&db, path, META_DB_WRITER, err);
 
     if (rc != 0) {
@@ -108,17 +61,11 @@ static int replay(const char *path, const char *dir, unsigned partition,
         rc = meta_apply_begin(&apply, err);
     }
     if (rc == 0) {
-        /* As the server opens it: no entry is let go of. */
-        rc = snapshot_index(dir, &o.after, err);
-    }
-    if (rc == 0) {
-        rc = raft_log_open(&o, replay_entry, &r, &log, err);
-        raft_log_close(rc == 0 ? log : NULL);
+        rc = replay_log(&apply, dir, true, entries, err);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&apply, err);
     }
-    *entries += r.entries;
     return finish(&db, rc, err);
 }
 
@@ -147,66 +94,138 @@ static int forget_revision(struct meta_db *db, struct err *err)
     return rc;
 }
 
-/* The database becomes one of a new era; the first one knows its server. */
-static int prepare_database(struct meta_rebuild *r, unsigned partition,
-                            const char *path, char **address, struct err *err)
+/* Checks that the first partition is this server's, and gets its address. */
+static int check_owner(const struct meta_rebuild *r, struct meta_db *db,
+                       char **address, struct err *err)
 {
+    sqlite3_stmt *s;
+    int rc = 0;
+
+    if (!r->member) {
+        *address = mem_strdup("self");
+        return has_registry(db)
+                   ? err_set(
+                         err, ERR_PRECONDITION,
+                         "this catalogue belongs to a cluster: restore it in "
+                         "the data folder of one of that cluster's servers")
+                   : 0;
+    }
+    s = meta_db_stmt(db, STMT_SERVER_GET);
+    bind_u64(s, 1, r->server);
+    if (sqlite3_step(s) == SQLITE_ROW &&
+        column_u64(s, 7) != META_SERVER_REMOVED) {
+        *address = mem_strdup((const char *)sqlite3_column_text(s, 2));
+    } else {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "server %u is not a cluster member according to this "
+                     "catalogue: run the command on a member",
+                     r->server);
+    }
+    meta_db_done(db, STMT_SERVER_GET);
+    return rc;
+}
+
+/* Adds to @used what the drives have seen of @partition, and notes whether the
+ * database lacks any of that. */
+static int compare_drives(struct meta_rebuild *r, struct meta_db *db,
+                          unsigned partition, struct era_used *used,
+                          struct err *err)
+{
+    struct query q = query_open(db, err, META_SQL_PASSED);
+
+    for (size_t i = 0; i < r->seen_count && q.status == 0; i++) {
+        const struct meta_point *p = &r->seen[i];
+        uint64_t *value = used->value;
+        if (p->partition != partition) {
+            continue;
+        }
+        value[ERA_INDEX] =
+            p->index > value[ERA_INDEX] ? p->index : value[ERA_INDEX];
+        value[ERA_ERA] = p->era > value[ERA_ERA] ? p->era : value[ERA_ERA];
+        sqlite3_reset(q.row);
+        bind_u64(q.row, 1, p->timeline);
+        bind_u64(q.row, 2, p->index);
+        r->behind = !query_next(&q) || r->behind;
+    }
+    return query_close(&q);
+}
+
+/* A catalogue that is being built. */
+struct making {
+    char *dir;
+    char *address; /* of this server */
+    uint64_t
+        as_of_ms[META_PARTITIONS_MAX]; /* each has the changes up to then */
+    struct era_used used[META_PARTITIONS_MAX];
+};
+
+/* Also brings the database to the present format. */
+static int inspect_database(struct meta_rebuild *r, struct making *m,
+                            unsigned partition, const char *path,
+                            struct err *err)
+{
+    struct meta_state state = {0};
+    struct meta_db db;
+    int rc = meta_db_open(&db, path, META_DB_WRITER, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_state_get(&db, &state, err);
+    if (rc == 0 && partition == 0) {
+        r->applied = state.applied;
+        rc = check_owner(r, &db, &m->address, err);
+    }
+    if (rc == 0) {
+        rc = compare_drives(r, &db, partition, &m->used[partition], err);
+    }
+    if (r->from == NULL) {
+        m->as_of_ms[partition] =
+            state.clock_ms != 0 ? state.clock_ms : clock_real_ms();
+    }
+    era_used_add(&m->used[partition], &db);
+    return finish(&db, rc, err);
+}
+
+/* The database becomes one of a new era, which has reached *@index. */
+static int begin_era(const struct meta_rebuild *r, const struct making *m,
+                     unsigned partition, const char *path, uint64_t *index,
+                     struct err *err)
+{
+    const struct era_start start = {.used = m->used[partition],
+                                    .as_of_ms = m->as_of_ms[partition],
+                                    .now_ms = clock_real_ms(),
+                                    .server = r->member ? r->server : 0,
+                                    .recovered = r->from == NULL};
     struct meta_db db;
     struct meta_apply apply;
-    uint64_t era = 0, now = clock_real_ms();
     int rc = meta_db_open(&db, path, META_DB_WRITER, err);
 
     if (rc != 0) {
         return rc;
     }
     rc = meta_apply_init(&apply, &db, err);
-    if (rc == 0 && r->member && partition == 0) {
-        sqlite3_stmt *s = meta_db_stmt(&db, STMT_SERVER_GET);
-        bind_u64(s, 1, r->server);
-        if (sqlite3_step(s) == SQLITE_ROW &&
-            column_u64(s, 7) != META_SERVER_REMOVED) {
-            *address = mem_strdup((const char *)sqlite3_column_text(s, 2));
-        } else {
-            rc = err_set(err, ERR_PRECONDITION,
-                         "server %u is not a cluster member according to this "
-                         "catalogue: run the command on a member",
-                         r->server);
-        }
-        meta_db_done(&db, STMT_SERVER_GET);
-    }
-    if (rc == 0 && !r->member && has_registry(&db)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "this catalogue belongs to a cluster: restore it in the "
-                     "data folder of one of that cluster's servers");
-    }
+    apply.partition = partition;
     if (rc == 0 && (rc = meta_apply_begin(&apply, err)) == 0) {
-        /* A snapshot is never of index 0. */
-        meta_apply_empty(&apply, apply.state.applied + 1);
-        rc = partition > 0 ? forget_revision(&db, err) : 0;
+        rc = era_begin(&apply, &start, err);
+        rc = rc == 0 && partition > 0 ? forget_revision(&db, err) : rc;
         rc = rc == 0 ? meta_apply_commit(&apply, err) : rc;
-        r->applied = apply.state.applied;
-    }
-    if (rc == 0) {
-        rc = meta_era_get(db.sqlite, &era, err);
-    }
-    if (rc == 0) {
-        rc = meta_era_set(db.sqlite, now > era ? now : era + 1, err);
+        *index = apply.state.applied;
     }
     return finish(&db, rc, err); /* the WAL goes into the file */
 }
 
-static int write_snapshot(const struct meta_rebuild *r, const char *dir,
+static int write_snapshot(uint32_t server, uint64_t index, const char *dir,
                           const char *address, struct err *err)
 {
     char *path = mem_printf("%s/" SNAPSHOT_FILE, dir);
-    struct raft_base b = {
-        .index = r->applied, .term = TERM, .servers_index = r->applied};
+    struct raft_base b = {.index = index, .term = TERM, .servers_index = index};
     struct buf file = {0};
     int rc;
 
     store_u64(b.data, META_FORMAT);
-    store_u64(b.data + 8, r->applied);
-    raft_servers_add(&b.servers, r->server, address, RAFT_VOTER);
+    store_u64(b.data + 8, index);
+    raft_servers_add(&b.servers, server, address, RAFT_VOTER);
     raft_snapshot_encode(&b, &file);
     rc = fs_write(path, file.data, file.len, 0600, err);
     raft_base_close(&b);
@@ -224,8 +243,7 @@ static int no_entry(void *arg, const struct raft_log_entry *e, struct err *err)
 }
 
 /* An empty log that goes on after the snapshot, in its term. */
-static int write_log(const struct meta_rebuild *r, const char *dir,
-                     struct err *err)
+static int write_log(uint64_t index, const char *dir, struct err *err)
 {
     struct raft_log_options o = {.dir = dir};
     struct raft_vote vote = {.term = TERM};
@@ -233,7 +251,7 @@ static int write_log(const struct meta_rebuild *r, const char *dir,
     int rc = raft_log_open(&o, no_entry, NULL, &log, err);
 
     if (rc == 0) {
-        rc = raft_log_cut(log, r->applied, err);
+        rc = raft_log_cut(log, index, err);
         if (rc == 0) {
             rc = raft_vote_store(log, &vote, err);
         }
@@ -280,12 +298,21 @@ static int set_aside(const char *from, const char *dir, char **aside,
     return sync_parent(to, err);
 }
 
-int meta_set_aside(const char *dir, char **aside, struct err *err)
+struct asides {
+    char **paths;
+    size_t count;
+};
+
+static void asides_free(struct asides *a)
 {
-    return set_aside(dir, dir, aside, err);
+    for (size_t i = 0; i < a->count; i++) {
+        free(a->paths[i]);
+    }
+    free(a->paths);
 }
 
-int meta_find_aside(const char *dir, char **aside, struct err *err)
+/* Lists what is named like @dir, a dot and more. */
+static int list_asides(const char *dir, struct asides *out, struct err *err)
 {
     const char *slash = strrchr(dir, '/');
     int above = slash != NULL ? (int)(slash + 1 - dir) : 0;
@@ -294,8 +321,7 @@ int meta_find_aside(const char *dir, char **aside, struct err *err)
     DIR *d = opendir(parent);
     int rc = d != NULL ? 0 : err_errno(err, "%s: opendir", parent);
 
-    *aside = NULL;
-    while (rc == 0 && *aside == NULL) {
+    while (rc == 0) {
         struct dirent *e;
         errno = 0;
         e = readdir(d);
@@ -303,8 +329,11 @@ int meta_find_aside(const char *dir, char **aside, struct err *err)
             rc = errno != 0 ? err_errno(err, "%s: readdir", parent) : 0;
             break;
         }
-        if (strncmp(e->d_name, start, strlen(start)) == 0) {
-            *aside = mem_printf("%.*s%s", above, dir, e->d_name);
+        if (text_starts(e->d_name, start)) {
+            out->paths =
+                mem_realloc(out->paths, (out->count + 1) * sizeof *out->paths);
+            out->paths[out->count++] =
+                mem_printf("%.*s%s", above, dir, e->d_name);
         }
     }
     if (d != NULL) {
@@ -313,6 +342,44 @@ int meta_find_aside(const char *dir, char **aside, struct err *err)
     free(start);
     free(parent);
     return rc;
+}
+
+int meta_find_aside(const char *dir, char **aside, struct err *err)
+{
+    struct asides found = {0};
+    int rc = list_asides(dir, &found, err);
+
+    *aside = found.count > 0 ? mem_strdup(found.paths[0]) : NULL;
+    asides_free(&found);
+    return rc;
+}
+
+/* Adds @s's erasures to those that wait in the folder above @dir. */
+static int keep_erasures(const char *dir, struct survey *s, struct err *err)
+{
+    const char *slash = strrchr(dir, '/');
+    char *data = slash != NULL ? mem_strndup(dir, (size_t)(slash - dir))
+                               : mem_strdup(".");
+    int rc = 0;
+
+    if (s->erasures.count > 0) {
+        rc = lost_erasures_load(data, &s->erasures, err);
+        rc = rc == 0 ? lost_erasures_save(data, &s->erasures, err) : rc;
+    }
+    free(data);
+    return rc;
+}
+
+int meta_set_aside(const char *dir, unsigned partitions, char **aside,
+                   struct err *err)
+{
+    struct survey s = {.partitions = partitions};
+    int rc;
+
+    survey_add(&s, dir);
+    rc = keep_erasures(dir, &s, err);
+    survey_free(&s);
+    return rc == 0 ? set_aside(dir, dir, aside, err) : rc;
 }
 
 /* What a cut off run left stays, under another name. */
@@ -356,8 +423,9 @@ static int exchange(const char *made, const char *dir, char **aside,
 
 /* ---- all of it ---- */
 
-static int fill_from_backup(struct meta_rebuild *r, unsigned partition,
-                            const char *path, struct err *err)
+static int fill_from_backup(struct meta_rebuild *r, struct making *m,
+                            unsigned partition, const char *path,
+                            struct err *err)
 {
     struct meta_backup_info info;
     int rc =
@@ -380,7 +448,7 @@ static int fill_from_backup(struct meta_rebuild *r, unsigned partition,
                        has, r->partitions);
     }
     r->partitions = has;
-    r->made_ms = info.made_ms;
+    m->as_of_ms[partition] = info.made_ms;
     return rc;
 }
 
@@ -388,7 +456,7 @@ static int fill_from_own(struct meta_rebuild *r, unsigned partition,
                          const char *path, struct err *err)
 {
     char *dir = meta_partition_dir(r->dir, partition);
-    char *db = mem_printf("%s/" DB_FILE, dir);
+    char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
     int rc = 0;
 
     if (access(db, F_OK) != 0) {
@@ -408,60 +476,113 @@ static int fill_from_own(struct meta_rebuild *r, unsigned partition,
     return rc;
 }
 
-/* *@address: of the server, as the first partition has it. */
-static int build_one(struct meta_rebuild *r, unsigned partition,
-                     const char *dir, char **address, struct err *err)
+static int fill(struct meta_rebuild *r, struct making *m, struct err *err)
 {
-    char *path = mem_printf("%s/" DB_FILE, dir);
-    int rc = r->from != NULL ? fill_from_backup(r, partition, path, err)
-                             : fill_from_own(r, partition, path, err);
+    int rc = 0;
 
-    if (rc == 0) {
-        rc = prepare_database(r, partition, path, address, err);
+    /* A backup tells how many partitions there are. */
+    for (unsigned i = 0; rc == 0 && (i == 0 || i < r->partitions); i++) {
+        char *dir = meta_partition_dir(m->dir, i);
+        char *path = mem_printf("%s/" CATALOGUE_FILE, dir);
+        rc = fs_mkdirs(dir, err);
+        if (rc == 0) {
+            rc = r->from != NULL ? fill_from_backup(r, m, i, path, err)
+                                 : fill_from_own(r, i, path, err);
+        }
+        if (rc == 0) {
+            rc = inspect_database(r, m, i, path, err);
+        }
+        free(path);
+        free(dir);
     }
-    if (rc == 0) {
-        rc = db_files_sync(path, err);
-    }
-    if (rc == 0) {
-        rc = write_snapshot(r, dir, *address != NULL ? *address : "self", err);
-    }
-    if (rc == 0) {
-        rc = write_log(r, dir, err);
-    }
-    if (rc == 0) {
-        rc = fs_sync_dir(dir, err);
-    }
-    free(path);
+    r->partitions = r->partitions > 0 ? r->partitions : 1;
+    r->made_ms = m->as_of_ms[0];
     return rc;
 }
 
-static int build(struct meta_rebuild *r, const char *made, struct err *err)
+static int survey_all(const struct meta_rebuild *r, struct survey *s,
+                      struct err *err)
 {
-    char *address = NULL;
-    uint64_t applied = 0;
+    struct asides found = {0};
+    char when[TEXT_TIME_MAX];
+    int rc = list_asides(r->dir, &found, err);
+
+    if (r->from != NULL && access(r->dir, F_OK) == 0) {
+        survey_add(s, r->dir);
+    }
+    for (size_t i = 0; i < found.count; i++) {
+        if (strcmp(found.paths[i], s->made) != 0) {
+            survey_add(s, found.paths[i]);
+        }
+    }
+    asides_free(&found);
+    text_iso8601(r->made_ms, when);
+    if (r->behind && !s->found_current) {
+        buf_str(&s->report, "The drives have seen later changes.\n");
+    }
+    if (r->from != NULL && !s->found_current) {
+        buf_printf(
+            &s->report,
+            "No catalogue here shows what happened after %s. Later "
+            "erasures, removals of users and keys, locks and legal holds "
+            "are undone: repeat them from your own records.\n",
+            when);
+    }
+    return rc;
+}
+
+static int complete(const struct meta_rebuild *r, const struct making *m,
+                    struct err *err)
+{
     int rc = 0;
 
-    for (unsigned i = 0; rc == 0 && (i == 0 || i < r->partitions); i++) {
-        char *dir = meta_partition_dir(made, i);
-        rc = fs_mkdirs(dir, err);
-        if (rc == 0) {
-            rc = build_one(r, i, dir, &address, err);
+    for (unsigned i = 0; rc == 0 && i < r->partitions; i++) {
+        char *dir = meta_partition_dir(m->dir, i);
+        char *path = mem_printf("%s/" CATALOGUE_FILE, dir);
+        uint64_t index = 0;
+        if ((rc = begin_era(r, m, i, path, &index, err)) == 0 &&
+            (rc = db_files_sync(path, err)) == 0 &&
+            (rc = write_snapshot(r->server, index, dir, m->address, err)) ==
+                0 &&
+            (rc = write_log(index, dir, err)) == 0) {
+            rc = fs_sync_dir(dir, err);
         }
-        applied = i == 0 ? r->applied : applied;
+        free(path);
         free(dir);
     }
-    r->applied = applied;
+    return rc == 0 ? fs_sync_dir(m->dir, err) : rc;
+}
+
+static int build(struct meta_rebuild *r, struct making *m, struct err *err)
+{
+    struct survey s = {.made = m->dir, .used = m->used};
+    int rc = fill(r, m, err);
+
+    s.partitions = r->partitions;
     if (rc == 0) {
-        rc = fs_sync_dir(made, err);
+        rc = survey_all(r, &s, err);
     }
-    free(address);
+    if (rc == 0 && r->confirm != NULL) {
+        rc = r->confirm(r, s.report.len > 0 ? (const char *)s.report.data : "",
+                        err);
+    }
+    if (rc == 0 && r->exists && !r->replace) {
+        rc = err_set(err, ERR_EXISTS, "%s: already has a catalogue", r->dir);
+    }
+    if (rc == 0) {
+        rc = complete(r, m, err);
+    }
+    if (rc == 0) {
+        rc = keep_erasures(r->dir, &s, err);
+    }
+    survey_free(&s);
     return rc;
 }
 
 /* A folder of our own making that did not come to be a catalogue. */
 static void remove_one(const char *dir)
 {
-    char *db = mem_printf("%s/" DB_FILE, dir);
+    char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
     char *snapshot = mem_printf("%s/" SNAPSHOT_FILE, dir);
 
     db_files_remove(db);
@@ -482,28 +603,25 @@ static void remove_made(const char *made, unsigned partitions)
 
 int meta_rebuild(struct meta_rebuild *r, struct err *err)
 {
-    char *db = mem_printf("%s/" DB_FILE, r->dir);
-    char *made = mem_printf("%s.new", r->dir);
-    int rc = 0;
+    char *db = mem_printf("%s/" CATALOGUE_FILE, r->dir);
+    struct making *m = mem_alloc(sizeof *m);
+    int rc;
 
+    m->dir = mem_printf("%s.new", r->dir);
     r->aside = NULL;
     r->log_unread = 0;
-    if (!r->replace && access(db, F_OK) == 0) {
-        rc = err_set(err, ERR_EXISTS, "%s: already has a catalogue", r->dir);
+    r->behind = false;
+    r->exists = access(db, F_OK) == 0;
+    rc = make_folder(m->dir, r->dir, err);
+    if (rc == 0 && (rc = build(r, m, err)) != 0) {
+        remove_made(m->dir, r->partitions);
     }
     if (rc == 0) {
-        rc = make_folder(made, r->dir, err);
+        rc = exchange(m->dir, r->dir, &r->aside, err);
     }
-    if (rc == 0) {
-        rc = build(r, made, err);
-        if (rc != 0) {
-            remove_made(made, r->partitions);
-        }
-    }
-    if (rc == 0) {
-        rc = exchange(made, r->dir, &r->aside, err);
-    }
-    free(made);
+    free(m->address);
+    free(m->dir);
+    free(m);
     free(db);
     return rc;
 }
@@ -512,7 +630,7 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
                       bool log, const uint8_t *root, struct meta_backup **out,
                       struct err *err)
 {
-    char *db = mem_printf("%s/" DB_FILE, dir);
+    char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
     char *full = mem_printf("%s/backup.db", dir);
     char *temp = mem_printf("%s/backup.out", dir);
     struct meta_db in;

@@ -5,7 +5,9 @@
  * new catalogue folder is built completely beside the old folder and then
  * replaces it. The old folder is kept as DIR.aside-<milliseconds>. The new
  * catalogue gets a new generation number, called its era (meta_era.h), and its
- * log begins with a snapshot. So every other member must fetch a full copy.
+ * log begins with a snapshot. So every other member must fetch a full copy. It
+ * also starts with deletion paused (meta/restore/new_era.h), and gets the
+ * erasures of the catalogues that it replaces (meta/restore/lost_erasures.h).
  *
  * Threads: one, with exclusive use of the folder.
  */
@@ -18,6 +20,7 @@
 #include "meta/meta_backup.h"
 
 struct err;
+struct meta_point;
 
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
@@ -35,10 +38,23 @@ struct meta_rebuild {
     /* The number of partitions in @dir, or 0 to use the number in the
      * backup. */
     unsigned partitions;
+    /* The points that this server's drives have seen, as far as they are known.
+     */
+    const struct meta_point *seen;
+    size_t seen_count;
+    /* If set, this is called before anything changes, with lines that say what
+     * would be undone. An error ends the rebuild. The outputs are set by then,
+     * except for @aside. */
+    int (*confirm)(const struct meta_rebuild *r, const char *report,
+                   struct err *err);
+    void *arg;
+    bool exists; /* Output: @dir has a catalogue. */
+    bool behind; /* Output: the drives have seen changes that the result lacks.
+                  */
     /* Output: the number of log entries that were replayed onto the
      * database. */
     uint64_t log_unread;
-    uint64_t applied; /* out */
+    uint64_t applied; /* Output: the last log entry that the result has. */
     /* Output: the time at which the backup was made. */
     uint64_t made_ms;
     /* Output: the path to which the old catalogue folder was renamed, or NULL.
@@ -57,9 +73,10 @@ struct meta_rebuild {
 int meta_rebuild(struct meta_rebuild *r, struct err *err);
 
 /* Renames the catalogue folder @dir, so that this server fetches a new copy of
- * the catalogue from another server. Sets *@aside to the path of the renamed
- * folder. */
-int meta_set_aside(const char *dir, char **aside, struct err *err);
+ * the catalogue from another server. Its erasures wait for the next start. Sets
+ * *@aside to the path of the renamed folder. */
+int meta_set_aside(const char *dir, unsigned partitions, char **aside,
+                   struct err *err);
 
 /* Looks for a leftover catalogue folder next to @dir. A leftover is either an
  * old catalogue folder that was renamed ("set aside"), or the folder DIR.new

@@ -227,6 +227,17 @@ const char *drives_path(const struct drives *d, size_t i)
     return shard_store_path(d->places[i].store);
 }
 
+struct shard_store *drives_store(const struct drives *d, size_t i)
+{
+    CHECK(i < d->count);
+    return d->places[i].store;
+}
+
+uint16_t drives_id(const struct drives *d, size_t i)
+{
+    return shard_store_drive(drives_store(d, i));
+}
+
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out)
 {
     CHECK(i < d->count);

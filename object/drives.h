@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "node/drive_peek.h"
 #include "node/shard_store.h"
 
 struct drives;
@@ -54,6 +55,9 @@ size_t drives_count(const struct drives *d);
 bool drives_has(const struct drives *d, const char *path);
 struct peers *drives_peers(struct drives *d); /* borrowed */
 const char *drives_path(const struct drives *d, size_t i);
+struct shard_store *drives_store(const struct drives *d,
+                                 size_t i); /* borrowed */
+uint16_t drives_id(const struct drives *d, size_t i);
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 /* Like shard_store_list, for the @i-th drive. */
 size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,

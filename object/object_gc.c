@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -17,6 +18,8 @@
 #define PAGE 1024
 /* Deletes in flight at once; enough to fill a drive's batches. */
 #define DELETES_MAX 256
+/* Of one drive, which takes 24 MiB. The next search finds the rest. */
+#define ORPHANS_AT_ONCE ((size_t)1 << 20)
 
 /* ---- deleting ---- */
 
@@ -211,71 +214,117 @@ struct orphan_walk {
     uint64_t before_ms;
     uint64_t hi, lo; /* the run judged last */
     bool judged, orphan;
+    struct object_orphans found;
+    struct buf old; /* struct shard_key of the orphans that are old enough */
 };
 
-/* Steps 2 to 4 of collecting orphans (object_gc.h); step 1, the listing, came
+/* Steps 2 and 3 of collecting orphans (object_gc.h); step 1, the listing, came
  * before. */
-static bool is_orphan(struct orphan_walk *w, const struct shard_key *key)
+static void see_shard(struct orphan_walk *w, const struct shard_info *shard)
 {
+    const struct shard_key *key = &shard->key;
     uint64_t lo = key->lo & ~MANIFEST_CHUNK_LO_MASK;
+    bool same_run = w->hi == key->hi && w->lo == lo;
+    bool counted = same_run && w->orphan, old = key->hi >> 16 < w->before_ms;
 
-    if (w->judged && w->hi == key->hi && w->lo == lo) {
-        return w->orphan;
+    if (!w->judged || !same_run) {
+        w->judged = true;
+        w->hi = key->hi;
+        w->lo = lo;
+        w->orphan = !object_put_in_flight(w->store, key->hi, lo) &&
+                    !w->known(w->arg, key->hi, lo);
     }
-    w->judged = true;
-    w->hi = key->hi;
-    w->lo = lo;
-    w->orphan = key->hi >> 16 < w->before_ms &&
-                !object_put_in_flight(w->store, key->hi, lo) &&
-                !w->known(w->arg, key->hi, lo);
-    return w->orphan;
+    w->found.all_shards++;
+    if (!w->orphan) {
+        return;
+    }
+    w->found.runs += !counted;
+    w->found.old_runs += !counted && old;
+    w->found.shards++;
+    w->found.bytes += shard->length;
+    if (old && w->old.len < ORPHANS_AT_ONCE * sizeof *key) {
+        buf_append(&w->old, key, sizeof *key);
+    }
 }
 
-static uint64_t collect_drive(struct orphan_walk *w, uint16_t drive,
-                              struct shard_store *store)
+static bool is_usable(const struct orphan_walk *w)
+{
+    return !atomic_load(&w->store->leaving) &&
+           !drive_is_hung(w->store->pulse, w->found.drive, PULSE_WRITE);
+}
+
+/* Returns false if the drive's folder was opened again, or has failed. */
+static bool is_attached(const struct orphan_walk *w, struct shard_store *store)
+{
+    struct shard_note note;
+
+    return shard_store_note(store, &note, NULL) &&
+           note.attachment == w->found.attachment;
+}
+
+/* Returns true if all shards of the drive were seen. */
+static bool search_drive(struct orphan_walk *w, struct shard_store *store)
 {
     struct shard_info *page = mem_calloc(PAGE, sizeof *page);
-    struct deletes *d = deletes_new(w->store);
+    struct shard_note note;
     struct shard_key after;
     const struct shard_key *from = NULL;
-    uint64_t collected = 0;
+    bool works = shard_store_note(store, &note, NULL);
     size_t n;
 
-    while (!atomic_load(&w->store->leaving) &&
-           !drive_is_hung(w->store->pulse, drive, PULSE_WRITE) &&
+    w->found.attachment = note.attachment;
+    while (works && (works = is_usable(w)) &&
            (n = shard_store_list(store, from, page, PAGE)) > 0) {
         w->judged = false; /* a page is listed anew: judge anew */
         for (size_t i = 0; i < n && !atomic_load(&w->store->leaving); i++) {
-            if (is_orphan(w, &page[i].key)) {
-                d = deletes_add(d, drive, &page[i].key);
-                collected++;
-            }
+            see_shard(w, &page[i]);
         }
         after = page[n - 1].key;
         from = &after;
     }
-    deletes_unref(deletes_flush(d));
     free(page);
-    return collected;
+    return works && is_attached(w, store);
 }
 
-uint64_t object_collect_orphans(struct object_store *s,
-                                bool (*known)(void *arg, uint64_t hi,
-                                              uint64_t lo),
-                                void *arg)
+static uint64_t delete_found(const struct orphan_walk *w,
+                             struct shard_store *store)
+{
+    struct deletes *d = deletes_new(w->store);
+    uint64_t count = 0;
+
+    for (size_t at = 0;
+         at < w->old.len && is_usable(w) && is_attached(w, store);
+         at += sizeof(struct shard_key)) {
+        struct shard_key key;
+        memcpy(&key, w->old.data + at, sizeof key);
+        d = deletes_add(d, w->found.drive, &key);
+        count++;
+    }
+    deletes_unref(deletes_flush(d));
+    return count;
+}
+
+uint64_t object_collect_orphans(
+    struct object_store *s, bool (*known)(void *arg, uint64_t hi, uint64_t lo),
+    bool (*may_delete)(void *arg, const struct object_orphans *found),
+    void *arg)
 {
     uint64_t now = clock_real_ms();
     uint64_t age = s->options.orphan_age_ms;
-    struct orphan_walk w = {.store = s,
-                            .known = known,
-                            .arg = arg,
-                            .before_ms = now > age ? now - age : 0};
     struct shard_store *store;
     uint64_t collected = 0;
     uint16_t drive;
 
     for (size_t i = 0; peers_at(s->options.peers, i, &drive, &store); i++) {
-        collected += collect_drive(&w, drive, store);
+        struct orphan_walk w = {.store = s,
+                                .known = known,
+                                .arg = arg,
+                                .before_ms = now > age ? now - age : 0,
+                                .found.drive = drive};
+        if (search_drive(&w, store) && may_delete(arg, &w.found)) {
+            collected += delete_found(&w, store);
+        }
+        buf_free(&w.old);
     }
     atomic_fetch_add(&s->orphans_collected, collected);
     return collected;

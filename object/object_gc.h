@@ -6,10 +6,12 @@
  * collects the orphans on its own drives:
  *
  *     1. it lists the shards of a drive;
- *     2. it skips those that are younger than the setting orphan-age;
- *     3. it skips those whose put is still in flight on any server
+ *     2. it skips those whose put is still in flight on any server
  *        (cluster/flight.c); if a server does not answer, nothing is deleted;
- *     4. it deletes each remaining shard unless the catalogue refers to it.
+ *     3. it skips those that the catalogue refers to;
+ *     4. it deletes the remaining shards that are older than the setting
+ *        orphan-age, if the catalogue's history is known to cover the time when
+ *        they were written (store/open/marks.h).
  *
  * ASSUMPTION: chunk ids are never used twice (48 bits of milliseconds, 56
  * random bits).
@@ -19,8 +21,8 @@
  *
  * The invariant ensures that a shard is never deleted if a manifest refers to
  * it, now or later. Suppose that step 1 finds a shard whose manifest is not yet
- * committed. If the put is still in flight at step 3, the shard is skipped. If
- * it is no longer in flight, the manifest has been committed by then, so step 4
+ * committed. If the put is still in flight at step 2, the shard is skipped. If
+ * it is no longer in flight, the manifest has been committed by then, so step 3
  * sees the reference. This holds however long a put lasts and however much
  * clocks differ.
  *
@@ -60,17 +62,25 @@ bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes);
  * call does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
 
-/* Deletes orphans (shards that no manifest refers to) from all local drives,
- * and returns how many it deleted. It skips shards that are younger than
- * orphan_age_ms or whose put is still open. For each remaining shard, it calls
- * @known to ask whether the catalogue refers to the shard's run (the chunks of
- * one upload). If @known returns false, the shard is deleted. @known receives
- * the run's id, which is the shard's chunk id with the low 24 bits of the field
- * "lo" cleared (manifest.h). */
-uint64_t object_collect_orphans(struct object_store *s,
-                                bool (*known)(void *arg, uint64_t hi,
-                                              uint64_t lo),
-                                void *arg);
+/* The orphans of one drive. */
+struct object_orphans {
+    uint16_t drive;
+    uint64_t attachment; /* struct shard_note */
+    uint64_t runs, shards, bytes;
+    uint64_t old_runs;   /* those older than orphan_age_ms */
+    uint64_t all_shards; /* of the drive, orphans or not */
+};
+
+/* Searches each local drive for orphans, and returns how many shards it
+ * deleted. For each shard whose put is not open here, it asks @known whether
+ * the catalogue refers to the shard's run. @known receives the shard's chunk id
+ * with the low 24 bits of "lo" cleared (manifest.h). When a whole drive has
+ * been searched, its orphans that are older than orphan_age_ms are deleted if
+ * @may_delete agrees. */
+uint64_t object_collect_orphans(
+    struct object_store *s, bool (*known)(void *arg, uint64_t hi, uint64_t lo),
+    bool (*may_delete)(void *arg, const struct object_orphans *found),
+    void *arg);
 
 enum object_defect {
     OBJECT_SHARD_MISSING,

@@ -253,6 +253,7 @@ struct settle {
     void *arg;
     uint16_t drive;
     uint64_t strays;
+    bool keep;
     bool blind; /* nobody can say what arrives */
     size_t count;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX];
@@ -384,7 +385,7 @@ static void settle_page(struct settle *w, const struct shard_info *page,
             continue;
         }
         w->strays++;
-        if (may && hand_on(w, &page[i], to)) {
+        if (may && hand_on(w, &page[i], to) && !w->keep) {
             object_forget_shard(w->store, w->drive, &page[i].key);
         }
     }
@@ -406,7 +407,7 @@ static void settle_drive(struct settle *w, struct shard_store *store)
     free(page);
 }
 
-uint64_t object_settle(struct object_store *s,
+uint64_t object_settle(struct object_store *s, bool keep,
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),
                        void *arg)
@@ -416,6 +417,7 @@ uint64_t object_settle(struct object_store *s,
     uint64_t strays;
 
     w->store = s;
+    w->keep = keep;
     w->ask = ask;
     w->arg = arg;
     for (size_t i = 0; peers_at(s->options.peers, i, &w->drive, &store); i++) {

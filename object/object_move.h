@@ -77,8 +77,9 @@ struct object_arrival {
  * the function deletes anything, it calls @ask. The callback must store the
  * moves in progress in @out (at most OBJECT_ARRIVALS_MAX). It must also update
  * the local layout to include all completed moves. If @ask returns false, the
- * strays are kept. @ask may be NULL if slots never move between drives. */
-uint64_t object_settle(struct object_store *s,
+ * strays are kept. @ask may be NULL if slots never move between drives. With
+ * @keep, the strays are copied but not deleted. */
+uint64_t object_settle(struct object_store *s, bool keep,
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),
                        void *arg);

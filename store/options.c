@@ -42,6 +42,9 @@ const struct config_row server_table[] = {
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",
         "A drive: a folder on its own disk. Always list drives in the same "
         "order."),
+    ROW("accept-new-drives", BOOL, accept_new_drives, NULL, 0, 0, NULL,
+        "Start although the drives are not the ones that the server had. Pass "
+        "it for one start only."),
     ROW("ec", STRING, ec, NULL, 0, 0, "K+M",
         "Erasure code, fixed at the first start; default 4+2. K+M means K data "
         "shards (1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, "
@@ -150,7 +153,7 @@ const struct config_row server_table[] = {
         "How long deleted or replaced data is kept, so that running reads can "
         "finish."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",
-        "Age at which unreferenced shards are deleted."),
+        "Age at which the shards of interrupted uploads are deleted."),
     ROW("upload-expiry", DURATION, upload_expiry_ms, "7d", 100, 3650 * DAY,
         "TIME", "Age at which unfinished multipart uploads are aborted."),
     ROW("lifecycle-interval", DURATION, lifecycle_interval_ms, "1h", 100, DAY,

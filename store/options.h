@@ -18,6 +18,7 @@ struct server_options {
     char *listen;
     char *admin_listen;
     bool minio_admin;
+    bool accept_new_drives;
     uint64_t drives;
     /* The number of catalogue partitions. 0 keeps the number that the store was
      * created with. */

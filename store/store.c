@@ -17,17 +17,21 @@
 #include "store/identity/issuer.h"
 #include "store/identity/session.h"
 #include "store/jobs/audit.h"
+#include "store/jobs/erase_again.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/lifecycle.h"
 #include "store/jobs/rates_job.h"
 #include "store/jobs/server_log.h"
 #include "store/jobs/timekeeper.h"
+#include "store/jobs/witness.h"
 #include "store/keys/master_keys.h"
 #include "store/limits/rates.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
 #include "store/open/open.h"
+
+#define ERASE_LOOK_MS 20
 
 bool store_leads(const struct store *store)
 {
@@ -38,6 +42,11 @@ bool store_leads(const struct store *store)
     }
     meta_stats(store->meta, &stats);
     return stats.leader;
+}
+
+bool store_may_delete(struct store *store, struct err *why)
+{
+    return witness_permits(store->witness, why);
 }
 
 uint64_t store_date_ms(const struct store *store)
@@ -66,6 +75,7 @@ struct store *store_new(const struct server_options *options)
     store->audit = audit_new(store);
     store->server_logs = server_logs_new(store);
     store->master = master_keys_new();
+    store->witness = witness_new(store);
     store->start_ms = clock_mono_ms();
     CHECK(pthread_mutex_init(&store->opener_mutex, NULL) == 0);
     latch_cond_init(&store->opener_cond);
@@ -85,9 +95,19 @@ void store_free(struct store *store)
     audit_free(store->audit);
     server_logs_free(store->server_logs);
     master_keys_free(store->master);
+    witness_free(store->witness);
     pthread_cond_destroy(&store->opener_cond);
     pthread_mutex_destroy(&store->opener_mutex);
     free(store);
+}
+
+static int check_history(struct store *store, struct err *err)
+{
+    int rc = witness_begin(store->witness, err);
+
+    return rc == 0 && !witness_refuses_changes(store->witness)
+               ? erase_again(store, err)
+               : rc;
 }
 
 int store_open(struct store *store, struct err *err)
@@ -95,6 +115,9 @@ int store_open(struct store *store, struct err *err)
     int rc = store->options->cluster != NULL ? store_open_member(store, err)
                                              : store_open_alone(store, err);
 
+    if (rc == 0 && store->cluster == NULL) {
+        rc = check_history(store, err);
+    }
     store->lifecycle = lifecycle_new(store);
     return rc == 0 ? credentials_load(store, err) : rc;
 }
@@ -103,6 +126,14 @@ static void open_for_requests(struct store *store)
 {
     timekeeper_begin(store);
     store->jobs = jobs_start(store);
+    for (bool said = false; erase_again_lasts(store); said = true) {
+        if (!said) {
+            log_errf(LOG_INFO, "not ready yet", "applying erasures again");
+        }
+        if (!store_pause_opening(store, ERASE_LOOK_MS)) {
+            return;
+        }
+    }
     atomic_store(&store->ready, true);
 }
 
@@ -111,7 +142,7 @@ static void *opener_main(void *arg)
     struct store *store = arg;
     struct err err = {{0}};
 
-    if (store_wait_member(store)) {
+    if (store_wait_member(store, check_history)) {
         int rc = master_keys_begin(store, &err);
         if (rc == ERR_CLOSED) {
             return NULL; /* told to stop before it served */

@@ -41,6 +41,7 @@ struct rates;
 struct recode;
 struct server_logs;
 struct sessions;
+struct witness;
 struct workers;
 
 struct store {
@@ -84,6 +85,7 @@ struct store {
     struct server_logs *server_logs;
     struct master_keys *master;
     struct lifecycle *lifecycle;
+    struct witness *witness;
     /* All background jobs. @eraser, @events and @recode each point to the state
      * of one of these jobs. */
     struct jobs *jobs;
@@ -116,6 +118,11 @@ void store_end(struct store *store);
 /* Returns true if this server is the leader, which runs the cluster-wide jobs.
  */
 bool store_leads(const struct store *store);
+/* Returns true if stored bytes may be deleted now. That is not so after a
+ * restore, while the drives and the catalogue do not fit each other, or while
+ * the catalogue cannot be read. @why then gets the reason. The call may wait
+ * for the catalogue's leader. */
+bool store_may_delete(struct store *store, struct err *why);
 /* Returns the timestamp for a new object. That is the local time or the
  * cluster's time, whichever is later, because the ages of objects are measured
  * against the cluster's time. */

@@ -261,6 +261,7 @@
     X(AdminLost, NONE, admin_lost)                          \
     X(AdminCatalogue, NONE, admin_catalogue)                \
     X(AdminCatalogueShrink, NONE, admin_catalogue_shrink)   \
+    X(AdminCatalogueResume, NONE, admin_catalogue_resume)   \
     X(AdminTokens, NONE, admin_tokens)                      \
     X(AdminTokenCreate, NONE, admin_token_create)           \
     X(AdminTokenRevoke, NONE, admin_token_revoke)           \

@@ -265,6 +265,7 @@ static const struct {
     {"GET", "/-/lost", S3_OP_AdminLost},
     {"GET", "/-/catalogue", S3_OP_AdminCatalogue},
     {"POST", "/-/catalogue", S3_OP_AdminCatalogueShrink},
+    {"POST", "/-/catalogue/resume", S3_OP_AdminCatalogueResume},
     {"GET", "/-/tokens", S3_OP_AdminTokens},
     {"POST", "/-/tokens", S3_OP_AdminTokenCreate},
     {"DELETE", "/-/tokens", S3_OP_AdminTokenRevoke},

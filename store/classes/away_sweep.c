@@ -216,7 +216,7 @@ static uint64_t sweep_round(void *state)
     struct meta_away_count count;
     struct classes all = {0};
 
-    if (store_leads(s->store) &&
+    if (store_leads(s->store) && store_may_delete(s->store, NULL) &&
         classes_read(s->store, true, &all, NULL) == 0) {
         for (size_t i = 0; i < all.count && job_goes_on(s->job); i++) {
             if (class_is_remote(&all.items[i])) {

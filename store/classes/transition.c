@@ -459,6 +459,7 @@ const struct job_kind transition_job = {
     JOB_NAME("transition"),
     .purpose = "moves objects to their storage classes, and restores them",
     .place = JOB_LEADER,
+    .may_run = jobs_may_delete,
     .open = transition_open,
     .round = transition_round,
     .close = transition_close,

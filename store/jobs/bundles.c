@@ -160,6 +160,7 @@ const struct job_kind bundles_job = {
     JOB_NAME("bundles"),
     .purpose = "rewrites shared chunks that hold deleted or erased data",
     .place = JOB_LEADER,
+    .may_run = jobs_may_delete,
     .open = bundles_open,
     .round = bundles_round,
     .close = free,

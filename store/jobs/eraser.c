@@ -128,13 +128,21 @@ static void go_over(struct eraser *e, struct meta_erase *erase)
     free(p);
 }
 
-/* Is it time for it? */
-static bool is_due(const struct meta_erase *erase, uint64_t cluster_ms,
-                   bool again)
+/* Is it time for it? After a restore, a lock that blocked it may be lost, or a
+ * policy be an old one. So only new requests of people run until deletion is
+ * resumed. */
+static bool is_due(struct eraser *e, const struct meta_erase *erase,
+                   uint64_t cluster_ms, bool again)
 {
-    return erase->state == META_ERASE_RUNNING ||
-           (erase->until_ms != 0 && erase->until_ms <= cluster_ms) ||
-           (again && erase->held > 0);
+    bool running = erase->state == META_ERASE_RUNNING;
+
+    if (running && erase->selector != META_ERASE_POLICY) {
+        return true;
+    }
+    return (running ||
+            (erase->until_ms != 0 && erase->until_ms <= cluster_ms) ||
+            (again && erase->held > 0)) &&
+           store_may_delete(e->store, NULL);
 }
 
 /* The open requests after *@after; gives how many. */
@@ -150,7 +158,7 @@ static size_t see_page(struct eraser *e, bool again, uint64_t *after)
     }
     meta_stats(e->store->meta, &stats);
     for (size_t i = 0; i < count; i++) {
-        if (job_goes_on(e->job) && is_due(&list[i], stats.clock_ms, again)) {
+        if (job_goes_on(e->job) && is_due(e, &list[i], stats.clock_ms, again)) {
             go_over(e, &list[i]);
         }
         *after = list[i].id;

@@ -11,12 +11,12 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "base/pool.h"
-#include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "object/object_gc.h"
 #include "store/identity/access.h"
 #include "store/jobs/garbage.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/orphans.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
 #include "store/store.h"
@@ -70,19 +70,6 @@ static void abort_old_uploads(struct janitor *j)
     free(uploads);
 }
 
-static bool run_known(void *arg, uint64_t hi, uint64_t lo)
-{
-    struct janitor *j = arg;
-    struct store *store = j->store;
-
-    /* In this order: a put that had ended when its server was asked is in the
-     * catalogue by then. */
-    return meta_run_known(store->meta, hi, lo) ||
-           (store->cluster != NULL &&
-            (cluster_put_in_flight(store->cluster, hi, lo) ||
-             meta_run_known(store->meta, hi, lo)));
-}
-
 static uint64_t at_most(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -94,7 +81,7 @@ static void round_of(struct janitor *j)
     uint64_t now = clock_mono_ms();
     bool leader = store_leads(j->store);
 
-    if (leader && now >= j->garbage_at_ms) {
+    if (leader && now >= j->garbage_at_ms && store_may_delete(j->store, NULL)) {
         garbage_collect_due(j->store, j->job);
         j->garbage_at_ms = now + o->gc_interval_ms;
     }
@@ -114,12 +101,13 @@ static void round_of(struct janitor *j)
             meta_settle_buckets(j->store->meta, &err), &err);
         j->buckets_at_ms = now + BUCKETS_EVERY_MS;
     }
-    if (leader && job_goes_on(j->job) && now >= j->uploads_at_ms) {
+    if (leader && job_goes_on(j->job) && now >= j->uploads_at_ms &&
+        store_may_delete(j->store, NULL)) {
         abort_old_uploads(j);
         j->uploads_at_ms = now + at_most(UPLOADS_EVERY_MS, o->upload_expiry_ms);
     }
     if (job_goes_on(j->job) && now >= j->orphans_at_ms) {
-        uint64_t n = object_collect_orphans(j->store->objects, run_known, j);
+        uint64_t n = orphans_collect(j->store, j->job);
         metric_add(j->orphan_shards, n);
         if (n > 0) {
             log_errf(LOG_INFO, "orphans", "%llu shards collected",

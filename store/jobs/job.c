@@ -115,6 +115,10 @@ static uint64_t run_round(struct job *j)
         set_state(j, JOB_ELSEWHERE);
         return ELSEWHERE_MS;
     }
+    if (j->kind->may_run != NULL && !j->kind->may_run(j->store)) {
+        set_state(j, JOB_PAUSED);
+        return ELSEWHERE_MS;
+    }
     set_state(j, JOB_RUNNING);
     rest = j->kind->round(j->state);
     set_state(j, JOB_IDLE);

@@ -44,6 +44,9 @@ struct job_kind {
     enum job_place place;
     /* True if the job cannot be paused, because requests rely on it. */
     bool always;
+    /* If this is set and returns false, the next round waits, and the job is
+     * shown as paused. */
+    bool (*may_run)(void *store);
     /* Creates the job's state, before the job's thread starts. @store is the
      * struct store that the job belongs to. */
     void *(*open)(void *store, struct job *job);

@@ -22,6 +22,11 @@ static bool leads(void *store)
     return store_leads(store);
 }
 
+bool jobs_may_delete(void *store)
+{
+    return store_may_delete(store, NULL);
+}
+
 struct jobs *jobs_start(struct store *store)
 {
     struct jobs *jobs = mem_alloc(sizeof *jobs);

@@ -19,6 +19,7 @@ struct jobs;
 /* All jobs, in the order in which they are displayed. */
 #define JOBS(X)   \
     X(janitor)    \
+    X(witness)    \
     X(strays)     \
     X(mender)     \
     X(recode)     \
@@ -44,6 +45,10 @@ struct jobs;
 #define X(name) extern const struct job_kind name##_job;
 JOBS(X)
 #undef X
+
+/* The callback may_run for jobs that replace stored bytes. While deletion is
+ * paused, they would only fill the drives. */
+bool jobs_may_delete(void *store);
 
 /* Starts all jobs. Call it once the catalogue is readable. */
 struct jobs *jobs_start(struct store *store);

@@ -363,7 +363,7 @@ static void see_bucket(struct lifecycle *l, const char *name, bool leader)
 static void walk_all(struct lifecycle *l)
 {
     char last[META_BUCKET_MAX + 1] = "";
-    bool leader = store_leads(l->store);
+    bool leader = store_leads(l->store) && store_may_delete(l->store, NULL);
     size_t count = BUCKETS_PAGE;
 
     while (count == BUCKETS_PAGE && job_goes_on(l->job)) {

@@ -734,6 +734,7 @@ const struct job_kind recode_job = {
     JOB_NAME("recode"),
     .purpose = "rewrites objects when their bucket's erasure code changes",
     .place = JOB_LEADER,
+    .may_run = jobs_may_delete,
     .open = recode_open,
     .round = recode_round,
     .close = recode_close,

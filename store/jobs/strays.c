@@ -54,6 +54,7 @@ static void settle(struct strays *w, bool anyway)
     struct store *store = w->store;
     uint64_t strays;
     uint32_t own;
+    bool keep;
 
     if ((!anyway && epoch_of(store) == w->settled_epoch) ||
         (store->cluster != NULL &&
@@ -61,9 +62,11 @@ static void settle(struct strays *w, bool anyway)
         return;
     }
     own = epoch_of(store);
-    strays = object_settle(store->objects, ask_arrivals, w);
-    w->settled_epoch = strays == 0 ? own : UINT32_MAX;
-    if (strays > 0) {
+    /* A catalogue that is put back may look for them where they are. */
+    keep = !store_may_delete(store, NULL);
+    strays = object_settle(store->objects, keep, ask_arrivals, w);
+    w->settled_epoch = strays == 0 || keep ? own : UINT32_MAX;
+    if (strays > 0 && !keep) {
         log_errf(LOG_INFO, "strays",
                  "%llu shards were moved to their assigned drives",
                  (unsigned long long)strays);

@@ -3,12 +3,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/identity.h"
 #include "crypto/root_key.h"
 #include "meta/meta_rebuild.h"
+#include "object/drives.h"
 #include "store/keys/root_source.h"
+#include "store/open/drive_set.h"
+#include "store/open/marks.h"
 #include "store/open/open.h"
 #include "store/open/stopped.h"
 #include "store/store.h"
@@ -57,6 +61,9 @@ static int enter(struct stopped *s, const struct server_options *o, bool make,
     }
     if (rc == 0) {
         s->server = id.server;
+        if (id.server != 0 && !s->known) {
+            memcpy(s->store->cluster_id, id.cluster, sizeof id.cluster);
+        }
         if (id.server != 0 && memcmp(id.cluster, s->store->cluster_id,
                                      sizeof s->store->cluster_id) != 0) {
             rc = err_set(err, ERR_MISMATCH,
@@ -164,7 +171,8 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
     struct meta_backup_info info;
     int rc = 0;
 
-    if (!s->known) { /* a new folder becomes of the backup's cluster */
+    if (!s->known &&
+        s->server == 0) { /* a new folder becomes of the backup's cluster */
         rc = meta_backup_check(r->from, &info, err);
         memcpy(s->store->cluster_id, info.cluster, sizeof info.cluster);
     }
@@ -185,9 +193,35 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
     return rc == 0 && !s->known ? store_write_cluster(s->store, err) : rc;
 }
 
+/* Gets the points on the drives of the last start. The caller frees them. */
+static struct meta_point *read_seen(const struct stopped *s, size_t *count)
+{
+    struct meta_point *seen = NULL;
+    struct drive_paths paths = {0};
+
+    *count = 0;
+    drive_paths_recorded(s->options.data, &paths, NULL);
+    for (size_t i = 0; i < paths.count; i++) {
+        struct drive_peek drive;
+        struct buf note = {0};
+        struct marks marks;
+        drive_peek(paths.items[i], &drive, &note);
+        marks_decode(&note, false, &marks);
+        seen = mem_realloc(seen, (*count + marks.count + 1) * sizeof *seen);
+        for (size_t n = 0; n < marks.count; n++) {
+            seen[(*count)++] = marks.items[n].point;
+        }
+        marks_free(&marks);
+        buf_free(&note);
+    }
+    drive_paths_free(&paths);
+    return seen;
+}
+
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err)
 {
+    struct meta_point *seen;
     struct stopped s;
     int rc = enter(&s, o, r->from != NULL, err);
 
@@ -195,17 +229,15 @@ int store_catalogue_rebuild(const struct server_options *o,
     r->server = s.server != 0 ? s.server : 1;
     r->member = s.server != 0;
     r->partitions = s.known ? s.store->partitions : 0;
+    r->seen = seen = rc == 0 ? read_seen(&s, &r->seen_count) : NULL;
     if (rc == 0 && r->from != NULL) {
         rc = restore(&s, r, err);
-    } else if (rc == 0 && !r->member) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "%s: this server is not in a cluster, so it cannot have "
-                     "lost a majority",
-                     o->data);
     } else if (rc == 0) {
         r->replace = true;
         rc = meta_rebuild(r, err);
     }
+    free(seen);
+    r->seen = NULL;
     r->dir = NULL;
     leave(&s);
     return rc;
@@ -224,7 +256,7 @@ int store_catalogue_rejoin(const char *data, char **aside, struct err *err)
                      data);
     }
     if (rc == 0) {
-        rc = meta_set_aside(s.dir, aside, err);
+        rc = meta_set_aside(s.dir, s.store->partitions, aside, err);
     }
     leave(&s);
     return rc;

@@ -21,6 +21,7 @@
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "policy/store_policy.h"
+#include "store/open/drive_set.h"
 #include "store/open/layout.h"
 #include "store/store.h"
 
@@ -164,22 +165,36 @@ int layout_check_drives(const struct store *store, size_t drives,
         rc = check_drives(&maps, (unsigned)drives, err);
         map_list_free(&maps);
     }
+    if (rc == 0) {
+        rc = layout_check_empty(store, drives, err);
+    }
     buf_free(&layout);
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int layout_check_empty(const struct store *store, size_t had, struct err *err)
+{
+    struct map_list maps = {0};
+    size_t max = had;
+
+    if (layout_read_local(store, &maps) != 0 && had > 0) {
+        max = maps.maps[0].policy.m < had ? maps.maps[0].policy.m : had - 1;
+    }
+    map_list_free(&maps);
+    return drive_set_check_empty(store, had, max, err);
 }
 
 /* A catalogue without a layout is new. If the drives are not, the one that
  * names what they hold is missing, and all of it would be collected as garbage.
  * One that stands beside it was to be put in its place, or was put aside. */
-static int check_new(const struct store *store, unsigned drives,
-                     struct err *err)
+static int check_new(const struct store *store, struct err *err)
 {
     char *dir = mem_printf("%s/meta", store->options->data);
     char *aside = NULL;
     uint64_t shards = 0;
     int rc = meta_find_aside(dir, &aside, err);
 
-    for (unsigned i = 0; i < drives; i++) {
+    for (size_t i = 0; i < drives_count(store->drives); i++) {
         struct shard_store_stats s;
         drives_stats(store->drives, i, &s);
         shards += s.shards;
@@ -199,6 +214,16 @@ static int check_new(const struct store *store, unsigned drives,
     return rc;
 }
 
+int layout_check_new(const struct store *store, struct err *err)
+{
+    struct buf layout = {0};
+    uint32_t epoch = 0;
+    int rc = meta_layout_local(store->meta, &epoch, &layout, err);
+
+    buf_free(&layout);
+    return rc == ERR_NOT_FOUND ? check_new(store, err) : rc;
+}
+
 int layout_load(struct store *store, struct map_list *out, struct err *err)
 {
     unsigned drives = (unsigned)drives_count(store->drives);
@@ -207,7 +232,7 @@ int layout_load(struct store *store, struct map_list *out, struct err *err)
     int rc = meta_layout(store->meta, &epoch, &layout, err);
 
     if (rc == ERR_NOT_FOUND) {
-        rc = check_new(store, drives, err);
+        rc = check_new(store, err);
         rc = rc == 0 ? make(store->meta, store->policy, drives, out, err) : rc;
     } else if (rc == 0) {
         rc = map_list_decode(layout.data, layout.len, out, err);

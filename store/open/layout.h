@@ -27,6 +27,12 @@ int layout_load(struct store *store, struct map_list *out, struct err *err);
  * every empty folder as a new drive. */
 int layout_check_drives(const struct store *store, size_t drives,
                         struct err *err);
+/* Returns ERR_PRECONDITION if more of the first @had drives are empty folders
+ * than the erasure code can rebuild. Objects that were written to them would be
+ * lost when the real drives return. */
+int layout_check_empty(const struct store *store, size_t had, struct err *err);
+/* Returns ERR_PRECONDITION if the catalogue is new, but the drives are not. */
+int layout_check_new(const struct store *store, struct err *err);
 /* Reads the layout from this server's copy of the catalogue, without waiting,
  * and returns its epoch. If there is no layout, it returns 0 and @out stays
  * empty. Zero @out before the call, and free it with map_list_free. */

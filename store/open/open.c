@@ -30,7 +30,9 @@
 #include "store/keys/master_keys.h"
 #include "store/keys/root_change.h"
 #include "store/keys/root_source.h"
+#include "store/open/drive_set.h"
 #include "store/open/layout.h"
+#include "store/open/marks.h"
 #include "store/open/mounts.h"
 #include "store/store.h"
 
@@ -170,36 +172,6 @@ bool store_is_member(const struct server_options *o)
 
 /* ---- drives ---- */
 
-struct drive_paths {
-    char **items;
-    size_t count;
-};
-
-static struct drive_paths drive_paths(const struct store *store)
-{
-    const struct server_options *o = store->options;
-    struct drive_paths p = {0};
-
-    if (store->roles & CLUSTER_ROLE_NODE) {
-        p.count = o->drive.count > 0 ? o->drive.count : (size_t)o->drives;
-    }
-    p.items = mem_calloc(p.count + 1, sizeof *p.items);
-    for (size_t i = 0; i < p.count; i++) {
-        p.items[i] = o->drive.count > 0
-                         ? mem_strdup(o->drive.items[i])
-                         : mem_printf("%s/drives/%zu", o->data, i);
-    }
-    return p;
-}
-
-static void drive_paths_free(struct drive_paths *p)
-{
-    for (size_t i = 0; i < p->count; i++) {
-        free(p->items[i]);
-    }
-    free(p->items);
-}
-
 static struct shard_store_options drive_options(const struct store *store)
 {
     const struct server_options *o = store->options;
@@ -327,6 +299,20 @@ static int choose_policy(struct store *store, struct err *err)
                    : err_wrap(err, rc, "ec");
 }
 
+static void ask_drives(struct drives *drives, struct meta_witness *out)
+{
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        struct shard_note note;
+        struct buf bytes = {0};
+        struct marks marks;
+        shard_store_note(drives_store(drives, i), &note, &bytes);
+        marks_decode(&bytes, true, &marks);
+        marks_witness(&marks, out);
+        marks_free(&marks);
+        buf_free(&bytes);
+    }
+}
+
 static int open_meta(struct store *store, struct err *err)
 {
     char *dir = mem_printf("%s/meta", store->options->data);
@@ -341,6 +327,7 @@ static int open_meta(struct store *store, struct err *err)
         mo.server = cluster_server(store->cluster);
         mo.address = cluster_address(store->cluster);
         mo.join = !cluster_founds(store->cluster);
+        ask_drives(store->drives, mo.witnessed);
     }
     rc = meta_open(&mo, &store->meta, err);
     free(dir);
@@ -401,7 +388,9 @@ int store_open_alone(struct store *store, struct err *err)
                        o->data);
     }
     if ((rc = choose_policy(store, err)) != 0 ||
+        (rc = drive_set_check_catalogue(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
+        (rc = drive_set_check_paths(store, err)) != 0 ||
         (rc = load_cluster(store, err)) != 0) {
         return rc;
     }
@@ -410,6 +399,7 @@ int store_open_alone(struct store *store, struct err *err)
         workers_new("worker", (unsigned)o->workers, WORKER_QUEUE_MAX);
     if ((rc = open_meta(store, err)) != 0 ||
         (rc = open_drives(store, NULL, false, err)) != 0 ||
+        (rc = drive_paths_record(store, err)) != 0 ||
         (rc = master_keys_load(store, false, err)) != 0 ||
         (rc = master_keys_begin(store, err)) != 0 ||
         (rc = layout_load(store, &maps, err)) != 0) {
@@ -503,7 +493,10 @@ static int open_cluster(struct store *store, struct err *err)
                      o->data);
     } else {
         weigh_drives(&p, co.weights);
-        rc = own || o->join != NULL ? 0 : load_cluster(store, err);
+        store->partitions = own ? store->partitions : (unsigned)o->partitions;
+        rc = own || o->join != NULL || store_is_member(o)
+                 ? 0
+                 : load_cluster(store, err);
     }
     if (rc == 0) {
         rc = read_token(o, &token, err);
@@ -516,6 +509,9 @@ static int open_cluster(struct store *store, struct err *err)
         rc = cluster_open(&co, &store->cluster, err);
     }
     buf_wipe(&token);
+    if (rc == 0 && cluster_founds(store->cluster)) { /* nobody has a copy */
+        rc = drive_set_check_catalogue(store, err);
+    }
     if (rc == 0 && !own) {
         memcpy(store->cluster_id, cluster_id(store->cluster),
                sizeof store->cluster_id);
@@ -536,18 +532,80 @@ static int open_cluster(struct store *store, struct err *err)
     return rc;
 }
 
-/* May this version still be of the cluster? The catalogue's own copy tells, if
- * it is new enough; else the others will (cluster/keeper.c). */
-static int check_format(struct store *store, struct err *err)
+/* Without those at the end that were removed, which need not be named. */
+static size_t drives_in_use(const struct meta_registry *r, const uint16_t *ids,
+                            size_t count)
+{
+    for (; count > 0; count--) {
+        size_t i = 0;
+        while (i < r->drive_count && r->drives[i].id != ids[count - 1]) {
+            i++;
+        }
+        if (i < r->drive_count && r->drives[i].state != META_DRIVE_REMOVED) {
+            break;
+        }
+    }
+    return count;
+}
+
+/* Other servers rebuild what this one's drives have lost. But if it has no
+ * record of its drives, empty ones more likely mean forgotten options. */
+static int check_member_drives(struct store *store,
+                               const struct meta_registry *r, struct err *err)
+{
+    const struct server_options *o = store->options;
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+    struct drive_paths given = drive_paths(store), recorded = {0};
+    size_t had = 0;
+    int rc = cluster_stopped_drives(o->data, ids, &had, err);
+
+    had = drives_in_use(r, ids, had);
+    if (rc == 0) {
+        rc = drive_paths_recorded(o->data, &recorded, err);
+    }
+    if (rc == 0 && given.count < had && !o->accept_new_drives) {
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "drive: this server has %zu drives, not %zu: pass its usual "
+            "--drive or --drives options. To run without the others, "
+            "add --accept-new-drives",
+            had, given.count);
+    } else if (rc == 0 && cluster_founds(store->cluster)) {
+        rc = layout_check_empty(store, had, err);
+    } else if (rc == 0 && recorded.count == 0 && had > 1) {
+        rc = drive_set_check_empty(store, had, had - 1, err);
+    }
+    drive_paths_free(&recorded);
+    drive_paths_free(&given);
+    return rc;
+}
+
+/* Checks the server against its own copy of the registry, if it has one. That
+ * may be too old to know the cluster's format; then the others will tell
+ * (cluster/keeper.c). */
+static int check_registry(struct store *store, struct err *err)
 {
     struct meta_registry r = {0};
-    bool older = meta_registry_local(store->meta, &r, NULL) == 0 &&
-                 format_of_cluster(&r) > format_own();
+    int rc = meta_registry_local(store->meta, &r, NULL);
 
+    if (rc != 0) {
+        rc = 0;
+    } else if (memcmp(r.cluster.id, store->cluster_id, sizeof r.cluster.id) !=
+               0) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "%s/meta: this catalogue belongs to a different cluster",
+                     store->options->data);
+    } else if (format_of_cluster(&r) > format_own()) {
+        rc = err_set(err, ERR_VERSION, "godwit %s: %s", format_program(),
+                     command_refusal_text(COMMAND_REFUSED_OLDER));
+    } else {
+        rc = check_member_drives(store, &r, err);
+    }
     meta_registry_free(&r);
-    return older ? err_set(err, ERR_VERSION, "godwit %s: %s", format_program(),
-                           command_refusal_text(COMMAND_REFUSED_OLDER))
-                 : 0;
+    if (rc == 0 && cluster_founds(store->cluster)) {
+        rc = layout_check_new(store, err);
+    }
+    return rc;
 }
 
 int store_open_member(struct store *store, struct err *err)
@@ -559,7 +617,9 @@ int store_open_member(struct store *store, struct err *err)
     int rc = cluster_roles_parse(o->roles, &store->roles, err);
 
     if (rc != 0 || (rc = choose_policy(store, err)) != 0 ||
+        (!again && (rc = drive_set_check_catalogue(store, err)) != 0) ||
         (rc = store_lock(store, err)) != 0 ||
+        (rc = drive_set_check_paths(store, err)) != 0 ||
         (rc = open_cluster(store, err)) != 0) {
         return rc;
     }
@@ -588,23 +648,10 @@ int store_open_member(struct store *store, struct err *err)
         warn_of_empty_drives(store, found);
     }
     free(found);
-    return rc == 0 ? check_format(store, err) : rc;
-}
-
-/* Without those at the end that were removed, which need not be named. */
-static size_t drives_in_use(const struct meta_registry *r, const uint16_t *ids,
-                            size_t count)
-{
-    for (; count > 0; count--) {
-        size_t i = 0;
-        while (i < r->drive_count && r->drives[i].id != ids[count - 1]) {
-            i++;
-        }
-        if (i < r->drive_count && r->drives[i].state != META_DRIVE_REMOVED) {
-            break;
-        }
+    if (rc == 0) {
+        rc = check_registry(store, err);
     }
-    return count;
+    return rc == 0 ? drive_paths_record(store, err) : rc;
 }
 
 static int open_own_drives(struct store *store, struct err *err)
@@ -641,6 +688,7 @@ int store_open_stopped(struct store *store, struct err *err)
 
     if (rc != 0 || (rc = choose_policy(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
+        (rc = drive_set_check_paths(store, err)) != 0 ||
         (rc = store_read_cluster(store, err)) != 0) {
         return rc;
     }
@@ -690,7 +738,9 @@ static int open_late_drives(struct store *store, struct err *err)
 
 /* The objects can be opened once the catalogue answers and somebody who leads
  * has made a layout. */
-static int open_when_led(struct store *store, struct err *err)
+static int open_when_led(struct store *store,
+                         int (*check)(struct store *store, struct err *err),
+                         struct err *err)
 {
     struct map_list maps = {0};
     struct meta_registry r = {0};
@@ -707,10 +757,11 @@ static int open_when_led(struct store *store, struct err *err)
         return rc;
     }
     cluster_learn_drives(store->cluster, &r);
+    meta_use_format(store->meta, format_of_cluster(&r));
     if (r.epoch == 0) {
         rc =
             err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
-    } else {
+    } else if ((rc = check(store, err)) == 0) {
         rc = map_list_decode(r.layout.data, r.layout.len, &maps, err);
     }
     meta_registry_free(&r);
@@ -728,14 +779,28 @@ static int open_when_led(struct store *store, struct err *err)
     return rc;
 }
 
-bool store_wait_member(struct store *store)
+bool store_pause_opening(struct store *store, uint64_t ms)
+{
+    bool goes_on;
+
+    pthread_mutex_lock(&store->opener_mutex);
+    if (!store->stopping) {
+        latch_cond_wait(&store->opener_cond, &store->opener_mutex, ms);
+    }
+    goes_on = !store->stopping;
+    pthread_mutex_unlock(&store->opener_mutex);
+    return goes_on;
+}
+
+bool store_wait_member(struct store *store,
+                       int (*check)(struct store *store, struct err *err))
 {
     uint64_t said_ms = 0;
     struct err err = {{0}};
 
     for (;;) {
         uint64_t now = clock_mono_ms();
-        int rc = open_when_led(store, &err);
+        int rc = open_when_led(store, check, &err);
         if (rc == 0) {
             cluster_use_objects(store->cluster, store->objects);
             return true;
@@ -744,14 +809,7 @@ bool store_wait_member(struct store *store)
             log_errf(LOG_INFO, "not ready yet", "%s", err.text);
             said_ms = now;
         }
-        pthread_mutex_lock(&store->opener_mutex);
-        if (!store->stopping) {
-            latch_cond_wait(&store->opener_cond, &store->opener_mutex,
-                            RETRY_MS);
-        }
-        rc = store->stopping;
-        pthread_mutex_unlock(&store->opener_mutex);
-        if (rc) {
+        if (!store_pause_opening(store, RETRY_MS)) {
             return false;
         }
     }

@@ -12,8 +12,9 @@
  *   5. Start HTTP. /-/live and /-/status work; S3 and /-/ready answer 503.
  *   6. Serve the cluster port, and start the threads that track the servers
  *      (cluster/keeper.c) and move shards (cluster/mover.c).
- *   7. Once the catalogue answers and has a layout, open the object layer
- *      (object/). The server is then ready.
+ *   7. Once the catalogue answers and has a layout, compare it with the drives
+ *      (store/jobs/witness.h), and open the object layer (object/). The server
+ *      is then ready.
  *
  * Threads: only the thread that starts and stops the server.
  */
@@ -21,6 +22,7 @@
 #define GODWIT_STORE_OPEN_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "erasure/geometry.h"
 
@@ -51,9 +53,13 @@ int store_open_stopped(struct store *store, struct err *err);
 /* Starts serving the cluster port, and tells the other servers that this one
  * serves S3 at @endpoint. */
 void store_start_member(struct store *store, const char *endpoint);
-/* Waits until the catalogue answers, and then opens the object layer
- * (@store->objects). Returns false if the store is stopped before that. */
-bool store_wait_member(struct store *store);
+/* Waits until the catalogue answers and @check succeeds, and then opens the
+ * object layer (@store->objects). Returns false if the store is stopped before
+ * that. */
+bool store_wait_member(struct store *store,
+                       int (*check)(struct store *store, struct err *err));
+/* Sleeps for @ms. Returns false, at once, if the store is being stopped. */
+bool store_pause_opening(struct store *store, uint64_t ms);
 void store_close(struct store *store);
 
 /* Checks that the drives' segment files (--segment-bytes) can hold one shard of

@@ -60,6 +60,13 @@ def wait_whole(member, name):
     eventually(spread, what="its shards")
 
 
+def resume(cluster):
+    for member in cluster.members:
+        assert "catalogue-restored" in member.cli("status").stdout
+    assert cluster.members[0].cli("catalogue", "resume", "--yes").returncode == 0
+    cluster.settle()
+
+
 def voters(member):
     return sorted(s["id"] for s in member.status()["cluster"]["servers"]
                   if s["catalogue"] in ("votes", "leads", "voter"))
@@ -107,7 +114,7 @@ def test_one_survivor_goes_on_and_the_lost_do_not_come_back(three, note):
         assert "meta.aside-" in catalogue("rejoin", "--data", old.data,
                                           "--yes").stdout
         old.start()
-    three.settle()
+    resume(three)
     for member in three.members:
         assert all(has(member, name) for name in names + ["after"]), member
     until(lambda: len(voters(first)) == 3,
@@ -162,7 +169,7 @@ def test_a_cluster_is_restored_from_a_backup(three):
     for other in (second, third):
         catalogue("rejoin", "--data", other.data, "--yes")
     three.start_all()
-    three.settle()
+    resume(three)
     for member in three.members:
         assert has(member, "kept")
         assert member.raw().get("bkt", "late").status == 404

@@ -364,11 +364,15 @@ def test_operate_the_catalogue(machines):
     m.sh("godwit mb s3://after")
     for process in processes:
         stop(process)
-    m.run("OPERATE.md", "godwit catalogue restore", {"FILE": backup})
+    look, restore = docs.section("OPERATE.md", "Restore")[:2]
+    assert "lost: 1 (after)" in m.run("OPERATE.md", look, {"FILE": backup})
+    m.run("OPERATE.md", restore, {"FILE": backup})
     for other in made[1:]:
         other.run("OPERATE.md", "godwit catalogue rejoin")
     processes = [again(x, y) for x, y in zip(made, lines)]
-    m.until("godwit cat s3://kept/k")
+    for each in made:
+        each.until("godwit cat s3://kept/k")
+    m.run("OPERATE.md", "godwit catalogue resume")
     ready(m)
     assert "after" not in m.sh("godwit ls")
     m.until("test $(godwit status | grep -cE ' (votes|leads) ') = 3")
@@ -421,6 +425,7 @@ def test_recover_what_the_code_bears(machines):
         m.until_run("OPERATE.md", remove, {"N": number})
     m.until("godwit cat s3://kept/k | cmp - file")
     m.until("godwit cp file s3://kept/after")
+    m.sh("godwit catalogue resume --yes")
     ready(m)
 
 

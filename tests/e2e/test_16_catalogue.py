@@ -85,7 +85,7 @@ def test_a_store_whose_catalogue_is_missing_does_not_start(make_server, tmp):
             result = run_godwit("server", "--data", s.data, "--listen",
                                 "127.0.0.1:0")
             refused(result, meta, "is missing", "catalogue restore")
-        shutil.rmtree(meta)
+        assert not os.path.exists(meta)
         os.rename(away, meta)
     s.start()
     assert s.raw().get("bkt", "large").body == body

@@ -114,6 +114,14 @@ static inline uint64_t world_bytes_read(void)
     return sum;
 }
 
+static inline bool world_may_delete(void *arg,
+                                    const struct object_orphans *found)
+{
+    (void)arg;
+    (void)found;
+    return true;
+}
+
 static inline void world_no_log(const char *line, void *arg)
 {
     (void)line;

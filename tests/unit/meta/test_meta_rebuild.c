@@ -214,7 +214,7 @@ static void the_log_on_top_of_the_database_is_not_lost(void **state)
     assert_int_equal(meta_backup_check(w->file, &info, NULL), 0);
     must_rebuild(&r);
     assert_int_equal(r.log_unread, 1);
-    assert_int_equal(r.applied, info.applied + 1);
+    assert_int_equal(r.applied, info.applied);
     m = must_open(w->dir);
     assert_true(has(m, "old"));
     assert_true(has(m, "late"));
@@ -317,16 +317,16 @@ static void a_folder_is_set_aside_under_a_name_of_its_own(void **state)
     struct err err = {0};
     struct meta *m;
 
-    assert_int_equal(meta_set_aside(w->dir, &first, &err), ERR_NOT_FOUND);
+    assert_int_equal(meta_set_aside(w->dir, 1, &first, &err), ERR_NOT_FOUND);
     fill(w);
     assert_int_equal(meta_find_aside(w->dir, &found, &err), 0);
     assert_null(found);
-    assert_int_equal(meta_set_aside(w->dir, &first, &err), 0);
+    assert_int_equal(meta_set_aside(w->dir, 1, &first, &err), 0);
     assert_int_equal(meta_find_aside(w->dir, &found, &err), 0);
     assert_string_equal(found, first);
     free(found);
     fill(w);
-    assert_int_equal(meta_set_aside(w->dir, &second, &err), 0);
+    assert_int_equal(meta_set_aside(w->dir, 1, &second, &err), 0);
     assert_string_not_equal(first, second);
     assert_int_equal(access(w->dir, F_OK), -1);
     m = must_open(first);

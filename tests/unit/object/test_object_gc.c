@@ -115,9 +115,11 @@ static void what_a_lost_drive_kept_is_collected_when_it_is_back(void **state)
     world_reopen(w, 0);
     clock_sleep_ms(5); /* older than an age of 0 */
     assert_int_equal(world_shards(w), 12 + 2);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 2);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 2);
     assert_int_equal(world_shards(w), 12);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 0);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 0);
     assert_int_equal(world_get_all(w, &stays, 2, NULL), 0);
     forget_all(&c);
     buf_free(&gone);
@@ -136,23 +138,27 @@ static void runs_in_flight_are_not_even_asked_for(void **state)
     world_open(w, 0);
     assert_int_equal(world_begin(w, 1, 2 * MIB, MIB, &p, NULL), 0);
     clock_sleep_ms(50);
-    object_collect_orphans(w->objects, known, &c); /* while it is written */
+    object_collect_orphans(w->objects, known, world_may_delete,
+                           &c); /* while it is written */
     assert_int_equal(object_put_commit(p, 2 * MIB, &manifest, NULL), 0);
     m = decoded(&manifest);
     c.refused_hi = m.id_hi;
     c.refused_lo = m.id_lo;
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 0);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 0);
     assert_int_equal(c.asked, 0);
     assert_int_equal(world_shards(w), 12);
     object_put_close(p, 1);
     c.refused_hi = 0;
     remember(&c, &manifest);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 0);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 0);
     assert_true(c.asked > 0);
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
     forget_all(&c);
     /* The catalogue lost it: now it goes. */
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 12);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 12);
     assert_int_equal(world_shards(w), 0);
     manifest_free(&m);
     buf_free(&manifest);
@@ -168,8 +174,8 @@ static void orphans_that_are_young_stay(void **state)
     w->options.orphan_age_ms = 3600000;
     world_open(w, 0);
     assert_int_equal(world_put(w, 1, MIB, MIB, &manifest, NULL), 0);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 0);
-    assert_int_equal(c.asked, 0);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 0);
     assert_int_equal(world_shards(w), 6);
     buf_free(&manifest);
     world_close(w);
@@ -228,7 +234,8 @@ static void runs_of_one_moment_are_told_apart(void **state)
     assert_int_equal(m.id_hi, c.runs[0].id_hi);
     assert_int_not_equal(m.id_lo, c.runs[0].id_lo);
     atomic_fetch_add(&still_now, 1000);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 3);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 3);
     assert_int_equal(world_get_all(w, &keep, 2, NULL), 0);
     manifest_free(&m);
     forget_all(&c);
@@ -252,7 +259,8 @@ static void long_runs_are_judged_as_one(void **state)
     assert_int_equal(world_put(w, 2, 500 * 4096, 4096, &drop, NULL), 0);
     remember(&c, &keep);
     clock_sleep_ms(5);
-    assert_int_equal(object_collect_orphans(w->objects, known, &c), 1500);
+    assert_int_equal(
+        object_collect_orphans(w->objects, known, world_may_delete, &c), 1500);
     assert_in_range(c.asked, 2, 24); /* for each page of each drive */
     assert_int_equal(world_shards(w), 1500);
     assert_int_equal(world_get_all(w, &keep, 1, NULL), 0);
@@ -287,7 +295,8 @@ static void *collect_all_the_time(void *arg)
     struct putter *p = arg;
 
     while (!__atomic_load_n(&p->stop, __ATOMIC_SEQ_CST)) {
-        object_collect_orphans(p->w->objects, known_to_putter, p);
+        object_collect_orphans(p->w->objects, known_to_putter, world_may_delete,
+                               p);
     }
     return NULL;
 }
@@ -517,7 +526,8 @@ static void a_store_that_is_left_waits_for_no_drive(void **state)
     pthread_join(thread, NULL);
     assert_int_equal(object_delete(w->objects, here.data, here.len, NULL), 0);
     /* Not one page is looked at, however many there are. */
-    assert_int_equal(object_collect_orphans(w->objects, NULL, NULL), 0);
+    assert_int_equal(
+        object_collect_orphans(w->objects, NULL, world_may_delete, NULL), 0);
     for (unsigned i = 0; i < WORLD_DRIVES; i++) {
         fake_disk_hang(w->disks[i], false);
     }

@@ -247,7 +247,9 @@ static void orphans_are_each_servers_own_care(void **state)
     open_4_2();
     assert_int_equal(world_put(&w, 7, CHUNK, CHUNK, &manifest, &err), 0);
     clock_sleep_ms(2); /* older than no time */
-    assert_int_equal(object_collect_orphans(w.objects, none_is_known, NULL), 2);
+    assert_int_equal(object_collect_orphans(w.objects, none_is_known,
+                                            world_may_delete, NULL),
+                     2);
     assert_int_equal(shards_of(0), 0);
     assert_int_equal(shards_of(1), 2);
     assert_int_equal(shards_of(2), 2);

@@ -147,16 +147,17 @@ static void shards_of_lost_drives_go_to_others_and_come_home(void **state)
     fake_disk_fail(w->disks[4], 0, ERR_IO, true);
     assert_int_equal(world_put(w, 1, 3 * MIB, MIB, &manifest, NULL), 0);
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
-    strays = object_settle(w->objects, NULL, NULL);
+    strays = object_settle(w->objects, false, NULL, NULL);
     assert_true(strays >= 3); /* of each chunk one at least; they stay */
     fake_disk_fail(w->disks[1], -1, 0, false);
     fake_disk_fail(w->disks[4], -1, 0, false);
     world_await(w, 1, DRIVE_UP);
     world_await(w, 4, DRIVE_UP);
-    for (int i = 0; i < 100 && object_settle(w->objects, NULL, NULL) > 0; i++) {
+    for (int i = 0; i < 100 && object_settle(w->objects, false, NULL, NULL) > 0;
+         i++) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
-    assert_int_equal(object_settle(w->objects, NULL, NULL), 0);
+    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 0);
     assert_true(world_heals(w, &manifest));
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
     buf_free(&manifest);
@@ -204,14 +205,14 @@ static void what_is_being_copied_to_a_drive_is_no_stray(void **state)
                                       go_on, NULL, &copied, NULL),
                      0);
     assert_int_equal(copied.shards, 1);
-    assert_int_equal(object_settle(w->objects, tell_arrivals, &a), 0);
+    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 0);
     a.known = false; /* then it is one, and stays */
-    assert_int_equal(object_settle(w->objects, tell_arrivals, &a), 1);
-    assert_int_equal(object_settle(w->objects, tell_arrivals, &a), 1);
+    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 1);
+    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 1);
     assert_int_equal(world_shards(w), before + 1);
     a.known = true;
     a.one.slot = 2; /* it was given up */
-    while (object_settle(w->objects, tell_arrivals, &a) > 0) {
+    while (object_settle(w->objects, false, tell_arrivals, &a) > 0) {
         clock_sleep_ms(20);
     }
     assert_int_equal(world_shards(w), before);
@@ -247,11 +248,11 @@ static void a_stray_goes_only_when_its_home_has_a_good_copy(void **state)
                      ERR_CORRUPT);
     /* Its home takes no writes: the good copy stays. */
     fake_disk_fail(w->disks[home], 0, ERR_FULL, true);
-    assert_int_equal(object_settle(w->objects, NULL, NULL), 1);
+    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 1);
     assert_int_equal(shard_store_verify(w->stores[other], &key, NULL), 0);
     fake_disk_fail(w->disks[home], -1, 0, false);
     world_await(w, home, DRIVE_UP);
-    while (object_settle(w->objects, NULL, NULL) > 0) {
+    while (object_settle(w->objects, false, NULL, NULL) > 0) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
     assert_int_equal(world_shards(w), before);
@@ -280,9 +281,9 @@ static void a_stray_whose_home_hangs_is_waited_for_in_time(void **state)
                          go_on, NULL, &copied, NULL),
         0);
     world_hold_reads(1u << home);
-    assert_int_equal(object_settle(w->objects, NULL, NULL), 1);
+    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 1);
     world_hold_reads(0);
-    while (object_settle(w->objects, NULL, NULL) > 0) {
+    while (object_settle(w->objects, false, NULL, NULL) > 0) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
     assert_int_equal(world_defects(w, &manifest), 0);

@@ -1,0 +1,21 @@
+/* erase_again.h: repeats the erasures that a restore or recovery has undone
+ * (meta/restore/lost_erasures.h).
+ *
+ * Threads: the thread that starts the server.
+ */
+#ifndef GODWIT_STORE_ERASE_AGAIN_H
+#define GODWIT_STORE_ERASE_AGAIN_H
+
+#include <stdbool.h>
+
+struct err;
+struct store;
+
+/* Hands the erasures that wait in DATA to the catalogue. After an error or a
+ * crash it may be called again. */
+int erase_again(struct store *store, struct err *err);
+/* Returns true while deletion is paused, and an erasure from before the
+ * restore has not had its pass. The store must not serve requests then. */
+bool erase_again_lasts(struct store *store);
+
+#endif

@@ -1,0 +1,64 @@
+#include "store/jobs/orphans.h"
+
+#include "cluster/cluster.h"
+#include "meta/meta.h"
+#include "meta/read/meta_timeline.h"
+#include "object/object_gc.h"
+#include "store/jobs/job.h"
+#include "store/jobs/witness.h"
+#include "store/store.h"
+
+struct orphans {
+    struct store *store;
+    struct job *job;
+    uint64_t forgotten; /* when the search began */
+    bool unsure;        /* of a shard of the present drive */
+};
+
+static int find_run(struct store *store, uint64_t hi, uint64_t lo, bool *known)
+{
+    /* Nearly all runs are in the local copy, which needs no leader. */
+    int rc = meta_run_find(store->meta, false, hi, lo, known, NULL);
+
+    if (rc != 0 || *known || store->cluster == NULL) {
+        return rc;
+    }
+    /* In this order: a put that had ended when its server was asked is in the
+     * catalogue by then. */
+    rc = cluster_put_in_flight(store->cluster, hi, lo, known);
+    return rc != 0 || *known
+               ? rc
+               : meta_run_find(store->meta, true, hi, lo, known, NULL);
+}
+
+static bool is_known(void *arg, uint64_t hi, uint64_t lo)
+{
+    struct orphans *o = arg;
+    bool known = true;
+
+    /* One question without an answer ends the search, because each further one
+     * could take as long. */
+    o->unsure = o->unsure || !job_goes_on(o->job) ||
+                find_run(o->store, hi, lo, &known) != 0;
+    return known || o->unsure;
+}
+
+static bool may_delete(void *arg, const struct object_orphans *found)
+{
+    struct orphans *o = arg;
+    const struct witness_sweep sweep = {found, o->forgotten};
+    bool sure = !o->unsure;
+
+    o->unsure = false;
+    return sure && witness_permits_orphans(o->store->witness, &sweep);
+}
+
+uint64_t orphans_collect(struct store *store, struct job *job)
+{
+    struct orphans o = {.store = store, .job = job};
+
+    return meta_runs_forgotten(store->meta, &o.forgotten, NULL) == 0
+               ? object_collect_orphans(store->objects, is_known, may_delete,
+                                        &o)
+               : 0;
+}

@@ -1,0 +1,267 @@
+#include "store/open/drive_set.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/cluster.h"
+#include "meta/meta_rebuild.h"
+#include "object/drives.h"
+#include "store/open/mounts.h"
+#include "store/store.h"
+
+#define FILE_MAX ((size_t)1 << 20)
+#define IF_MEANT "If this is meant, start it once with --accept-new-drives"
+
+static void add(struct drive_paths *p, char *path)
+{
+    p->items = mem_realloc(p->items, (p->count + 1) * sizeof *p->items);
+    p->items[p->count++] = path;
+}
+
+/* Returns the folder of drive @i: below DATA if it is relative. */
+static char *folder_of(const struct server_options *o, size_t i)
+{
+    char *here, *path;
+
+    if (o->drive.count == 0) {
+        return mem_printf("drives/%zu", i);
+    }
+    here = o->drive.items[i][0] != '/' ? getcwd(NULL, 0) : NULL;
+    path = mem_printf("%s%s%s", here != NULL ? here : "",
+                      here != NULL ? "/" : "", o->drive.items[i]);
+    free(here);
+    for (size_t len = strlen(path); len > 1 && path[len - 1] == '/'; len--) {
+        path[len - 1] = '\0';
+    }
+    return path;
+}
+
+/* Takes @folder. */
+static char *resolve(const char *data, char *folder)
+{
+    char *path = folder;
+
+    if (folder[0] != '/') {
+        path = mem_printf("%s/%s", data, folder);
+        free(folder);
+    }
+    return path;
+}
+
+static size_t count_drives(const struct store *store)
+{
+    const struct server_options *o = store->options;
+
+    if ((store->roles & CLUSTER_ROLE_NODE) == 0) {
+        return 0;
+    }
+    return o->drive.count > 0 ? o->drive.count : (size_t)o->drives;
+}
+
+struct drive_paths drive_paths(const struct store *store)
+{
+    const struct server_options *o = store->options;
+    struct drive_paths p = {0};
+
+    for (size_t i = 0; i < count_drives(store); i++) {
+        add(&p, o->drive.count > 0 ? mem_strdup(o->drive.items[i])
+                                   : resolve(o->data, folder_of(o, i)));
+    }
+    return p;
+}
+
+void drive_paths_free(struct drive_paths *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        free(p->items[i]);
+    }
+    free(p->items);
+    *p = (struct drive_paths){0};
+}
+
+/* ---- DATA/drive-paths: each path ends in a zero byte ---- */
+
+static int load(const char *data, struct buf *out, struct err *err)
+{
+    char *path = mem_printf("%s/drive-paths", data);
+    int rc = fs_read(path, FILE_MAX, out, err);
+
+    free(path);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int drive_paths_recorded(const char *data, struct drive_paths *out,
+                         struct err *err)
+{
+    struct buf file = {0};
+    int rc = load(data, &file, err);
+
+    *out = (struct drive_paths){0};
+    for (size_t at = 0; rc == 0 && at < file.len;) {
+        const char *folder = (const char *)file.data + at;
+        size_t len = strnlen(folder, file.len - at);
+        add(out, resolve(data, mem_strndup(folder, len)));
+        at += len + 1;
+    }
+    buf_free(&file);
+    return rc;
+}
+
+int drive_paths_record(const struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    char *path = mem_printf("%s/drive-paths", o->data);
+    struct buf before = {0}, now = {0};
+    int rc = load(o->data, &before, err);
+
+    for (size_t i = 0; i < count_drives(store); i++) {
+        char *folder = folder_of(o, i);
+        buf_append(&now, folder, strlen(folder) + 1);
+        free(folder);
+    }
+    if (rc == 0 && now.len > 0 &&
+        (now.len != before.len ||
+         memcmp(now.data, before.data, now.len) != 0)) {
+        rc = fs_write(path, now.data, now.len, 0600, err);
+    }
+    buf_free(&before);
+    buf_free(&now);
+    free(path);
+    return err_is_no_room(rc) ? 0 : rc; /* a full disk can still be read */
+}
+
+/* ---- checks ---- */
+
+static bool has_file(const char *data, const char *name)
+{
+    char *path = mem_printf("%s/%s", data, name);
+    bool has = access(path, F_OK) == 0;
+
+    free(path);
+    return has;
+}
+
+static int refuse_catalogue(const char *data, const char *drive,
+                            struct err *err)
+{
+    char *dir = mem_printf("%s/meta", data), *aside = NULL;
+
+    meta_find_aside(dir, &aside, NULL);
+    err_set(err, ERR_PRECONDITION,
+            "%s: the catalogue of this store is missing%s%s: put it back, or "
+            "run \"godwit catalogue restore\" with a backup. The drive %s "
+            "belongs to it",
+            dir, aside != NULL ? ", and an old one is in " : "",
+            aside != NULL ? aside : "", drive);
+    free(aside);
+    free(dir);
+    return ERR_PRECONDITION;
+}
+
+int drive_set_check_catalogue(const struct store *store, struct err *err)
+{
+    const char *data = store->options->data;
+    bool named = has_file(data, "cluster");
+    bool there =
+        has_file(data, "meta/catalogue.db") || has_file(data, "meta/vote");
+    struct drive_paths p = drive_paths(store);
+    char hex[33];
+    int rc = 0;
+
+    for (size_t i = 0; i < p.count && rc == 0 && !(named && there); i++) {
+        struct drive_peek drive;
+        drive_peek(p.items[i], &drive, NULL);
+        /* A first start makes its drives just before its catalogue. */
+        if (!there && (drive.used || (drive.is_drive && !named))) {
+            rc = refuse_catalogue(data, p.items[i], err);
+        } else if (drive.is_drive && !named && store->cluster == NULL) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "%s/cluster is missing: put it back. Without "
+                         "--partitions, its two lines are \"godwit 1\" and "
+                         "\"%s\"",
+                         data,
+                         text_hex(drive.cluster, sizeof drive.cluster, hex));
+        }
+    }
+    drive_paths_free(&p);
+    return rc;
+}
+
+static int check_path(const char *before, const char *now, struct err *err)
+{
+    struct drive_peek old, given;
+
+    if (strcmp(before, now) == 0 || fs_same_file(before, now)) {
+        return 0;
+    }
+    drive_peek(before, &old, NULL);
+    drive_peek(now, &given, NULL);
+    if (given.is_empty) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "drive: this server had a drive in %s, but was given the "
+            "empty folder %s: pass its usual --drive options. " IF_MEANT,
+            before, now);
+    }
+    if (old.is_drive && given.is_drive && old.id == given.id &&
+        memcmp(old.cluster, given.cluster, sizeof old.cluster) == 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "drive: this server's drive is still in %s, so %s is a "
+                       "copy, which may be out of date. " IF_MEANT,
+                       before, now);
+    }
+    return 0;
+}
+
+int drive_set_check_paths(const struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct drive_paths before = {0};
+    int rc =
+        o->accept_new_drives ? 0 : drive_paths_recorded(o->data, &before, err);
+
+    for (size_t i = 0; i < before.count && i < count_drives(store) && rc == 0;
+         i++) {
+        char *now = resolve(o->data, folder_of(o, i));
+        rc = check_path(before.items[i], now, err);
+        free(now);
+    }
+    drive_paths_free(&before);
+    return rc;
+}
+
+int drive_set_check_empty(const struct store *store, size_t had, size_t max,
+                          struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct drive_paths p = drive_paths(store);
+    const char *first = NULL;
+    size_t empty = 0;
+    int rc = 0;
+
+    for (size_t i = 0; i < p.count && i < had; i++) {
+        struct drive_peek drive;
+        drive_peek(p.items[i], &drive, NULL);
+        /* Where a disk is known to be missing, no new drive is made. */
+        if (drive.is_empty &&
+            mounts_judge(o->data, p.items[i], NULL, NULL) == 0) {
+            first = empty++ == 0 ? p.items[i] : first;
+        }
+    }
+    if (empty > max && !o->accept_new_drives) {
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "drive: %zu of this server's drives are empty folders, such "
+            "as %s: mount the disks, and pass the usual --drive "
+            "options. " IF_MEANT,
+            empty, first);
+    }
+    drive_paths_free(&p);
+    return rc;
+}

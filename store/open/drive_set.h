@@ -1,0 +1,45 @@
+/* drive_set.h: which folders are this server's drives, and whether they are the
+ * ones that it had.
+ *
+ * An empty folder becomes a drive by itself, because that is how a disk is
+ * replaced. But a forgotten option also leads to empty folders, and what is
+ * written there is lost when the right drives return. So DATA/drive-paths
+ * records the folders, and a start with others needs --accept-new-drives.
+ *
+ * Threads: only the thread that starts the server.
+ */
+#ifndef GODWIT_STORE_DRIVE_SET_H
+#define GODWIT_STORE_DRIVE_SET_H
+
+#include <stddef.h>
+
+struct err;
+struct store;
+
+struct drive_paths {
+    char **items;
+    size_t count;
+};
+
+/* Returns the folders that the options name. */
+struct drive_paths drive_paths(const struct store *store);
+/* Gets the folders of the last start in @data; none if they were not recorded.
+ */
+int drive_paths_recorded(const char *data, struct drive_paths *out,
+                         struct err *err);
+/* Records the folders that the options name. */
+int drive_paths_record(const struct store *store, struct err *err);
+void drive_paths_free(struct drive_paths *p);
+
+/* These checks change no file, and return ERR_PRECONDITION with advice. */
+
+/* Checks that DATA has a catalogue if the drives have been used with one. */
+int drive_set_check_catalogue(const struct store *store, struct err *err);
+/* Checks that each folder at a new path is the drive that was at the old one.
+ */
+int drive_set_check_paths(const struct store *store, struct err *err);
+/* Checks that at most @max of the first @had folders are empty. */
+int drive_set_check_empty(const struct store *store, size_t had, size_t max,
+                          struct err *err);
+
+#endif
