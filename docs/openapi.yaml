@@ -1606,6 +1606,7 @@ components:
             leaderless_ms: {type: integer, description: "For so long no leader was heard; elections take less than 5 seconds"}
             database_free_bytes: {type: integer, description: "Of database_bytes, what deleted rows have left"}
             shrinking: {type: boolean, description: "Is that being given back?"}
+            checksums: {type: boolean, description: "Whether every page of this server's database has a checksum"}
             no_room: {type: string, description: "Why the catalogue's disk takes only deletes, or nothing; empty when it has room"}
           additionalProperties: {$ref: "#/components/schemas/Count"}
         traffic:

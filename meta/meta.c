@@ -16,15 +16,17 @@
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_era.h"
+#include "meta/db/meta_vfs.h"
 #include "meta/disk/meta_reserve.h"
 #include "meta/format.h"
 #include "meta/meta_core.h"
+#include "meta/meta_damage.h"
+#include "meta/meta_repair.h"
 #include "meta/meta_room.h"
 #include "meta/meta_shrink.h"
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
 
-#define DB_FILE "catalogue.db"
 #define SNAPSHOT_ENTRIES 8192
 #define TRAILING_ENTRIES 4096
 #define QUEUE_MAX 16384             /* proposals waiting for the log */
@@ -62,7 +64,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->partition = partition;
     m->of = of;
     m->dir = mem_strdup(options->dir);
-    m->db_path = mem_printf("%s/" DB_FILE, options->dir);
+    m->db_path = mem_printf("%s/" META_DB_FILE, options->dir);
     m->damage = db_watch_new(m->db_path);
     m->reserve_bytes = options->reserve_bytes;
     m->keep_bytes = DATABASE_ROOM + (options->log_segment_bytes != 0
@@ -102,6 +104,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->net_calls = meta_net_new(m);
     m->copy = m->net != NULL ? meta_copy_new(m) : NULL;
     m->shrink = meta_shrink_new(m);
+    m->repair = meta_repair_new(m);
     return m;
 }
 
@@ -116,6 +119,7 @@ static void meta_free(struct meta *m)
     pthread_mutex_destroy(&m->queue_mutex);
     meta_copy_free(m->copy);
     meta_shrink_free(m->shrink);
+    meta_repair_free(m->repair);
     meta_net_free(m->net_calls);
     db_watch_free(m->damage);
     free(m->address);
@@ -157,6 +161,7 @@ int meta_open_database(struct meta *m, struct err *err)
         rc = meta_era_get(m->db.sqlite, &era, err);
     }
     if (rc == 0) {
+        m->has_sums = meta_vfs_has_sums(m->db.sqlite);
         atomic_store(&m->db_era, era);
         atomic_store(&m->era, m->join && m->apply.state.applied == 0
                                   ? META_ERA_NONE
@@ -214,6 +219,45 @@ void meta_wait_ready(struct meta *m)
     pthread_mutex_unlock(&m->apply_mutex);
 }
 
+/* A member's new database gets checksums only once the cluster's format is
+ * known (meta_shrink.h). */
+static int open_files(struct meta *m, bool look_only, struct err *err)
+{
+    int rc = fs_mkdirs(m->dir, err);
+
+    if (rc == 0) {
+        rc = db_files_recover(m->db_path, err);
+    }
+    if (rc == 0 && m->net == NULL && !look_only) {
+        rc = meta_db_create(m->db_path, err);
+    }
+    if (rc == 0) {
+        rc = db_files_rewrite_wal(m->db_path, err);
+        rc = err_is_no_room(rc) ? 0 : rc; /* meta_wal.h does it later */
+    }
+    return rc == 0 ? meta_open_database(m, err) : rc;
+}
+
+/* @rc and @why are the outcome of opening the database. */
+static int judge_database(struct meta *m, int rc, struct err *why)
+{
+    rc = rc == 0 ? check_agreement(m, why) : ERR_CORRUPT;
+    if (rc == 0 && m->net != NULL) {
+        meta_era_note(m->dir, atomic_load(&m->db_era));
+    }
+    return rc == 0 || meta_repair_start_stalled(m, why) ? 0 : rc;
+}
+
+static int refuse_start(struct meta *m, int rc, const struct err *why,
+                        struct err *err)
+{
+    if (!meta_damaged(m)) {
+        return err_set(err, rc, "%s", why->text);
+    }
+    return err_set(err, ERR_CORRUPT, "%s; run \"godwit catalogue %s\"",
+                   why->text, m->net != NULL ? "rejoin" : "restore");
+}
+
 int meta_open_group(const struct meta_options *options, unsigned partition,
                     struct meta_groups *of, struct meta **out, struct err *err)
 {
@@ -222,16 +266,11 @@ int meta_open_group(const struct meta_options *options, unsigned partition,
         .segment_bytes = (uint32_t)options->log_segment_bytes,
         .make_durable = meta_make_durable};
     struct meta *m = meta_new(options, partition, of);
-    int rc = fs_mkdirs(m->dir, err);
+    struct err why = {{0}};
+    int opened = open_files(m, options->look_only, &why), rc;
 
-    if (rc == 0) {
-        rc = db_files_rewrite_wal(m->db_path, err);
-        rc = err_is_no_room(rc) ? 0 : rc; /* meta_wal.h does it later */
-    }
-    if (rc == 0) {
-        rc = meta_open_database(m, err);
-    }
-    if (rc != 0) {
+    if (opened != 0 && (m->net == NULL || !meta_damaged(m))) {
+        rc = refuse_start(m, opened, &why, err);
         goto err_after_db;
     }
     if (options->look_only) {
@@ -247,7 +286,9 @@ int meta_open_group(const struct meta_options *options, unsigned partition,
     if (rc != 0) {
         goto err_after_db;
     }
-    rc = check_agreement(m, err);
+    m->replay_end = raft_store_last(m->store);
+    rc = judge_database(m, opened, &why);
+    rc = rc == 0 ? 0 : refuse_start(m, rc, &why, err);
     if (rc == 0 && !m->join) {
         rc = raft_store_bootstrap(m->store, m->server, m->address, err);
     }
@@ -297,7 +338,7 @@ static bool quiet(struct meta *m)
     pthread_mutex_unlock(&m->queue_mutex);
     pthread_mutex_lock(&m->apply_mutex);
     empty = empty && m->entries == NULL && m->refused == NULL &&
-            m->applied >= m->handed;
+            (m->applied >= m->handed || m->dropped >= m->handed);
     pthread_mutex_unlock(&m->apply_mutex);
     for (const struct meta_entry *e = m->flights; e != NULL; e = e->next) {
         empty = empty && e->proposals == NULL; /* somebody waits for it */
@@ -411,6 +452,7 @@ static int admit(struct meta *m, struct meta_proposal *p)
     if (rc == 0 && refused != NULL && command_is_change((int)c.type)) {
         return err_set(&p->err, ERR_UNAVAILABLE, "%s", refused);
     }
+    rc = rc == 0 ? meta_repair_admit(m->repair, &p->err) : rc;
     return rc == 0 ? meta_room_admit(m, (int)c.type, &p->err) : rc;
 }
 
@@ -535,6 +577,7 @@ static void add_stats(struct meta_groups *groups, struct meta_stats *out)
         out->database_bytes += s.database_bytes;
         out->database_free_bytes += s.database_free_bytes;
         out->shrinking = out->shrinking || s.shrinking;
+        out->checksums = out->checksums && s.checksums;
     }
 }
 
@@ -568,6 +611,7 @@ void meta_stats(struct meta *m, struct meta_stats *out)
         .clock_ms = m->shown.clock_ms,
         .latest_ms = m->shown.latest_ms,
         .room_why = m->room_why,
+        .checksums = m->has_sums,
         .commands = m->shown_commands,
         .entries = m->shown_entries};
     meta_shrink_stats(m->shrink, out);

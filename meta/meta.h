@@ -528,6 +528,7 @@ struct meta_stats {
     /* True while free pages are being returned to the file system
      * (meta_shrink.h). */
     bool shrinking;
+    bool checksums; /* every page of the database has one */
     /* The cluster time, or 0 if it is not yet set. It is the latest time that a
      * majority of the catalogue's servers have reached on their own clocks. */
     uint64_t clock_ms;

@@ -23,6 +23,7 @@
 #include "meta/db/meta_db.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/meta_vfs.h"
+#include "meta/db/page_file.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -31,12 +32,13 @@
 #define MAGIC_SIZE 8
 #define SEAL_INFO "godwit catalogue backup 1"
 #define PIECE_BYTES ((size_t)1 << 20)
-#define STEP_PAGES 1024 /* copied between two looks at whether to go on */
+#define STEP_PAGES 1024  /* copied between two looks at whether to go on */
+#define LOOK_EVERY 20000 /* the same, in instructions of SQLite */
 
 struct meta_backup {
     struct meta_backup_info info;
-    int fd;
-    uint64_t at; /* of the whole file */
+    struct page_file copy; /* of the database */
+    uint64_t at;           /* of the whole file */
     uint8_t head[META_BACKUP_HEAD];
     uint8_t tail[META_BACKUP_TAIL];
     struct digest digest;
@@ -65,6 +67,11 @@ static int hold_snapshot(struct meta_db *in, bool *began, struct err *err)
     return meta_state_get(in, &state, err); /* the first read takes it */
 }
 
+static int has_ended(void *readers)
+{
+    return readers != NULL && meta_readers_ended(readers);
+}
+
 /* @r as in meta_backup_copy. */
 static int copy_pages(struct meta_db *in, sqlite3 *out, struct meta_readers *r)
 {
@@ -72,9 +79,8 @@ static int copy_pages(struct meta_db *in, sqlite3 *out, struct meta_readers *r)
     int done = b != NULL ? SQLITE_OK : sqlite3_errcode(out);
 
     while (done == SQLITE_OK) {
-        done = r != NULL && meta_readers_ended(r)
-                   ? SQLITE_INTERRUPT
-                   : sqlite3_backup_step(b, STEP_PAGES);
+        done = has_ended(r) ? SQLITE_INTERRUPT
+                            : sqlite3_backup_step(b, STEP_PAGES);
     }
     sqlite3_backup_finish(b);
     return done;
@@ -88,18 +94,22 @@ static int copy_from(struct meta_db *in, const char *to, struct meta_readers *r,
     int rc = hold_snapshot(in, &began, err);
     int done;
 
+    rc = rc == 0 ? meta_db_check(in->sqlite, err) : rc;
     if (rc != 0) {
         return rc;
     }
     db_files_remove(to);
-    done = sqlite3_open_v2(to, &out, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
-                           meta_vfs());
+    done = sqlite3_open_v2(
+        to, &out, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+        meta_vfs_has_sums(in->sqlite) ? meta_vfs_with_sums() : meta_vfs());
     if (done == SQLITE_OK) {
         sqlite3_exec(out, "PRAGMA synchronous = OFF", NULL, NULL, NULL);
         done = copy_pages(in, out, r);
     }
     if (done == SQLITE_INTERRUPT) {
         rc = err_set(err, ERR_CLOSED, "the catalogue is closing");
+    } else if (done == SQLITE_IOERR_DATA) {
+        rc = meta_db_failure(in->sqlite, done, to, err);
     } else if (done != SQLITE_DONE) {
         rc = err_set(err, done == SQLITE_FULL ? ERR_FULL : ERR_IO, "%s: %s", to,
                      sqlite3_errmsg(out));
@@ -118,6 +128,7 @@ int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
     int rc = meta_db_open(&in, from, META_DB_READER, err);
 
     if (rc == 0) {
+        sqlite3_progress_handler(in.sqlite, LOOK_EVERY, has_ended, r);
         rc = copy_from(&in, to, r, err);
         meta_db_close(&in);
     }
@@ -156,6 +167,22 @@ int meta_backup_applied(const char *path, uint64_t *out, struct err *err)
     return look_at(path, out, &era, err);
 }
 
+int meta_backup_examine(const char *path, struct meta_readers *r,
+                        struct err *err)
+{
+    sqlite3 *db = NULL;
+    int rc = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, meta_vfs());
+
+    if (rc == SQLITE_OK) {
+        sqlite3_progress_handler(db, LOOK_EVERY, has_ended, r);
+        rc = meta_db_check(db, err);
+    } else {
+        rc = meta_db_failure(db, rc, path, err);
+    }
+    sqlite3_close(db);
+    return rc;
+}
+
 /* ---- sealing ---- */
 
 /* Bytes between header and trailer. */
@@ -188,26 +215,20 @@ static void begin_sealing(struct meta_backup *b, const uint8_t root[ROOT_KEY])
     b->sealed = mem_alloc(CHUNK_UPDATE_MAX(CHUNK));
 }
 
-static int read_database(struct meta_backup *b, void *p, size_t size, size_t *n,
+static int read_database(struct meta_backup *b, void *p, size_t n,
                          struct err *err)
 {
-    ssize_t got = pread(b->fd, p, size, (off_t)b->plain_at);
+    int rc = page_file_read(&b->copy, p, n, b->plain_at, err);
 
-    if (got <= 0) {
-        return got < 0 ? err_errno(err, "cannot read the copy of the catalogue")
-                       : err_set(err, ERR_IO,
-                                 "the copy of the catalogue is truncated");
-    }
-    b->plain_at += (uint64_t)got;
-    *n = (size_t)got;
-    return 0;
+    b->plain_at += rc == 0 ? n : 0;
+    return rc;
 }
 
 /* The next sealed bytes, when all that were there are given. */
 static int seal_more(struct meta_backup *b, struct err *err)
 {
     uint64_t left = b->info.size_bytes - b->plain_at;
-    size_t n;
+    size_t n = left < CHUNK ? (size_t)left : CHUNK;
     int rc;
 
     b->sealed_at = b->sealed_len = 0;
@@ -215,8 +236,7 @@ static int seal_more(struct meta_backup *b, struct err *err)
         chunk_writer_final(b->sealing, b->sealed, &b->sealed_len);
         return 0;
     }
-    rc = read_database(b, b->plain, left < CHUNK ? (size_t)left : CHUNK, &n,
-                       err);
+    rc = read_database(b, b->plain, n, err);
     return rc == 0 ? chunk_writer_update(b->sealing, b->plain, n, b->sealed,
                                          &b->sealed_len, err)
                    : rc;
@@ -274,10 +294,9 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
                      struct err *err)
 {
     struct meta_backup *b = mem_alloc(sizeof *b);
-    struct stat st;
     int rc;
 
-    b->fd = -1;
+    b->copy.fd = -1;
     b->reading = b;
     b->info = *who;
     b->info.format = META_FORMAT;
@@ -287,17 +306,14 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
         rc = look_at(temp_path, &b->info.applied, &b->info.era, err);
     }
     if (rc == 0) {
-        b->fd = open(temp_path, O_RDONLY | O_CLOEXEC);
-        if (b->fd < 0 || fstat(b->fd, &st) != 0) {
-            rc = err_errno(err, "%s: open", temp_path);
-        }
+        rc = page_file_open(&b->copy, temp_path, err);
     }
     db_files_remove(temp_path);
     if (rc != 0) {
         meta_backup_free(b);
         return rc;
     }
-    b->info.size_bytes = (uint64_t)st.st_size;
+    b->info.size_bytes = b->copy.size;
     if (root != NULL) {
         begin_sealing(b, root);
     }
@@ -420,7 +436,7 @@ static int read_one(struct meta_backup *b, void *p, size_t size, size_t *n,
         memcpy(p, from, size);
     } else if (size > 0) {
         int rc = b->sealing != NULL ? read_sealed(b, p, size, &size, err)
-                                    : read_database(b, p, size, &size, err);
+                                    : read_database(b, p, size, err);
         if (rc != 0) {
             return rc;
         }
@@ -454,9 +470,7 @@ void meta_backup_free(struct meta_backup *b)
         return;
     }
     meta_backup_free(b->next);
-    if (b->fd >= 0) {
-        close(b->fd);
-    }
+    page_file_close(&b->copy);
     digest_free(&b->digest);
     chunk_writer_free(b->sealing);
     if (b->plain != NULL) {

@@ -85,6 +85,9 @@ int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
 /* Gets the index of the last Raft log entry that was applied to the database
  * file at @path. */
 int meta_backup_applied(const char *path, uint64_t *out, struct err *err);
+/* Runs meta_db_check on the database at @path. @r is as in meta_backup_copy. */
+int meta_backup_examine(const char *path, struct meta_readers *r,
+                        struct err *err);
 
 /* Makes a backup of the database @db. Call meta_backup_read to get the backup's
  * bytes. @db may be in a read transaction. The database is copied to

@@ -15,6 +15,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/db/meta_wal.h"
 #include "meta/meta_core.h"
@@ -59,7 +60,8 @@ static void tell(struct meta *m, struct meta_db *db, int rc)
 
 bool meta_land(struct meta *m)
 {
-    return meta_vfs_land(m->checkpoint_db.sqlite) == SQLITE_OK;
+    return m->checkpoint_db.sqlite == NULL ||
+           meta_vfs_land(m->checkpoint_db.sqlite) == SQLITE_OK;
 }
 
 void meta_checkpoint(struct meta *m)
@@ -161,37 +163,33 @@ void meta_wipe_wal(struct meta *m, uint64_t upto)
 
 /* ---- durable ---- */
 
-static void wait_applied(struct meta *m, uint64_t index)
+bool meta_wait_applied(struct meta *m, uint64_t index)
 {
+    bool applied;
+
     pthread_mutex_lock(&m->apply_mutex);
-    while (m->applied < index) {
+    while (m->applied < index && !atomic_load(&m->stalled)) {
         pthread_cond_wait(&m->apply_done, &m->apply_mutex);
     }
+    applied = m->applied >= index;
     pthread_mutex_unlock(&m->apply_mutex);
+    return applied;
 }
 
 /* A commit stands in the WAL, which is synced here, until a checkpoint has
  * copied all of it and synced the database. */
-int meta_make_durable(void *arg, uint64_t index, struct err *err)
+static int sync_wal(struct meta *m, struct err *err)
 {
-    struct meta *m = arg;
-    char *wal = mem_printf("%s-wal", m->db_path);
-    int rc = 0;
-    int fd;
+    char *wal;
+    int fd, rc = 0;
 
-    wait_applied(m, index);
-    if (!meta_land(m) || meta_wal_held(m->db_path) > 0) {
-        /* Nobody else may do it meanwhile: this can be what the keeper does
-         * until there is room (raft_room.h). */
-        meta_checkpoint(m);
-    }
     if (meta_wal_held(m->db_path) > 0) {
-        free(wal);
         return err_set(
             err, ERR_FULL,
             "%s: the disk is too full to write the database completely",
             m->db_path);
     }
+    wal = mem_printf("%s-wal", m->db_path);
     fd = open(wal, O_RDWR | O_CLOEXEC);
     if (fd < 0 && errno != ENOENT) {
         rc = err_errno(err, "%s: open", wal);
@@ -203,4 +201,28 @@ int meta_make_durable(void *arg, uint64_t index, struct err *err)
     }
     free(wal);
     return rc == 0 ? fs_sync_dir(m->dir, err) : rc;
+}
+
+int meta_sync_applied(struct meta *m, struct err *err)
+{
+    meta_vfs_land(m->db.sqlite); /* if that fails, the WAL is still held */
+    return sync_wal(m, err);
+}
+
+/* One damaged frame makes SQLite drop the rest of the WAL at the next start. So
+ * the entries that the log is about to forget go into the database file itself,
+ * unless a long read is in the way. */
+int meta_make_durable(void *arg, uint64_t index, struct err *err)
+{
+    struct meta *m = arg;
+    bool applied = meta_wait_applied(m, index);
+
+    if (applied) {
+        meta_checkpoint(m);
+    }
+    if (!applied || (db_watch_found(m->damage, NULL) & DB_DAMAGE_WAL) != 0) {
+        return err_set(err, ERR_BUSY, META_STALLED_TEXT);
+    }
+    meta_land(m); /* a checkpoint may have ended in memory meanwhile */
+    return sync_wal(m, err);
 }

@@ -16,8 +16,10 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/db/db_files.h"
+#include "meta/db/page_file.h"
 #include "meta/meta_backup.h"
 #include "meta/meta_core.h"
+#include "meta/meta_damage.h"
 #include "meta/meta_net_internal.h"
 #include "meta/read/meta_internal.h"
 
@@ -31,7 +33,7 @@
 /* What this member gives. The keeper's. */
 struct source {
     uint64_t id; /* 0: none */
-    int fd;
+    struct page_file file;
     uint64_t size, applied, made_ms, used_ms;
     uint8_t sha256[32];
     bool given; /* to its end */
@@ -72,42 +74,43 @@ struct copy_job {
 static void forget_source(struct meta_copy *c)
 {
     if (c->source.id != 0) {
-        close(c->source.fd);
+        page_file_close(&c->source.file);
         db_files_remove(c->out_path);
     }
-    c->source = (struct source){.fd = -1};
+    c->source = (struct source){.file.fd = -1};
 }
 
-static int digest_file(const struct meta_copy *c, int fd, uint64_t *size,
+static size_t piece_bytes(uint64_t size, uint64_t at)
+{
+    return size - at < PIECE_BYTES ? (size_t)(size - at) : PIECE_BYTES;
+}
+
+/* Reads all of @f, and so verifies it. */
+static int digest_file(const struct meta_copy *c, const struct page_file *f,
                        uint8_t sha256[32], struct err *err)
 {
-    uint8_t *piece = mem_pages(PIECE_BYTES);
+    uint8_t *piece = mem_alloc(PIECE_BYTES);
     uint8_t sum[DIGEST_MAX];
     struct digest d;
-    ssize_t n = 0;
+    int rc = 0;
 
-    if (piece == NULL) {
-        return err_set(err, ERR_NOMEM, "no memory to copy the catalogue");
-    }
     digest_init(&d, DIGEST_SHA256);
-    *size = 0;
-    while (!meta_readers_ended(c->m->readers) &&
-           (n = pread(fd, piece, PIECE_BYTES, (off_t)*size)) > 0) {
-        digest_update(&d, piece, (size_t)n);
-        *size += (uint64_t)n;
+    for (uint64_t at = 0; at < f->size && rc == 0; at += PIECE_BYTES) {
+        size_t n = piece_bytes(f->size, at);
+        rc = meta_readers_ended(c->m->readers)
+                 ? err_set(err, ERR_CLOSED, "the catalogue is closing")
+                 : page_file_read(f, piece, n, at, err);
+        digest_update(&d, piece, n);
     }
     digest_final(&d, sum);
     memcpy(sha256, sum, 32);
-    mem_pages_free(piece, PIECE_BYTES);
-    if (meta_readers_ended(c->m->readers)) {
-        return err_set(err, ERR_CLOSED, "the catalogue is closing");
-    }
-    return n < 0 ? err_errno(err, "cannot read the copy of the catalogue") : 0;
+    free(piece);
+    return rc;
 }
 
 static int make_source(struct meta_copy *c, struct err *err)
 {
-    struct source s = {.fd = -1, .made_ms = clock_mono_ms()};
+    struct source s = {.file.fd = -1, .made_ms = clock_mono_ms()};
     int rc;
 
     forget_source(c);
@@ -116,18 +119,18 @@ static int make_source(struct meta_copy *c, struct err *err)
         rc = meta_backup_applied(c->out_path, &s.applied, err);
     }
     if (rc == 0) {
-        s.fd = open(c->out_path, O_RDONLY | O_CLOEXEC);
-        rc = s.fd >= 0 ? digest_file(c, s.fd, &s.size, s.sha256, err)
-                       : err_errno(err, "%s: open", c->out_path);
+        rc = page_file_open(&s.file, c->out_path, err);
+    }
+    if (rc == 0) {
+        rc = digest_file(c, &s.file, s.sha256, err);
     }
     if (rc != 0) {
-        if (s.fd >= 0) {
-            close(s.fd);
-        }
+        page_file_close(&s.file);
         db_files_remove(c->out_path);
         return rc;
     }
     s.id = s.made_ms << 8 | (uint8_t)c->m->server;
+    s.size = s.file.size;
     s.used_ms = s.made_ms;
     c->source = s;
     return 0;
@@ -150,7 +153,11 @@ static void give_open(struct meta_copy *c, struct net_request *r)
         rc =
             err_set(&err, ERR_BAD_INPUT, "COPY_OPEN: the log index is missing");
     } else if (!source_serves(c, load_u64(r->head))) {
-        rc = make_source(c, &err);
+        rc = meta_wait_applied(c->m, load_u64(r->head))
+                 ? make_source(c, &err)
+                 : err_set(&err, ERR_IO, META_STALLED_TEXT);
+        /* Not for a copy that went wrong: the next one may be good. */
+        rc = rc == ERR_CORRUPT && !meta_damaged(c->m) ? ERR_IO : rc;
     }
     if (rc == 0) {
         c->source.given = false;
@@ -173,7 +180,8 @@ static void give_piece(struct meta_copy *c, struct net_request *r)
     uint64_t id = r->head_len == 16 ? load_u64(r->head) : 0;
     uint64_t offset = r->head_len == 16 ? load_u64(r->head + 8) : 0;
     uint8_t *piece;
-    ssize_t n;
+    struct err err;
+    size_t n;
 
     if (id == 0 || id != c->source.id || offset >= c->source.size) {
         net_reply(c->m->net, r, ERR_NOT_FOUND,
@@ -183,15 +191,15 @@ static void give_piece(struct meta_copy *c, struct net_request *r)
     }
     c->source.used_ms = clock_mono_ms();
     piece = mem_alloc(PIECE_BYTES);
-    n = pread(c->source.fd, piece, PIECE_BYTES, (off_t)offset);
-    if (n <= 0) {
+    n = piece_bytes(c->source.size, offset);
+    if (page_file_read(&c->source.file, piece, n, offset, &err) != 0) {
         free(piece);
-        net_reply(c->m->net, r, ERR_IO, "the copy cannot be read", NULL, 0,
-                  NULL, 0, NULL, NULL);
+        forget_source(c);
+        net_reply(c->m->net, r, ERR_IO, err.text, NULL, 0, NULL, 0, NULL, NULL);
         return;
     }
-    c->source.given = offset + (uint64_t)n == c->source.size;
-    net_reply(c->m->net, r, 0, NULL, NULL, 0, piece, (size_t)n, free, piece);
+    c->source.given = offset + n == c->source.size;
+    net_reply(c->m->net, r, 0, NULL, NULL, 0, piece, n, free, piece);
 }
 
 static void served(struct loop_call *call)
@@ -215,10 +223,43 @@ static void serve_in_keeper(struct work *w)
     loop_post(j->copy->m->loop, &j->call);
 }
 
+/* This is decided on the loop, because the keeper may be waiting for a copy
+ * from the very member that asks. */
+static int admit_open(struct meta_copy *c, uint64_t index, struct err *err)
+{
+    struct meta *m = c->m;
+    bool has;
+
+    if (meta_damaged(m)) {
+        return err_set(err, ERR_CORRUPT, "its own copy is damaged");
+    }
+    pthread_mutex_lock(&m->apply_mutex);
+    has = index <= m->applied || index <= m->handed;
+    pthread_mutex_unlock(&m->apply_mutex);
+    if (c->fetching || (!has && index > m->given)) {
+        return err_set(err, ERR_BUSY, "its own copy is not up to date");
+    }
+    if (!has) { /* the last entries had no commands */
+        struct meta_entry *e = mem_alloc(sizeof *e);
+        e->index = m->given;
+        meta_hand_over(m, e);
+    }
+    return 0;
+}
+
 void meta_copy_serve(struct meta_copy *c, struct net_request *r)
 {
-    struct copy_job *j = mem_alloc(sizeof *j);
+    struct copy_job *j;
+    struct err err;
+    int rc = r->type == META_COPY_OPEN && r->head_len == 8
+                 ? admit_open(c, load_u64(r->head), &err)
+                 : 0;
 
+    if (rc != 0) {
+        net_reply(c->m->net, r, rc, err.text, NULL, 0, NULL, 0, NULL, NULL);
+        return;
+    }
+    j = mem_alloc(sizeof *j);
     j->work.fn = serve_in_keeper;
     j->copy = c;
     j->request = r;
@@ -255,8 +296,8 @@ bool meta_copy_holds(const struct meta_copy *c)
 
 /* ---- fetching ---- */
 
-static int ask(struct meta_copy *c, struct net_call *call, uint8_t type,
-               const void *head, size_t len, uint64_t timeout_ms,
+static int ask(struct meta_copy *c, uint32_t from, struct net_call *call,
+               uint8_t type, const void *head, size_t len, uint64_t timeout_ms,
                struct err *err)
 {
     struct buf whole = {0};
@@ -269,7 +310,7 @@ static int ask(struct meta_copy *c, struct net_call *call, uint8_t type,
                               .head = whole.data,
                               .head_len = whole.len,
                               .timeout_ms = timeout_ms};
-    rc = net_call_wait(c->m->net, c->from, call);
+    rc = net_call_wait(c->m->net, from, call);
     buf_free(&whole);
     if (rc != 0) {
         err_set(err, rc, "%s", call->err.text);
@@ -278,8 +319,8 @@ static int ask(struct meta_copy *c, struct net_call *call, uint8_t type,
 }
 
 /* From where it broke off. */
-static int fetch_pieces(struct meta_copy *c, const struct source *s, int fd,
-                        struct err *err)
+static int fetch_pieces(struct meta_copy *c, uint32_t from,
+                        const struct source *s, int fd, struct err *err)
 {
     uint64_t at = c->part_bytes;
     int rc = 0;
@@ -290,8 +331,8 @@ static int fetch_pieces(struct meta_copy *c, const struct source *s, int fd,
         size_t n;
         store_u64(head, s->id);
         store_u64(head + 8, at);
-        rc = ask(c, &call, META_COPY_READ, head, sizeof head, READ_TIMEOUT_MS,
-                 err);
+        rc = ask(c, from, &call, META_COPY_READ, head, sizeof head,
+                 READ_TIMEOUT_MS, err);
         n = call.reply_body.len;
         if (rc == 0 && (n == 0 || n > s->size - at)) {
             rc = err_set(err, ERR_CORRUPT,
@@ -312,14 +353,16 @@ static int fetch_pieces(struct meta_copy *c, const struct source *s, int fd,
     return rc;
 }
 
-static int open_remote(struct meta_copy *c, struct source *s, struct err *err)
+static int open_remote(struct meta_copy *c, uint32_t from, uint64_t index,
+                       struct source *s, struct err *err)
 {
     struct net_call call;
     uint8_t head[8];
     int rc;
 
-    store_u64(head, c->index);
-    rc = ask(c, &call, META_COPY_OPEN, head, sizeof head, OPEN_TIMEOUT_MS, err);
+    store_u64(head, index);
+    rc = ask(c, from, &call, META_COPY_OPEN, head, sizeof head, OPEN_TIMEOUT_MS,
+             err);
     if (rc == 0 && call.reply_head.len != HEAD_BYTES) {
         rc = err_set(err, ERR_CORRUPT, "the response is invalid");
     }
@@ -330,23 +373,49 @@ static int open_remote(struct meta_copy *c, struct source *s, struct err *err)
         s->applied = load_u64(p + 16);
         memcpy(s->sha256, p + 24, 32);
     }
+    if (rc == 0 && s->applied < index) { /* release 0.2.0 offers it anyway */
+        rc = err_set(err, ERR_BUSY, "its own copy is not up to date");
+    }
     buf_free(&call.reply_head);
     buf_free(&call.reply_body);
     return rc;
 }
 
-/* *@out_applied: up to where the copy goes. */
-static int fetch(struct meta_copy *c, uint64_t *out_applied, struct err *err)
+/* Verifies what arrived as the copy @s. */
+static int verify(struct meta_copy *c, const struct source *s, struct err *err)
 {
-    struct source s = {0};
+    struct page_file f;
     uint8_t sha256[32];
-    uint64_t size = 0, applied = 0;
-    int fd, rc = open_remote(c, &s, err);
+    uint64_t applied = 0;
+    int rc = page_file_open(&f, c->in_path, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = digest_file(c, &f, sha256, err);
     }
-    if (s.id != c->part_id) {
+    if (rc == 0 && (f.size != s->size || memcmp(sha256, s->sha256, 32) != 0)) {
+        rc = err_set(err, ERR_IO, "its SHA-256 does not match");
+    }
+    page_file_close(&f);
+    if (rc == 0) {
+        rc = meta_backup_examine(c->in_path, c->m->readers, err);
+    }
+    if (rc == 0) {
+        rc = meta_backup_applied(c->in_path, &applied, err);
+    }
+    if (rc == 0 && applied != s->applied) {
+        rc = err_set(
+            err, ERR_CORRUPT,
+            "its log index differs from the one that the sender announced");
+    }
+    return rc;
+}
+
+static int download(struct meta_copy *c, uint32_t from, const struct source *s,
+                    struct err *err)
+{
+    int fd, rc;
+
+    if (s->id != c->part_id) {
         c->part_bytes = 0;
         db_files_remove(c->in_path);
     } else if (c->part_bytes > 0) {
@@ -358,28 +427,42 @@ static int fetch(struct meta_copy *c, uint64_t *out_applied, struct err *err)
     if (fd < 0) {
         return err_errno(err, "%s: open", c->in_path);
     }
-    rc = fetch_pieces(c, &s, fd, err);
+    rc = fetch_pieces(c, from, s, fd, err);
     if (rc == 0) {
         c->part_id = 0; /* all is there */
-        rc = digest_file(c, fd, &size, sha256, err);
-    }
-    if (rc == 0 && (size != s.size || memcmp(sha256, s.sha256, 32) != 0)) {
-        rc = err_set(err, ERR_CORRUPT, "its SHA-256 does not match");
-    }
-    if (rc == 0 && fsync(fd) != 0) {
-        rc = err_errno(err, "%s: fsync", c->in_path);
+        rc = fsync(fd) == 0 ? 0 : err_errno(err, "%s: fsync", c->in_path);
     }
     close(fd);
+    return rc;
+}
+
+/* Leaves a verified copy at in_path. *@applied: up to where it goes. */
+static int fetch(struct meta_copy *c, uint32_t from, uint64_t index,
+                 uint64_t *applied, struct err *err)
+{
+    struct source s = {0};
+    int rc = open_remote(c, from, index, &s, err);
+
+    rc = rc == 0 ? download(c, from, &s, err) : rc;
+    rc = rc == 0 ? verify(c, &s, err) : rc;
     if (rc == 0) {
-        rc = meta_backup_applied(c->in_path, &applied, err);
+        *applied = s.applied;
+    } else if (c->part_id == 0) {
+        db_files_remove(c->in_path);
     }
-    if (rc == 0 && (applied != s.applied || applied < c->index)) {
-        rc = err_set(
-            err, ERR_CORRUPT,
-            "its log index differs from the one that the sender announced");
-    }
+    return rc;
+}
+
+int meta_copy_take(struct meta_copy *c, uint32_t from, uint64_t index,
+                   const char *path, struct err *err)
+{
+    uint64_t applied;
+    int rc = fetch(c, from, index, &applied, err);
+
     if (rc == 0) {
-        *out_applied = applied;
+        rc = meta_note_copy(c->m, applied, err);
+        rc = rc == 0 ? db_files_replace(c->in_path, path, err) : rc;
+        db_files_remove(c->in_path);
     }
     return rc;
 }
@@ -414,15 +497,12 @@ static void fetch_in_keeper(struct work *w)
         loop_post(c->m->loop, &c->fetched_call);
         return;
     }
-    rc = fetch(c, &applied, &err);
+    rc = fetch(c, c->from, c->index, &applied, &err);
     if (rc == 0 && !meta_swap_database(c->m, c->in_path, applied)) {
         db_files_remove(c->in_path); /* the log was faster */
     } else if (rc == 0) {
         log_errf(LOG_INFO, "catalogue: copy taken", "from server %u", c->from);
     } else {
-        if (c->part_id == 0) {
-            db_files_remove(c->in_path);
-        }
         log_errf(LOG_WARN, "catalogue: could not download a copy",
                  "from server %u: %s", c->from, err.text);
     }
@@ -530,7 +610,7 @@ struct meta_copy *meta_copy_new(struct meta *m)
     struct meta_copy *c = mem_alloc(sizeof *c);
 
     c->m = m;
-    c->source.fd = -1;
+    c->source.file.fd = -1;
     c->out_path = mem_printf("%s/copy.out", m->dir);
     c->in_path = mem_printf("%s/copy.in", m->dir);
     db_files_remove(c->out_path); /* of a process that was cut off */

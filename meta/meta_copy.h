@@ -15,6 +15,9 @@
  *               5 COPY_READ   u64 copy, u64 offset; answer: body, up to 1 MiB.
  *                             ERR_NOT_FOUND: another copy was made since
  *
+ * Both sides verify every page. A member whose own database is damaged answers
+ * COPY_OPEN with ERR_CORRUPT, and one that has not come as far with ERR_BUSY.
+ *
  * A copy serves all who ask within a minute of the last piece, so one that
  * broke off goes on where it was.
  *
@@ -42,6 +45,10 @@ void meta_copy_serve(struct meta_copy *c, struct net_request *r);
 /* Have the database hold all up to @index, by a copy of member @from if need
  * be; then raft_driver_fetched. One at a time. Loop. */
 void meta_copy_fetch(struct meta_copy *c, uint32_t from, uint64_t index);
+/* Fetches and verifies a copy of member @from that holds all up to @index, and
+ * leaves it at @path. ERR_CORRUPT: that member's database is damaged. */
+int meta_copy_take(struct meta_copy *c, uint32_t from, uint64_t index,
+                   const char *path, struct err *err);
 /* Each tick: how far has the member come that took a copy? Loop. */
 void meta_copy_tick(struct meta_copy *c);
 /* Leading: does a member that took a copy still need the log? Loop. */

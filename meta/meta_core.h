@@ -39,6 +39,7 @@
 
 struct db_watch;
 struct meta_readers;
+struct meta_repair;
 struct meta_shrink;
 
 /* The partitions of one catalogue. The struct meta that callers have is then
@@ -92,6 +93,7 @@ struct meta {
     struct meta_net *net_calls; /* NULL: alone */
     struct meta_copy *copy;     /* NULL: alone */
     struct meta_shrink *shrink;
+    struct meta_repair *repair;
     uint32_t server;
     char *address;
     bool join;
@@ -140,6 +142,7 @@ struct meta {
     pthread_t apply_thread;
     struct meta_db db;
     struct meta_apply apply;
+    uint64_t replay_end; /* index of the last entry of an earlier process */
     struct meta_result results[COMMAND_BATCH_MAX];
 
     /* Between loop, apply thread and keeper, under apply_mutex. */
@@ -151,6 +154,10 @@ struct meta {
     size_t behind_bytes; /* handed over, not yet applied */
     uint64_t handed;     /* index of the last entry handed over */
     uint64_t applied;    /* ... of the last one done */
+    /* meta_repair.h. Any thread may read @stalled without the lock. */
+    atomic_bool stalled;
+    uint64_t dropped; /* index of the last entry not applied for that */
+    bool has_sums;    /* the database has checksums */
     struct meta_state shown;
     uint64_t shown_commands, shown_entries;
     _Atomic uint64_t access_revision; /* meta_user.h */
@@ -261,8 +268,13 @@ void meta_checkpoint_run(struct work *w); /* keeper */
 void meta_checkpoint(struct meta *m);
 /* Let the keeper make a checkpoint, if it makes none. Any thread. */
 void meta_start_checkpoint(struct meta *m);
+/* Waits until all up to @index is applied, which was handed over. Returns false
+ * if the apply thread has stalled instead. Keeper. */
+bool meta_wait_applied(struct meta *m, uint64_t index);
+/* What was applied survives a power cut from now on. Apply thread. */
+int meta_sync_applied(struct meta *m, struct err *err);
 /* raft_store's make_durable: the database holds all up to @index, and what a
- * power cut leaves of it does, too. Keeper. */
+ * power cut leaves of it does, too. ERR_BUSY: it is damaged. Keeper. */
 int meta_make_durable(void *arg, uint64_t index, struct err *err);
 
 /* ---- meta_worker.c: the apply thread ---- */
@@ -273,7 +285,8 @@ void *meta_apply_main(void *arg);
  * copy was made the log may have been faster, and what was handed over is not
  * handed over again. False then; @path stays. A failure stops the process.
  * @applied 0: it is of ours, and meta_shrink_finish applies what it misses;
- * false when reads were in the way. Keeper. */
+ * false when reads were in the way. A damaged database is wiped once it has
+ * been replaced. Keeper. */
 bool meta_swap_database(struct meta *m, const char *path, uint64_t applied);
 /* Takes @e. Loop. */
 void meta_hand_over(struct meta *m, struct meta_entry *e);

@@ -13,6 +13,7 @@
 #include "meta/disk/meta_stop.h"
 #include "meta/meta_core.h"
 #include "meta/meta_net_internal.h"
+#include "meta/meta_repair.h"
 #include "meta/meta_room.h"
 #include "meta/meta_shrink.h"
 #include "meta/raft/raft_entry.h"
@@ -283,7 +284,7 @@ static void pump(struct meta *m)
         return; /* the next tick comes here again */
     }
     while (weigh_flights(m) && !far_behind(m) && !meta_raft(m).handing_over &&
-           (e = take_queued(m)) != NULL) {
+           !atomic_load(&m->stalled) && (e = take_queued(m)) != NULL) {
         m->idle_ticks = 0;
         if (!propose_entry(m, e)) {
             return;
@@ -449,7 +450,8 @@ void meta_take_snapshot(struct meta *m)
 
     store_u64(data, META_FORMAT);
     store_u64(data + 8, m->given);
-    if (raft_driver_snapshot(m->driver, m->given,
+    if (!meta_repair_needs_log(m) &&
+        raft_driver_snapshot(m->driver, m->given,
                              m->given > keep ? m->given - keep : 0, data)) {
         struct meta_entry *e = mem_alloc(sizeof *e);
         e->index = m->given;
@@ -520,6 +522,7 @@ static void on_tick(struct loop_timer *t)
     m->idle_ticks++;
     meta_post_pump(m);
     meta_check_erased(m);
+    meta_repair_tick(m->repair);
     meta_shrink_tick(m->shrink);
     if (raft_store_segments(m->store) <= SNAPSHOT_SEGMENTS) {
         raft_store_prepare(m->store); /* else a snapshot gives spares soon */

@@ -83,16 +83,23 @@ static void take_up_to(struct list_node *to, struct list_node *from,
 
 void meta_net_applied(struct meta_net *n)
 {
-    struct list_node done;
+    struct list_node done, stuck;
 
     if (n == NULL) {
         return;
     }
     list_init(&done);
+    list_init(&stuck);
     pthread_mutex_lock(&n->m->apply_mutex);
     take_up_to(&done, &n->applying, n->m->applied);
+    if (atomic_load(&n->m->stalled)) {
+        list_move(&stuck, &n->applying);
+    }
     pthread_mutex_unlock(&n->m->apply_mutex);
     finish_all(&done, NULL);
+    if (!list_empty(&stuck)) {
+        finish_all(&stuck, META_STALLED_TEXT);
+    }
 }
 
 void meta_net_committed(struct meta_net *n)

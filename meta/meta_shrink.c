@@ -3,17 +3,23 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_vfs.h"
+#include "meta/db/page_file.h"
 #include "meta/meta_core.h"
+#include "meta/meta_damage.h"
+#include "meta/meta_repair.h"
 #include "meta/read/meta_internal.h"
 
 #define PAYS_BYTES ((uint64_t)16 << 20) /* free, and more than half of all */
@@ -26,7 +32,21 @@
 #define ROUNDS_MAX 100
 #define TRIES_MAX 100 /* to put it in place between reads that take long */
 #define TRY_AGAIN_MS 100
-#define GO_ON_EVERY 20000 /* instructions of SQLite */
+#define GO_ON_EVERY 20000             /* instructions of SQLite */
+#define PIECE_BYTES ((size_t)1 << 20) /* of the copy, verified at a time */
+/* Between two attempts to fetch a copy: this, and as long as the last one took,
+ * because each may cost another member a copy. */
+#define REPAIR_MS 1000
+/* No server of a cluster of this format can run a release that would write
+ * pages without their checksums. */
+#define FORMAT_SUMS 9
+
+static const struct alarm_kind unchecked = {
+    "catalogue-unchecked",
+    "The catalogue has no checksums yet, so damage to it may go unnoticed.",
+    "Make room for a copy of the catalogue on its disk, or wait until fewer "
+    "writes arrive. The server tries again by itself, or at once after "
+    "\"godwit catalogue shrink\"."};
 
 struct meta_shrink {
     struct meta *m;
@@ -35,11 +55,15 @@ struct meta_shrink {
     struct loop_call done_call;
     /* The loop's. */
     bool working;
-    uint64_t look_ms;
+    uint64_t begun_ms, look_ms; /* of the last look, and the next */
+    bool was_urgent;            /* at the last look */
+    /* The keeper's. */
+    bool fetched; /* the copy is another member's */
     /* Under apply_mutex. */
     bool asked;  /* ... to shrink; stands until there is room */
     bool unseen; /* ... since the keeper looked last */
     bool shrinking;
+    bool adds_sums;      /* meta_add_checksums */
     uint64_t free_bytes; /* of the database */
     uint64_t rest_ms;    /* until then none is begun unasked */
     bool keeping;
@@ -67,6 +91,7 @@ void meta_shrink_free(struct meta_shrink *s)
 {
     if (s != NULL) {
         CHECK(s->kept == NULL);
+        alarm_clear(&unchecked, s->m->partition);
         free(s->old_path);
         free(s->path);
         free(s);
@@ -145,16 +170,16 @@ static int apply_list(struct meta_apply *a, struct meta_entry *list,
 
 int meta_shrink_finish(struct meta_shrink *s, struct err *err)
 {
-    struct meta *m = s->m;
     size_t bytes;
-    int rc = apply_list(&m->apply, take_kept(s, &bytes), err);
 
     s->keeping = false;
-    m->shown = m->apply.state;
-    atomic_store(&m->clock_ms, m->shown.clock_ms);
-    atomic_store(&m->latest_ms, m->shown.latest_ms);
-    m->applied = m->apply.state.applied;
-    return rc;
+    return apply_list(&s->m->apply, take_kept(s, &bytes), err);
+}
+
+/* Is the database to get checksums? apply_mutex held. */
+static bool needs_sums(const struct meta_shrink *s)
+{
+    return s->adds_sums && !s->m->has_sums && meta_format(s->m) >= FORMAT_SUMS;
 }
 
 /* ---- the keeper ---- */
@@ -168,12 +193,14 @@ static bool has_room(const struct meta_shrink *s, uint64_t bytes)
            free_bytes >= bytes + ROOM_BYTES;
 }
 
+/* A repair keeps any number of entries. The log holds the same bytes in memory
+ * anyway, as no snapshot is taken while the keeper is busy. */
 static bool gives_up(struct meta_shrink *s)
 {
     bool full;
 
     pthread_mutex_lock(&s->m->apply_mutex);
-    full = s->kept_bytes > KEPT_BYTES_MAX;
+    full = !s->fetched && s->kept_bytes > KEPT_BYTES_MAX;
     pthread_mutex_unlock(&s->m->apply_mutex);
     return full || meta_readers_ended(s->m->readers) || !has_room(s, 0);
 }
@@ -184,33 +211,86 @@ static int on_progress(void *arg)
     return gives_up(arg);
 }
 
-/* Copy all rows, as they are at one moment. */
-static int copy_rows(struct meta_shrink *s, struct err *err)
+/* Copy all rows, as they are at one moment; with checksums if @sums. */
+static int copy_rows(struct meta_shrink *s, bool sums, struct err *err)
 {
-    sqlite3 *db = NULL;
-    char *text = sqlite3_mprintf("PRAGMA page_size = %d; VACUUM INTO %Q",
-                                 META_DB_PAGE, s->path);
-    int done = sqlite3_open_v2(s->m->db_path, &db,
-                               SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
-                               meta_vfs());
+    struct meta_db db = {.sqlite = NULL};
+    char *setup = sqlite3_mprintf(
+        "PRAGMA page_size = %d; PRAGMA secure_delete = ON", META_DB_PAGE);
+    char *copy = sqlite3_mprintf("VACUUM INTO %Q", s->path);
     int rc = 0;
 
-    CHECK(text != NULL);
-    if (done == SQLITE_OK) {
-        sqlite3_busy_timeout(db, META_DB_BUSY_MS);
-        sqlite3_progress_handler(db, GO_ON_EVERY, on_progress, s);
-        done = sqlite3_exec(db, text, NULL, NULL, NULL);
+    CHECK(setup != NULL && copy != NULL);
+    if (sqlite3_open_v2(s->m->db_path, &db.sqlite,
+                        SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+                        sums ? meta_vfs_with_sums() : meta_vfs()) !=
+        SQLITE_OK) {
+        rc = meta_db_error(&db, s->m->db_path, err);
+    } else {
+        sqlite3_busy_timeout(db.sqlite, META_DB_BUSY_MS);
+        sqlite3_progress_handler(db.sqlite, GO_ON_EVERY, on_progress, s);
+        rc = meta_db_check(db.sqlite, err);
     }
-    if (done == SQLITE_INTERRUPT) {
+    rc = rc == 0 ? meta_db_exec(&db, setup, err) : rc;
+    if (rc == 0 && sums) {
+        meta_db_reserve_sums(db.sqlite);
+    }
+    if (rc == 0 &&
+        sqlite3_exec(db.sqlite, copy, NULL, NULL, NULL) != SQLITE_OK) {
+        rc = meta_db_error(&db, s->path, err);
+    }
+    if (rc == ERR_CLOSED) {
         rc = err_set(err, ERR_BUSY,
                      "gave up, because the server is busy, is short of disk "
                      "space, or is stopping");
-    } else if (done != SQLITE_OK) {
-        rc = err_set(err, ERR_IO, "%s: %s", s->path, sqlite3_errmsg(db));
     }
-    sqlite3_close(db);
-    sqlite3_free(text);
+    meta_db_close(&db);
+    sqlite3_free(copy);
+    sqlite3_free(setup);
     return rc;
+}
+
+/* Reads the copy back, which verifies its checksums. */
+static int verify_copy(struct meta_shrink *s, struct err *err)
+{
+    uint8_t *piece = mem_alloc(PIECE_BYTES);
+    struct page_file f;
+    int rc = page_file_open(&f, s->path, err);
+
+    for (uint64_t at = 0; rc == 0 && at < f.size; at += PIECE_BYTES) {
+        uint64_t left = f.size - at;
+        rc =
+            meta_readers_ended(s->m->readers)
+                ? err_set(err, ERR_CLOSED, "the catalogue is closing")
+                : page_file_read(
+                      &f, piece,
+                      left < PIECE_BYTES ? (size_t)left : PIECE_BYTES, at, err);
+    }
+    page_file_close(&f);
+    free(piece);
+    return rc;
+}
+
+/* The copy must have the entries that were not kept. */
+static int make_copy(struct meta_shrink *s, struct err *err)
+{
+    struct meta *m = s->m;
+    uint64_t applied, dropped;
+    bool sums;
+    int rc;
+
+    pthread_mutex_lock(&m->apply_mutex);
+    applied = m->applied;
+    dropped = m->dropped;
+    sums = m->has_sums || needs_sums(s);
+    pthread_mutex_unlock(&m->apply_mutex);
+    if (s->fetched) {
+        return meta_repair_fetch(m->repair, s->path,
+                                 applied > dropped ? applied : dropped, err);
+    }
+    rc = atomic_load(&m->stalled) ? err_set(err, ERR_IO, META_STALLED_TEXT)
+                                  : copy_rows(s, sums, err);
+    return rc == 0 && sums ? verify_copy(s, err) : rc;
 }
 
 /* Apply to the copy what came since, until little is missing. */
@@ -224,7 +304,10 @@ static int catch_up(struct meta_shrink *s, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    rc = meta_apply_init(&apply, &db, err);
+    if (meta_vfs_has_sums(db.sqlite)) {
+        rc = meta_db_require_format(&db, META_FORMAT_SUMS, err);
+    }
+    rc = rc == 0 ? meta_apply_init(&apply, &db, err) : rc;
     apply.partition = s->m->partition;
     for (int i = 0; rc == 0 && bytes > FEW_BYTES; i++) {
         struct meta_entry *list;
@@ -269,9 +352,11 @@ static bool put_in_place(struct meta_shrink *s, uint64_t *held_ms)
 
     /* What came while the first copies the WAL is little for the second, and
      * next to nothing is left to do between two transactions. */
-    meta_checkpoint(s->m);
-    meta_checkpoint(s->m);
-    name_again(s);
+    if (!meta_damaged(s->m)) {
+        meta_checkpoint(s->m);
+        meta_checkpoint(s->m);
+        name_again(s);
+    }
     *held_ms = clock_mono_ms();
     done = meta_swap_database(s->m, s->path, 0);
     *held_ms = clock_mono_ms() - *held_ms;
@@ -279,20 +364,25 @@ static bool put_in_place(struct meta_shrink *s, uint64_t *held_ms)
     return done;
 }
 
-static int shrink(struct meta_shrink *s, uint64_t *held_ms, struct err *err)
+/* Replaces the database by a copy of it or, if @fetch, of another member's. On
+ * success, it logs @success. */
+static int replace(struct meta_shrink *s, bool fetch, const char *success,
+                   struct err *err)
 {
+    uint64_t begun_ms = clock_mono_ms(), held_ms = 0;
     bool done = false;
     int rc;
 
+    s->fetched = fetch;
     db_files_remove(s->path);
     set_keeping(s, true);
-    rc = copy_rows(s, err);
+    rc = make_copy(s, err);
     for (int i = 0; rc == 0 && !done; i++) {
         rc = i < TRIES_MAX
                  ? catch_up(s, err)
                  : err_set(err, ERR_BUSY,
                            "gave up: long reads kept the database in use");
-        done = rc == 0 && put_in_place(s, held_ms);
+        done = rc == 0 && put_in_place(s, &held_ms);
         if (rc == 0 && !done) {
             clock_sleep_ms(TRY_AGAIN_MS);
         }
@@ -302,22 +392,12 @@ static int shrink(struct meta_shrink *s, uint64_t *held_ms, struct err *err)
         fs_wipe(s->path, NULL); /* it may have what was erased meanwhile */
     }
     db_files_remove(s->path);
-    return rc;
-}
-
-static int read_number(struct meta_db *db, const char *pragma, uint64_t *out,
-                       struct err *err)
-{
-    sqlite3_stmt *q = NULL;
-    int rc = 0;
-
-    if (sqlite3_prepare_v2(db->sqlite, pragma, -1, &q, NULL) != SQLITE_OK ||
-        sqlite3_step(q) != SQLITE_ROW) {
-        rc = meta_db_error(db, pragma, err);
-    } else {
-        *out = column_u64(q, 0);
+    if (rc == 0) {
+        log_errf(LOG_INFO, success,
+                 "took %llu ms, and blocked writes for %llu ms",
+                 (unsigned long long)(clock_mono_ms() - begun_ms),
+                 (unsigned long long)held_ms);
     }
-    sqlite3_finalize(q);
     return rc;
 }
 
@@ -329,13 +409,13 @@ struct extent {
 static int measure(struct meta_shrink *s, struct extent *out, struct err *err)
 {
     struct meta_db *db = &s->m->checkpoint_db;
-    int rc = read_number(db, "PRAGMA page_count", &out->pages, err);
+    int rc = meta_db_number(db, "PRAGMA page_count", &out->pages, err);
 
     if (rc == 0) {
-        rc = read_number(db, "PRAGMA freelist_count", &out->free_pages, err);
+        rc = meta_db_number(db, "PRAGMA freelist_count", &out->free_pages, err);
     }
     if (rc == 0) {
-        rc = read_number(db, "PRAGMA page_size", &out->page_bytes, err);
+        rc = meta_db_number(db, "PRAGMA page_size", &out->page_bytes, err);
     }
     if (rc == 0) {
         pthread_mutex_lock(&s->m->apply_mutex);
@@ -345,11 +425,36 @@ static int measure(struct meta_shrink *s, struct extent *out, struct err *err)
     return rc;
 }
 
-/* Is it to shrink now? Who asks while this looks is heard by the next look. */
-static int look(struct meta_shrink *s, bool *begin, struct err *err)
+enum reason { NO_REASON, TO_SHRINK, TO_ADD_SUMS, TO_REPAIR };
+
+/* Without checksums, a copy could hide damage. apply_mutex held. */
+static enum reason reason_to_copy(const struct meta_shrink *s,
+                                  const struct extent *e, bool asked)
 {
+    if (!asked && clock_mono_ms() < s->rest_ms) {
+        return NO_REASON;
+    }
+    if (meta_damaged(s->m)) {
+        return s->m->has_sums ? TO_REPAIR : NO_REASON;
+    }
+    if (needs_sums(s)) {
+        return TO_ADD_SUMS;
+    }
+    return (asked ? e->free_pages > 0 || e->page_bytes != META_DB_PAGE
+                  : meta_shrink_pays(e->pages, e->free_pages, e->page_bytes))
+               ? TO_SHRINK
+               : NO_REASON;
+}
+
+/* Is it to be copied now? Who asks while this looks is heard by the next look.
+ */
+static int look(struct meta_shrink *s, enum reason *begin, struct err *err)
+{
+    char size[TEXT_SIZE_MAX];
     struct extent e = {0};
-    bool asked, wanted, room;
+    enum reason reason;
+    uint64_t bytes;
+    bool asked, room;
     int rc;
 
     pthread_mutex_lock(&s->m->apply_mutex);
@@ -360,46 +465,89 @@ static int look(struct meta_shrink *s, bool *begin, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    room = has_room(s, (e.pages - e.free_pages) * e.page_bytes);
+    bytes = (e.pages - e.free_pages) * e.page_bytes;
+    room = has_room(s, bytes);
     pthread_mutex_lock(&s->m->apply_mutex);
-    wanted = asked ? e.free_pages > 0 || e.page_bytes != META_DB_PAGE
-                   : meta_shrink_pays(e.pages, e.free_pages, e.page_bytes) &&
-                         clock_mono_ms() >= s->rest_ms;
-    *begin = wanted && room;
-    s->asked = s->asked || (asked && wanted && !room);
-    s->shrinking = *begin;
+    reason = reason_to_copy(s, &e, asked);
+    *begin = room ? reason : NO_REASON;
+    s->asked = s->asked || (asked && reason != NO_REASON && !room);
+    s->shrinking = *begin != NO_REASON;
     pthread_mutex_unlock(&s->m->apply_mutex);
+    if (reason == TO_ADD_SUMS && !room) {
+        alarm_raise(&unchecked, s->m->partition,
+                    "%s: adding checksums needs %s of free space", s->m->dir,
+                    text_size_human(bytes + ROOM_BYTES, size));
+    }
     return 0;
+}
+
+static void copy_if_due(struct meta_shrink *s)
+{
+    static const char *const successes[] = {
+        [TO_SHRINK] = "catalogue: the database has shrunk",
+        [TO_ADD_SUMS] = "catalogue: the database now has checksums",
+        [TO_REPAIR] = "catalogue: the database was rewritten without damage"};
+    struct err err = {{0}};
+    struct extent e;
+    enum reason reason = NO_REASON;
+    int rc = look(s, &reason, &err);
+
+    if (reason != NO_REASON) {
+        rc = replace(s, false, successes[reason], &err);
+        rc = rc == 0 ? measure(s, &e, &err) : rc;
+        pthread_mutex_lock(&s->m->apply_mutex);
+        s->shrinking = false;
+        s->rest_ms = rc != 0 ? clock_mono_ms() + AGAIN_MS : 0;
+        if (rc == ERR_IO && meta_damaged(s->m)) {
+            s->rest_ms = UINT64_MAX; /* a row needs the damaged page */
+        }
+        pthread_mutex_unlock(&s->m->apply_mutex);
+    }
+    if (rc == 0 || meta_readers_ended(s->m->readers)) {
+        return;
+    }
+    log_errf(LOG_WARN,
+             reason > TO_SHRINK ? "catalogue: could not rewrite the database"
+                                : "catalogue: could not shrink the database",
+             "%s", err.text);
+    if (reason == TO_ADD_SUMS && !meta_damaged(s->m)) {
+        alarm_raise(&unchecked, s->m->partition, "%s", err.text);
+    }
+}
+
+/* Returns false if no other member has an intact copy either. */
+static bool repair(struct meta_shrink *s)
+{
+    struct err err = {{0}};
+    struct stat st;
+    int rc =
+        has_room(s, stat(s->m->db_path, &st) == 0 ? (uint64_t)st.st_size : 0)
+            ? replace(s, true, "catalogue: the damaged database was replaced",
+                      &err)
+            : err_set(&err, ERR_FULL, "the disk has no room for another copy");
+
+    meta_repair_tried(s->m->repair, rc == 0 ? "" : err.text);
+    if (rc == 0) {
+        pthread_mutex_lock(&s->m->apply_mutex);
+        s->rest_ms = 0;
+        pthread_mutex_unlock(&s->m->apply_mutex);
+    }
+    return rc != ERR_CORRUPT;
 }
 
 static void work_in_keeper(struct work *w)
 {
     struct meta_shrink *s = LIST_OF(w, struct meta_shrink, work);
-    struct err err = {{0}};
-    struct extent e;
-    bool begin = false;
-    int rc = look(s, &begin, &err);
+    struct meta *m = s->m;
 
-    if (begin) {
-        uint64_t begun_ms = clock_mono_ms(), held_ms = 0;
-        rc = shrink(s, &held_ms, &err);
-        if (rc == 0) {
-            log_errf(LOG_INFO, "catalogue: the database has shrunk",
-                     "took %llu ms, and blocked writes for %llu ms",
-                     (unsigned long long)(clock_mono_ms() - begun_ms),
-                     (unsigned long long)held_ms);
-            rc = measure(s, &e, &err);
-        }
-        pthread_mutex_lock(&s->m->apply_mutex);
-        s->shrinking = false;
-        s->rest_ms = rc != 0 ? clock_mono_ms() + AGAIN_MS : 0;
-        pthread_mutex_unlock(&s->m->apply_mutex);
+    if (!(m->net != NULL && meta_damaged(m) && repair(s)) &&
+        !atomic_load(&m->stalled)) {
+        copy_if_due(s);
     }
-    if (rc != 0 && !meta_readers_ended(s->m->readers)) {
-        log_errf(LOG_WARN, "catalogue: could not shrink the database", "%s",
-                 err.text);
+    if (m->has_sums) { /* it changes only while the keeper waits for that */
+        alarm_clear(&unchecked, m->partition);
     }
-    loop_post(s->m->loop, &s->done_call);
+    loop_post(m->loop, &s->done_call);
 }
 
 /* ---- the loop ---- */
@@ -407,26 +555,32 @@ static void work_in_keeper(struct work *w)
 static void on_done(struct loop_call *call)
 {
     struct meta_shrink *s = LIST_OF(call, struct meta_shrink, done_call);
+    uint64_t now = clock_mono_ms();
 
     s->working = false;
+    s->look_ms = s->m->net != NULL && meta_damaged(s->m)
+                     ? now + REPAIR_MS + (now - s->begun_ms)
+                     : now + LOOK_MS;
 }
 
 void meta_shrink_tick(struct meta_shrink *s)
 {
-    uint64_t now = clock_mono_ms();
-    bool due;
+    bool damaged = meta_damaged(s->m), urgent, due;
 
-    if (s->working || s->m->holding) {
+    if (s->working || (s->m->holding && !damaged)) {
         return; /* holding: a member needs the keeper and the log */
     }
     pthread_mutex_lock(&s->m->apply_mutex);
-    due = s->unseen || now >= s->look_ms;
+    urgent = damaged || needs_sums(s);
+    due = s->unseen || (urgent && !s->was_urgent) ||
+          clock_mono_ms() >= s->look_ms;
     s->unseen = false;
     pthread_mutex_unlock(&s->m->apply_mutex);
+    s->was_urgent = urgent;
     if (!due) {
         return;
     }
-    s->look_ms = now + LOOK_MS;
+    s->begun_ms = clock_mono_ms();
     s->work.fn = work_in_keeper;
     s->done_call.fn = on_done;
     s->working = workers_run(s->m->keeper, &s->work);
@@ -449,6 +603,16 @@ void meta_shrink(struct meta *m)
         pthread_mutex_lock(&part->apply_mutex);
         part->shrink->asked = true;
         part->shrink->unseen = true;
+        pthread_mutex_unlock(&part->apply_mutex);
+    }
+}
+
+void meta_add_checksums(struct meta *m)
+{
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct meta *part = meta_partition(m, i);
+        pthread_mutex_lock(&part->apply_mutex);
+        part->shrink->adds_sums = true;
         pthread_mutex_unlock(&part->apply_mutex);
     }
 }

@@ -17,6 +17,10 @@
  * A process that ends before leaves the old database, and the copy is removed
  * by the next start.
  *
+ * The same steps give checksums to a database of an older release, and replace
+ * a damaged database (meta_repair.h). In a cluster, the copy for that comes
+ * from another member.
+ *
  * Threads: as each function says.
  */
 #ifndef GODWIT_META_META_SHRINK_H

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "meta/meta_core.h"
+#include "meta/meta_damage.h"
 #include "meta/meta_rebuild.h"
 #include "meta/meta_shrink.h"
 #include "meta/read/meta_erase.h"
@@ -141,9 +142,11 @@ static void tell(struct meta *m, bool again)
 
 /* ---- the way there ---- */
 
+/* A damaged page may hold anything, such as an old version of another one. */
 static bool copies_are_clean(struct meta *m)
 {
-    return !atomic_load(&m->backing_up) && meta_shrink_idle(m->shrink) &&
+    return !meta_damaged(m) && !atomic_load(&m->backing_up) &&
+           meta_shrink_idle(m->shrink) &&
            (m->copy == NULL || meta_copy_wiped(m->copy, m->forgetting));
 }
 

@@ -8,10 +8,14 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
+#include "meta/db/meta_era.h"
 #include "meta/db/meta_wal.h"
 #include "meta/disk/meta_stop.h"
 #include "meta/meta_core.h"
+#include "meta/meta_damage.h"
+#include "meta/meta_repair.h"
 #include "meta/meta_shrink.h"
 #include "meta/raft/raft_entry.h"
 #include "meta/read/meta_internal.h"
@@ -43,7 +47,16 @@ static void observe(struct meta *m, const struct meta_proposal *p)
     }
 }
 
-static void apply_one(struct meta *m, struct meta_entry *e, struct err *err)
+/* Other members may apply the entry, so its outcome is unknown. */
+static void fail_proposals(struct meta_entry *e, const char *why)
+{
+    for (struct meta_proposal *p = e->proposals; p != NULL; p = p->next) {
+        p->status = err_set(&p->err, ERR_UNKNOWN, "%s", why);
+        p->body = p->version = 0;
+    }
+}
+
+static int apply_one(struct meta *m, struct meta_entry *e, struct err *err)
 {
     struct meta_proposal *p = e->proposals;
     size_t i = 0;
@@ -53,13 +66,14 @@ static void apply_one(struct meta *m, struct meta_entry *e, struct err *err)
         m->results[i++] = (struct meta_result){.codes = p->codes};
     }
     CHECK(i == e->count);
-    /* An entry that the database has already is passed over, without results:
-     * nobody may take them for an answer. */
-    CHECK(i == 0 || e->index > m->apply.state.applied);
+    if (e->index <= m->apply.state.applied) { /* a copy brought it */
+        fail_proposals(e, err_text(ERR_UNKNOWN));
+        return 0;
+    }
     rc = meta_apply_entry(&m->apply, e->index, e->data, e->len,
                           i > 0 ? m->results : NULL, err);
     if (rc != 0) {
-        meta_stop("apply", err->text);
+        return rc;
     }
     i = 0;
     for (p = e->proposals; p != NULL; p = p->next, i++) {
@@ -70,6 +84,7 @@ static void apply_one(struct meta *m, struct meta_entry *e, struct err *err)
             err_set(&p->err, p->status, "%s", err_text(p->status));
         }
     }
+    return 0;
 }
 
 void meta_watch_set(struct meta *one, struct meta_watch *w,
@@ -90,45 +105,69 @@ static void tell(struct meta_watch *w, uint64_t changes)
     w->told = changes;
 }
 
-/* One transaction for all; answers only after COMMIT. */
-static void apply_all(struct meta *m, struct meta_entry *list)
+/* Applies @list in one transaction. Returns false, with the transaction rolled
+ * back, if the database is damaged. Any other failure ends the process. */
+static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
 {
-    struct err err;
-    size_t bytes = 0, count = 0;
-    uint64_t last = 0;
+    uint64_t erased = m->apply.erased;
+    int rc = meta_apply_begin(&m->apply, err);
 
-    if (meta_apply_begin(&m->apply, &err) != 0) {
-        meta_stop("apply", err.text);
-    }
-    for (struct meta_entry *e = list; e != NULL; e = e->next) {
+    for (struct meta_entry *e = list; e != NULL && rc == 0; e = e->next) {
         if (e->data != NULL) {
-            apply_one(m, e, &err);
-            count++;
+            rc = apply_one(m, e, err);
         } else {
             meta_apply_empty(&m->apply, e->index);
         }
-        bytes += e->len;
-        last = e->index;
     }
-    if (meta_apply_commit(&m->apply, &err) != 0) {
-        meta_stop("apply", err.text);
+    rc = rc == 0 ? meta_apply_commit(&m->apply, err) : rc;
+    if (rc == 0) {
+        return true;
     }
-    meta_readers_changed(m->readers);
-    pthread_mutex_lock(&m->apply_mutex);
-    CHECK(bytes <= m->behind_bytes);
-    m->behind_bytes -= bytes;
-    m->applied = last > m->applied ? last : m->applied; /* or replayed */
+    if ((rc != ERR_IO && rc != ERR_CORRUPT) || !meta_damaged(m) ||
+        (meta_apply_rollback(&m->apply, NULL) != 0 && m->net == NULL)) {
+        meta_stop("apply", err->text);
+    }
+    m->apply.erased = erased;
+    return false;
+}
+
+/* Lock held. */
+static void show_applied(struct meta *m)
+{
+    m->applied = m->apply.state.applied;
     m->shown = m->apply.state;
     m->shown_commands = m->apply.commands;
     m->erased = m->apply.erased > m->erased ? m->apply.erased : m->erased;
     atomic_store(&m->access_revision, m->apply.access_changes);
     atomic_store(&m->clock_ms, m->shown.clock_ms);
     atomic_store(&m->latest_ms, m->shown.latest_ms);
-    m->shown_entries += count;
     tell(&m->on_events, m->apply.events);
     tell(&m->on_layout, m->apply.layouts);
     tell(&m->on_move, m->apply.moves);
     tell(&m->on_owed, m->apply.owed);
+}
+
+/* Answers @list, which was committed unless the member is stalled. */
+static void finish(struct meta *m, struct meta_entry *list)
+{
+    size_t bytes = 0, count = 0;
+    uint64_t last = 0;
+
+    for (const struct meta_entry *e = list; e != NULL; e = e->next) {
+        count += e->data != NULL;
+        bytes += e->len;
+        last = e->index;
+    }
+    meta_readers_changed(m->readers);
+    pthread_mutex_lock(&m->apply_mutex);
+    CHECK(bytes <= m->behind_bytes);
+    m->behind_bytes -= bytes;
+    if (atomic_load(&m->stalled)) {
+        m->dropped = last;
+    } else {
+        m->shown_entries += count;
+        show_applied(m);
+    }
     pthread_cond_broadcast(&m->apply_done);
     pthread_mutex_unlock(&m->apply_mutex);
     meta_net_applied(m->net_calls);
@@ -139,6 +178,56 @@ static void apply_all(struct meta *m, struct meta_entry *list)
         list->proposals = NULL;
         meta_shrink_keep(m->shrink, list);
         list = next;
+    }
+}
+
+/* A single server counts @e as applied, though it has changed nothing. That
+ * must be durable before anything is acknowledged that relies on it. It cannot
+ * be done to an entry that an earlier process may have acknowledged, nor if the
+ * next start, without the damaged WAL, would apply the entry after all. */
+static void pass_over(struct meta *m, struct meta_entry *e, struct err *err)
+{
+    if (meta_repair_needs_log(m)) {
+        meta_stop("apply", err->text);
+    }
+    if (e->index <= m->replay_end) {
+        meta_stop(
+            "the catalogue lacks writes that cannot be applied again; "
+            "run \"godwit catalogue restore\"",
+            err->text);
+    }
+    fail_proposals(e, err->text);
+    e->data = NULL;
+    if (!commit(m, e, err) || meta_sync_applied(m, err) != 0) {
+        meta_stop("apply", err->text);
+    }
+}
+
+/* One transaction for all; answers only after COMMIT. */
+static void apply_all(struct meta *m, struct meta_entry *list)
+{
+    struct err err;
+
+    if (!atomic_load(&m->stalled) && commit(m, list, &err)) {
+        finish(m, list);
+        meta_keep_wal_short(m);
+    } else if (m->net != NULL) {
+        atomic_store(&m->stalled, true);
+        for (struct meta_entry *e = list; e != NULL; e = e->next) {
+            fail_proposals(e, META_STALLED_TEXT);
+        }
+        finish(m, list);
+    } else {
+        while (list != NULL) {
+            struct meta_entry *e = list;
+            list = e->next;
+            e->next = NULL;
+            if (!commit(m, e, &err)) {
+                pass_over(m, e, &err);
+            }
+            finish(m, e);
+        }
+        meta_keep_wal_short(m);
     }
 }
 
@@ -162,45 +251,72 @@ static int take_shrunk(struct meta *m, const char *path, bool *taken,
     return rc;
 }
 
-/* Our database is whole without its WAL, or nothing is done: at whatever moment
- * the process is killed, the old database or the new one stands there alone.
- * @shrunk: as in meta_swap_database. */
-static bool take_database(struct meta *m, const char *path, bool shrunk)
+/* Pauses the readers if the database can be closed now. One that is damaged is
+ * not needed any more, so it need not be whole. */
+static bool prepare_to_close(struct meta *m, bool shrunk)
 {
+    bool needed = !meta_damaged(m);
     struct err err;
-    bool taken = true;
-    int rc = 0;
 
     /* What the disk did not take of the WAL is in memory, and would be lost
      * with the last connection. For a copy of another member fold_wal sees to
      * it. */
-    if (!meta_land(m) || (shrunk && meta_wal_held(m->db_path) > 0) ||
+    if ((needed &&
+         (!meta_land(m) || (shrunk && meta_wal_held(m->db_path) > 0))) ||
         !meta_readers_pause(m->readers, shrunk ? SHRUNK_WAIT_MS : UINT32_MAX)) {
         return false;
     }
-    if (!shrunk && meta_fold_wal(m, &err) != 0) {
+    if (needed && !shrunk && meta_fold_wal(m, &err) != 0) {
         log_errf(LOG_WARN,
                  "catalogue: could not replace the database with a copy", "%s",
                  err.text);
         meta_readers_resume(m->readers);
         return false;
     }
-    meta_close_database(m);
-    rc = shrunk ? take_shrunk(m, path, &taken, &err)
-                : db_files_replace(path, m->db_path, &err);
+    return true;
+}
+
+/* At whatever moment the process is killed, the next start finds the old
+ * database or the new one, and nothing of the other. @shrunk: as in
+ * meta_swap_database. */
+static bool take_database(struct meta *m, const char *path, bool shrunk)
+{
+    uint64_t passed = m->applied > m->dropped ? m->applied : m->dropped;
+    struct err err;
+    bool taken = true;
+    int rc;
+
+    if (!prepare_to_close(m, shrunk)) {
+        return false;
+    }
+    meta_close_database(m); /* its checkpoint may be the first to see damage */
+    rc = meta_damaged(m) ? db_files_displace(path, m->db_path, &err)
+         : shrunk        ? take_shrunk(m, path, &taken, &err)
+                         : db_files_replace(path, m->db_path, &err);
+    db_watch_clear(m->damage);
     atomic_store(&m->wal_pages, 0);
     pthread_mutex_lock(&m->apply_mutex);
     if (rc == 0) {
-        rc = meta_open_database(m, &err); /* sets applied */
+        rc = meta_open_database(m, &err);
     }
     if (rc == 0 && shrunk && taken) {
         rc = meta_shrink_finish(m->shrink, &err);
     }
-    pthread_mutex_unlock(&m->apply_mutex);
+    if (rc == 0 && m->apply.state.applied < passed) {
+        rc = err_set(&err, ERR_CORRUPT, "%s: its WAL is damaged", m->db_path);
+    }
     if (rc != 0) {
         meta_stop("catalogue: installing a copy", err.text);
     }
+    atomic_store(&m->stalled, false);
+    show_applied(m);
+    pthread_mutex_unlock(&m->apply_mutex);
+    if (m->net != NULL) {
+        meta_era_note(m->dir, atomic_load(&m->db_era));
+    }
+    meta_readers_refuse(m->readers, false);
     meta_readers_resume(m->readers);
+    meta_net_applied(m->net_calls);
     return taken;
 }
 
@@ -210,7 +326,8 @@ static void swap_database(struct meta *m)
     const char *path = m->swap_path;
     bool shrunk = m->swap_applied == 0;
 
-    if (shrunk || m->swap_applied > m->applied) {
+    if (shrunk ||
+        (m->swap_applied > m->applied && m->swap_applied >= m->dropped)) {
         pthread_mutex_unlock(&m->apply_mutex);
         m->swapped = take_database(m, path, shrunk);
         pthread_mutex_lock(&m->apply_mutex);
@@ -240,6 +357,7 @@ bool meta_swap_database(struct meta *m, const char *path, uint64_t applied)
     }
     swapped = m->swapped;
     pthread_mutex_unlock(&m->apply_mutex);
+    db_files_wipe_displaced(m->db_path);
     return swapped;
 }
 
@@ -281,7 +399,6 @@ void *meta_apply_main(void *arg)
         answer(refused);
         if (list != NULL) {
             apply_all(m, list);
-            meta_keep_wal_short(m);
         }
         if (wipe > 0) {
             meta_wipe_wal(m, wipe);

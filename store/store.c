@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "meta/meta_damage.h"
 #include "object/object_store.h"
 #include "store/identity/access.h"
 #include "store/identity/credentials.h"
@@ -125,6 +126,7 @@ int store_open(struct store *store, struct err *err)
 static void open_for_requests(struct store *store)
 {
     timekeeper_begin(store);
+    meta_add_checksums(store->meta);
     store->jobs = jobs_start(store);
     for (bool said = false; erase_again_lasts(store); said = true) {
         if (!said) {

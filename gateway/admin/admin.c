@@ -202,6 +202,7 @@ static void catalogue_json(struct buf *b, struct meta *m)
     put_json_u64(b, "database_bytes", s.database_bytes, false);
     put_json_u64(b, "database_free_bytes", s.database_free_bytes, false);
     put_json_bool(b, "shrinking", s.shrinking, false);
+    put_json_bool(b, "checksums", s.checksums, false);
     put_json_member(b, "no_room", s.room_why.text, true);
     buf_str(b, "},");
 }

@@ -190,7 +190,7 @@ int meta_apply_commit(struct meta_apply *a, struct err *err)
 
 int meta_apply_rollback(struct meta_apply *a, struct err *err)
 {
-    int rc = plain(a, STMT_ROLLBACK, err);
+    int rc = meta_db_rollback(a->db, err);
 
     return rc == 0 ? load(a, err) : rc;
 }

@@ -1,6 +1,7 @@
 #include "meta/db/db_damage.h"
 
 #include <pthread.h>
+#include <sqlite3.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -48,6 +49,13 @@ void db_damage_note(const char *path, enum db_damage where, const char *fmt,
         }
     }
     pthread_mutex_unlock(&mutex);
+}
+
+const char *db_damage_kind(int rc)
+{
+    return rc == SQLITE_OK                 ? "does not match its checksum"
+           : rc == SQLITE_IOERR_SHORT_READ ? "is missing: the file is truncated"
+                                           : "cannot be read";
 }
 
 const char *db_damage_last(void)

@@ -19,6 +19,8 @@ enum db_damage { DB_DAMAGE_FILE = 1, DB_DAMAGE_WAL = 2 };
 /* Notes damage to the database at @path, which need not be watched. */
 void db_damage_note(const char *path, enum db_damage where, const char *fmt,
                     ...) __attribute__((format(printf, 3, 4)));
+/* Says what is wrong with a page whose read had the SQLite code @rc. */
+const char *db_damage_kind(int rc);
 /* Returns the text that this thread noted last. SQLite passes on only a code.
  */
 const char *db_damage_last(void);

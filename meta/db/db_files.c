@@ -11,10 +11,12 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "meta/db/wal_copied.h"
 
 void db_files_remove_beside(const char *path)
 {
-    static const char *const ends[] = {"-journal", "-wal", "-shm"};
+    static const char *const ends[] = {"-journal", "-wal", "-shm",
+                                       WAL_COPIED_SUFFIX};
 
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
         char *name = mem_printf("%s%s", path, ends[i]);
@@ -93,6 +95,63 @@ int db_files_replace(const char *from, const char *to, struct err *err)
         rc = fs_sync_dir(dir, err);
     }
     free(dir);
+    return rc;
+}
+
+/* ---- in place of a damaged database ---- */
+
+#define NEXT "%s-next"
+#define DISPLACED "%s-damaged%s"
+
+static const char *const displaced_ends[] = {"", "-wal"};
+#define DISPLACED_ENDS (sizeof displaced_ends / sizeof displaced_ends[0])
+
+static int take_next(const char *next, const char *path, struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < DISPLACED_ENDS && rc == 0; i++) {
+        char *from = mem_printf("%s%s", path, displaced_ends[i]);
+        char *to = mem_printf(DISPLACED, path, displaced_ends[i]);
+        if (rename(from, to) != 0 && errno != ENOENT) {
+            rc = err_errno(err, "%s: rename", from);
+        }
+        free(to);
+        free(from);
+    }
+    return rc == 0 ? db_files_replace(next, path, err) : rc;
+}
+
+int db_files_displace(const char *from, const char *to, struct err *err)
+{
+    char *next = mem_printf(NEXT, to);
+    int rc = db_files_replace(from, next, err);
+
+    if (rc == 0) {
+        rc = take_next(next, to, err);
+    }
+    free(next);
+    return rc;
+}
+
+void db_files_wipe_displaced(const char *path)
+{
+    for (size_t i = 0; i < DISPLACED_ENDS; i++) {
+        char *name = mem_printf(DISPLACED, path, displaced_ends[i]);
+        fs_wipe(name, NULL); /* it is removed even if the disk fails */
+        free(name);
+    }
+}
+
+int db_files_recover(const char *path, struct err *err)
+{
+    char *next = mem_printf(NEXT, path);
+    int rc = access(next, F_OK) == 0 ? take_next(next, path, err) : 0;
+
+    if (rc == 0) {
+        db_files_wipe_displaced(path);
+    }
+    free(next);
     return rc;
 }
 

@@ -29,6 +29,15 @@ int db_files_sync(const char *path, struct err *err);
  * changed. */
 int db_files_replace(const char *from, const char *to, struct err *err);
 
+/* Like db_files_replace, but the database at @to is damaged, and need not be
+ * whole without its WAL. Its files get other names only once the new database
+ * is durable under a name by which db_files_recover knows it. */
+int db_files_displace(const char *from, const char *to, struct err *err);
+/* Overwrites and removes the files that were displaced from @path, if any. */
+void db_files_wipe_displaced(const char *path);
+/* At a start: finishes a db_files_displace that was interrupted, and wipes. */
+int db_files_recover(const char *path, struct err *err);
+
 /* Write the WAL of the database at @path again. The process that wrote it may
  * have ended because it could not be synced: then it can be read, but no sync
  * writes it any more, and the next checkpoint counts on it. */

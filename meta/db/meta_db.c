@@ -2,56 +2,90 @@
 #include "meta/db/meta_vfs.h"
 #include "meta/db/meta_wal.h"
 
-#include <pthread.h>
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "meta/db/db_damage.h"
+#include "meta/db/db_files.h"
 #include "meta/db/meta_sql.h"
+#include "meta/db/page_sum.h"
 
 #define APPLICATION_ID 0x47445754 /* "GDWT" */
 #define WRITER_CACHE_KIB 4096
 #define READER_CACHE_KIB 512
 #define WAL_LIMIT_BYTES (64 << 20)
 
-static void configure_once(void)
+_Static_assert(META_DB_PAGE == PAGE_SUM_PAGE, "copies get checksums");
+
+static int malformed(sqlite3 *db, const char *why, struct err *err)
 {
-    /* Connections are handed from thread to thread, never shared; counting
-     * memory would be a lock that all of them take. */
-    sqlite3_config(SQLITE_CONFIG_MULTITHREAD);
-    sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-    CHECK(sqlite3_initialize() == SQLITE_OK);
+    const char *path = sqlite3_db_filename(db, "main");
+
+    path = path != NULL ? path : "";
+    db_damage_note(path, DB_DAMAGE_FILE, "%s: sqlite: %s", path, why);
+    return err_set(err, ERR_CORRUPT, "%s", db_damage_last());
+}
+
+int meta_db_failure(sqlite3 *db, int code, const char *what, struct err *err)
+{
+    const char *why = sqlite3_errcode(db) != SQLITE_OK ? sqlite3_errmsg(db)
+                                                       : sqlite3_errstr(code);
+    int rc;
+
+    if (code == SQLITE_IOERR_DATA) {
+        return err_set(err, ERR_IO, "%s", db_damage_last());
+    }
+    switch (code & 0xff) {
+        case SQLITE_CORRUPT:
+        case SQLITE_NOTADB:
+            rc = malformed(db, why, NULL);
+            break;
+        case SQLITE_FULL:
+            rc = ERR_FULL;
+            break;
+        case SQLITE_NOMEM:
+            rc = ERR_NOMEM;
+            break;
+        case SQLITE_INTERRUPT: /* by meta_leave */
+            rc = ERR_CLOSED;
+            break;
+        default:
+            rc = ERR_IO;
+    }
+    return err_set(err, rc, "%s: sqlite: %s", what, why);
 }
 
 int meta_db_error(struct meta_db *db, const char *what, struct err *err)
 {
-    int code;
+    return meta_db_failure(db->sqlite, sqlite3_extended_errcode(db->sqlite),
+                           what, err);
+}
 
-    switch (sqlite3_errcode(db->sqlite) & 0xff) {
-        case SQLITE_CORRUPT:
-        case SQLITE_NOTADB:
-            code = ERR_CORRUPT;
-            db_damage_note(sqlite3_db_filename(db->sqlite, "main"),
-                           DB_DAMAGE_FILE, "%s: %s",
-                           sqlite3_db_filename(db->sqlite, "main"),
-                           sqlite3_errmsg(db->sqlite));
-            break;
-        case SQLITE_FULL:
-            code = ERR_FULL;
-            break;
-        case SQLITE_NOMEM:
-            code = ERR_NOMEM;
-            break;
-        case SQLITE_INTERRUPT: /* by meta_leave */
-            code = ERR_CLOSED;
-            break;
-        default:
-            code = ERR_IO;
+int meta_db_check(sqlite3 *db, struct err *err)
+{
+    sqlite3_stmt *s = NULL;
+    int rc = 0;
+
+    if (meta_vfs_has_sums(db)) {
+        return 0;
     }
-    return err_set(err, code, "%s: sqlite: %s", what,
-                   sqlite3_errmsg(db->sqlite));
+    if (sqlite3_prepare_v2(db, "PRAGMA quick_check(1)", -1, &s, NULL) !=
+            SQLITE_OK ||
+        sqlite3_step(s) != SQLITE_ROW) {
+        rc = meta_db_failure(db, sqlite3_extended_errcode(db), "check", err);
+    } else if (strcmp((const char *)sqlite3_column_text(s, 0), "ok") != 0) {
+        const char *said = (const char *)sqlite3_column_text(s, 0);
+        const char *line = strrchr(said, '\n'); /* after a heading */
+        rc = malformed(db, line != NULL ? line + 1 : said, err);
+    }
+    sqlite3_finalize(s);
+    return rc;
 }
 
 int meta_db_exec(struct meta_db *db, const char *text, struct err *err)
@@ -78,6 +112,30 @@ static int pragma_number(struct meta_db *db, const char *text, int64_t *out,
     }
     sqlite3_finalize(s);
     return rc;
+}
+
+int meta_db_number(struct meta_db *db, const char *text, uint64_t *out,
+                   struct err *err)
+{
+    int64_t number = 0;
+    int rc = pragma_number(db, text, &number, err);
+
+    if (rc == 0) {
+        *out = (uint64_t)number;
+    }
+    return rc;
+}
+
+int meta_db_rollback(struct meta_db *db, struct err *err)
+{
+    for (int i = 0; i < STMT_COUNT; i++) {
+        meta_db_done(db, i);
+    }
+    if (sqlite3_get_autocommit(db->sqlite) == 0 &&
+        sqlite3_step(meta_db_stmt(db, STMT_ROLLBACK)) != SQLITE_DONE) {
+        return meta_db_error(db, "transaction", err);
+    }
+    return 0;
 }
 
 /* From format @from (0: an empty file) to ours, in the transaction under way.
@@ -191,16 +249,56 @@ static int prepare_all(struct meta_db *db, const char *path, struct err *err)
     return 0;
 }
 
+void meta_db_reserve_sums(sqlite3 *db)
+{
+    int bytes = PAGE_SUM_BYTES;
+
+    CHECK(sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES,
+                               &bytes) == SQLITE_OK);
+}
+
+/* The file has its name only once its header shuts older programs out. */
+int meta_db_create(const char *path, struct err *err)
+{
+    struct meta_db db = {.sqlite = NULL};
+    struct stat st;
+    char *made;
+    int rc;
+
+    if (stat(path, &st) == 0 ? st.st_size > 0 : errno != ENOENT) {
+        return 0;
+    }
+    made = mem_printf("%s-new", path);
+    db_files_remove(made);
+    rc = sqlite3_open_v2(made, &db.sqlite,
+                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                         meta_vfs_with_sums()) == SQLITE_OK
+             ? meta_db_exec(
+                   &db, "PRAGMA page_size = 4096; PRAGMA journal_mode = OFF",
+                   err)
+             : meta_db_error(&db, made, err);
+    if (rc == 0) {
+        meta_db_reserve_sums(db.sqlite);
+        rc = meta_db_require_format(&db, META_FORMAT_SUMS, err);
+    }
+    meta_db_close(&db);
+    if (rc == 0) {
+        db_files_remove_beside(path);
+        rc = db_files_replace(made, path, err);
+    }
+    db_files_remove(made);
+    free(made);
+    return rc;
+}
+
 int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
                  struct err *err)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX |
                 (role == META_DB_WRITER ? SQLITE_OPEN_CREATE : 0);
     char text[400];
     int rc;
 
-    pthread_once(&once, configure_once);
     memset(db, 0, sizeof *db);
     if (sqlite3_open_v2(path, &db->sqlite, flags, meta_vfs()) != SQLITE_OK) {
         rc = meta_db_error(db, path, err);
@@ -218,7 +316,9 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
              role == META_DB_WRITER ? WRITER_CACHE_KIB : READER_CACHE_KIB);
     rc = meta_db_exec(db, text, err);
     if (rc != 0) {
-        rc = err_wrap(err, rc, "%s", path);
+        rc = sqlite3_extended_errcode(db->sqlite) == SQLITE_IOERR_DATA
+                 ? rc /* the message names the file */
+                 : err_wrap(err, rc, "%s", path);
         goto err_after_open;
     }
     if (role == META_DB_WRITER) {
@@ -235,6 +335,10 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
     return 0;
 
 err_after_open:
+    if (role == META_DB_WRITER &&
+        sqlite3_extended_errcode(db->sqlite) == SQLITE_IOERR_DATA) {
+        rc = ERR_CORRUPT;
+    }
     meta_db_close(db);
     return rc;
 }
@@ -276,18 +380,24 @@ uint64_t column_u64(sqlite3_stmt *s, int at)
 }
 
 /* A table of one column and one row at most; 0: no row. */
-static uint64_t get_time(struct meta_db *db, enum meta_statement name)
+static int get_time(struct meta_db *db, enum meta_statement name, uint64_t *ms,
+                    struct err *err)
 {
     sqlite3_stmt *s = meta_db_stmt(db, name);
-    uint64_t ms = sqlite3_step(s) == SQLITE_ROW ? column_u64(s, 0) : 0;
+    int step = sqlite3_step(s);
 
+    if (step != SQLITE_ROW && step != SQLITE_DONE) {
+        return meta_db_error(db, "clock", err);
+    }
+    *ms = step == SQLITE_ROW ? column_u64(s, 0) : 0;
     meta_db_done(db, name);
-    return ms;
+    return 0;
 }
 
 int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err)
 {
     sqlite3_stmt *s = meta_db_stmt(db, STMT_STATE_GET);
+    int rc;
 
     if (sqlite3_step(s) != SQLITE_ROW) {
         return meta_db_error(db, "state", err);
@@ -300,10 +410,12 @@ int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err)
     out->timeline = column_u64(s, 5);
     out->changed = column_u64(s, 6);
     meta_db_done(db, STMT_STATE_GET);
-    out->clock_ms = get_time(db, STMT_CLOCK_GET);
-    out->latest_ms = get_time(db, STMT_CLOCK_LATEST_GET);
-    if (out->latest_ms < out->clock_ms) {
+    rc = get_time(db, STMT_CLOCK_GET, &out->clock_ms, err);
+    if (rc == 0) {
+        rc = get_time(db, STMT_CLOCK_LATEST_GET, &out->latest_ms, err);
+    }
+    if (rc == 0 && out->latest_ms < out->clock_ms) {
         out->latest_ms = out->clock_ms;
     }
-    return 0;
+    return rc;
 }

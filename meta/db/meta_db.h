@@ -20,6 +20,7 @@
 
 struct err;
 
+#define META_DB_FILE "catalogue.db"
 #define META_DB_BUSY_MS 10000 /* how long a connection waits for another */
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
@@ -44,6 +45,8 @@ struct err;
 #define META_FORMAT_BUNDLES 12
 /* The first format whose programs keep timelines, and obey the table doubt. */
 #define META_FORMAT_TIMELINES 13
+/* The first format whose programs keep the checksums of pages (page_sum.h). */
+#define META_FORMAT_SUMS 13
 
 /* Names of the statements in meta_db.c. */
 #define META_STATEMENTS(X)    \
@@ -475,6 +478,12 @@ struct meta_db {
 
 enum meta_db_role { META_DB_WRITER, META_DB_READER };
 
+/* Creates an empty database with checksums at @path, unless one is there. */
+int meta_db_create(const char *path, struct err *err);
+/* Gives checksums to the next database that @db creates or makes by VACUUM
+ * INTO. @db must have been opened with meta_vfs_with_sums. */
+void meta_db_reserve_sums(sqlite3 *db);
+
 /* Opens the database at @path. The writer creates it if it is missing, checks
  * its format, and upgrades an older format atomically. Errors: ERR_VERSION,
  * ERR_CORRUPT, ERR_IO. */
@@ -496,8 +505,22 @@ sqlite3_stmt *meta_db_stmt(struct meta_db *db, enum meta_statement s);
 void meta_db_done(struct meta_db *db, enum meta_statement s);
 
 /* Sets @err to "<what>: <SQLite's message>" and returns ERR_CORRUPT, ERR_FULL,
- * ERR_NOMEM or ERR_IO. */
+ * ERR_NOMEM or ERR_IO. A damaged page gives ERR_IO, because callers take
+ * ERR_CORRUPT for a judgement of the row that they asked for. */
 int meta_db_error(struct meta_db *db, const char *what, struct err *err);
+/* The same for any connection, and SQLite's extended result @code. */
+int meta_db_failure(sqlite3 *db, int code, const char *what, struct err *err);
+
+/* Checks the structure of a database without checksums, which is all that can
+ * be checked there, before it is copied or trusted. Errors: ERR_CORRUPT, and
+ * those of meta_db_error. */
+int meta_db_check(sqlite3 *db, struct err *err);
+
+/* Runs @sql, such as a PRAGMA, whose result is one number. */
+int meta_db_number(struct meta_db *db, const char *sql, uint64_t *out,
+                   struct err *err);
+/* Ends all statements, and the transaction unless an error has ended it. */
+int meta_db_rollback(struct meta_db *db, struct err *err);
 
 /* Runs @sql, which may hold any number of statements. */
 int meta_db_exec(struct meta_db *db, const char *sql, struct err *err);

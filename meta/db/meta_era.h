@@ -14,6 +14,7 @@
 #ifndef GODWIT_META_META_ERA_H
 #define GODWIT_META_META_ERA_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct err;
@@ -25,5 +26,11 @@ struct sqlite3;
 
 int meta_era_get(struct sqlite3 *db, uint64_t *out, struct err *err);
 int meta_era_set(struct sqlite3 *db, uint64_t era, struct err *err);
+
+/* A member notes its era in a file in @dir too, for a start at which its
+ * database cannot be read. If that fails, there is no note. */
+void meta_era_note(const char *dir, uint64_t era);
+/* Returns false if there is no intact note. */
+bool meta_era_recall(const char *dir, uint64_t *out);
 
 #endif

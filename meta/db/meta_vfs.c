@@ -6,19 +6,27 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <sqlite3.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/meta_wal.h"
+#include "meta/db/page_sum.h"
 #include "meta/db/tree_page.h"
 #include "meta/db/write_out.h"
 #include "meta/disk/meta_reserve.h"
 #include "meta/disk/meta_stop.h"
 
 #define NAME "godwit"
+#define NAME_WITH_SUMS "godwit-sums"
+/* SQLite reads the file's header before it opens the WAL, which repairs a first
+ * page that a crash has torn. It reads the whole page before it uses any row.
+ */
+#define HEADER_BYTES 100
 /* Taken from the reserve at a time: more than a transaction mostly writes. */
 #define GIVE_BYTES ((uint64_t)1 << 20)
 /* The keeper writes adjacent pages together, up to a multiple of this. SQLite's
@@ -46,11 +54,16 @@ struct file {
      * once more, for when that takes writes again. Else NULL. */
     sqlite3_file *again;
     struct run *run; /* while the keeper copies the WAL; otherwise NULL */
+    sqlite3_file *wal_file; /* of the same connection */
+    /* Of the checkpoint under way, if the database has checksums. */
+    size_t pages_left; /* to be written */
+    int refusal;       /* why none may be */
 };
 
 static sqlite3_vfs *real_vfs;
 static sqlite3_vfs plain_vfs; /* has files as above */
 static sqlite3_vfs vfs;       /* ... but for WALs, which are meta_wal.h's */
+static sqlite3_vfs vfs_with_sums;
 
 void meta_vfs_clear(uint8_t *page, size_t size, uint64_t number)
 {
@@ -111,11 +124,16 @@ static bool is_late(const struct file *file)
     return file->wal != NULL && atomic_load(&file->wal->late);
 }
 
-static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
+static bool has_sums(const struct file *file)
 {
-    struct meta_wal *w = ((struct file *)f)->wal;
+    return file->wal != NULL && file->wal->has_sums;
+}
 
-    if (is_late((struct file *)f)) {
+static int read_bytes(struct file *file, void *p, int n, sqlite3_int64 at)
+{
+    struct meta_wal *w = file->wal;
+
+    if (is_late(file)) {
         bool got;
         pthread_mutex_lock(&w->mutex);
         got = late_get(&w->pages, p, (size_t)n, (uint64_t)at);
@@ -124,7 +142,70 @@ static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
             return SQLITE_OK;
         }
     }
-    return real_of(f)->pMethods->xRead(real_of(f), p, n, at);
+    return file->real->pMethods->xRead(file->real, p, n, at);
+}
+
+/* @rc is the result of reading the page. */
+static int note_damage(const struct file *file, uint64_t number, int rc)
+{
+    db_damage_note(
+        file->path, DB_DAMAGE_FILE, "%s: page %llu at offset %llu %s",
+        file->path, (unsigned long long)number,
+        (unsigned long long)(number - 1) * PAGE_SUM_PAGE, db_damage_kind(rc));
+    return SQLITE_IOERR_DATA;
+}
+
+static int read_page(struct file *file, uint8_t *page, uint64_t number)
+{
+    int rc = read_bytes(file, page, PAGE_SUM_PAGE,
+                        (sqlite3_int64)(number - 1) * PAGE_SUM_PAGE);
+
+    if (rc != SQLITE_OK || !page_sum_matches(page, number)) {
+        return note_damage(file, number, rc);
+    }
+    memset(page + PAGE_SUM_USABLE, 0, PAGE_SUM_BYTES);
+    return SQLITE_OK;
+}
+
+/* SQLite 3.45 and later read parts of overflow pages. */
+static int read_part(struct file *file, uint8_t *p, size_t n, uint64_t at)
+{
+    uint8_t page[PAGE_SUM_PAGE];
+    size_t offset = (size_t)(at % PAGE_SUM_PAGE);
+    int rc = read_page(file, page, at / PAGE_SUM_PAGE + 1);
+
+    if (rc == SQLITE_OK && offset + n > PAGE_SUM_PAGE) {
+        rc = note_damage(file, 1, SQLITE_OK); /* it has a wrong page size */
+    }
+    if (rc == SQLITE_OK) {
+        memcpy(p, page + offset, n);
+    }
+    return rc;
+}
+
+static int file_read(sqlite3_file *f, void *p, int n, sqlite3_int64 at)
+{
+    struct file *file = (struct file *)f;
+
+    if (!has_sums(file) || at + n <= HEADER_BYTES) {
+        return read_bytes(file, p, n, at);
+    }
+    return n == PAGE_SUM_PAGE && at % n == 0
+               ? read_page(file, p, (uint64_t)(at / n) + 1)
+               : read_part(file, p, (size_t)n, (uint64_t)at);
+}
+
+/* Turns the page that SQLite writes at @at into the one for the disk. */
+static void finish_page(const struct file *file, uint8_t *page, size_t n,
+                        uint64_t at)
+{
+    if (!has_sums(file)) {
+        meta_vfs_clear(page, n, at / n + 1);
+        return;
+    }
+    CHECK(n == PAGE_SUM_PAGE);
+    meta_vfs_clear(page, PAGE_SUM_USABLE, at / n + 1);
+    page_sum_put(page, at / n + 1);
 }
 
 /* Write to the file at @path, with what is kept for that when the disk is full.
@@ -198,7 +279,7 @@ static int add_to_run(struct file *file, const void *p, size_t n, uint64_t at)
         }
     }
     memcpy(run->bytes + run->len, p, n);
-    meta_vfs_clear(run->bytes + run->len, n, at / n + 1);
+    finish_page(file, run->bytes + run->len, n, at);
     run->len += n;
     run->page_bytes = n;
     return SQLITE_OK;
@@ -222,29 +303,35 @@ static void end_run(struct file *file)
     }
 }
 
+static int write_page(struct file *file, const void *p, int n, sqlite3_int64 at)
+{
+    uint8_t *page = mem_dup(p, (size_t)n);
+    int rc = SQLITE_OK;
+
+    finish_page(file, page, (size_t)n, (uint64_t)at);
+    if (is_late(file)) {
+        keep_page(file->wal, page, n, at);
+    } else {
+        rc = write_real(writable_of(&file->base), file->path, page, n, at);
+    }
+    free(page);
+    return rc;
+}
+
 static int file_write(sqlite3_file *f, const void *p, int n, sqlite3_int64 at)
 {
     struct file *file = (struct file *)f;
-    sqlite3_file *real = writable_of(f);
-    uint8_t *page;
-    int rc;
+    int rc = file->refusal;
 
     if (!file->has_pages || n < TREE_PAGE_MIN || n > TREE_PAGE_MAX ||
         (n & (n - 1)) != 0 || at % n != 0) {
-        return write_real(real, file->path, p, n, at);
+        return write_real(writable_of(f), file->path, p, n, at);
     }
-    if (file->run != NULL) {
-        return add_to_run(file, p, (size_t)n, (uint64_t)at);
+    if (rc == SQLITE_OK) {
+        rc = file->run != NULL ? add_to_run(file, p, (size_t)n, (uint64_t)at)
+                               : write_page(file, p, n, at);
     }
-    page = mem_dup(p, (size_t)n);
-    meta_vfs_clear(page, (size_t)n, (uint64_t)(at / n) + 1);
-    if (is_late(file)) {
-        keep_page(file->wal, page, n, at);
-        rc = SQLITE_OK;
-    } else {
-        rc = write_real(real, file->path, page, n, at);
-    }
-    free(page);
+    file->pages_left -= rc == SQLITE_OK && file->pages_left > 0;
     return rc;
 }
 
@@ -257,18 +344,6 @@ static int file_truncate(sqlite3_file *f, sqlite3_int64 size)
         return SQLITE_OK;
     }
     return real->pMethods->xTruncate(real, size);
-}
-
-static int file_control(sqlite3_file *f, int op, void *arg)
-{
-    if (op == SQLITE_FCNTL_CKPT_DONE && ((struct file *)f)->run != NULL) {
-        end_run((struct file *)f);
-    }
-    if (op == SQLITE_FCNTL_PERSIST_WAL && is_late((struct file *)f)) {
-        *(int *)arg = 1; /* the next start needs it */
-        return SQLITE_OK;
-    }
-    return real_of(f)->pMethods->xFileControl(real_of(f), op, arg);
 }
 
 /* Linux reports a failed write once and then takes the pages for clean, so the
@@ -298,6 +373,56 @@ static int file_sync(sqlite3_file *f, int flags)
     struct file *file = (struct file *)f;
 
     return is_late(file) ? SQLITE_OK : sync_real(file, flags);
+}
+
+/* A checkpoint that stopped at a damaged frame would leave a database that is
+ * whole neither with the WAL nor without it. So the frames are verified first.
+ */
+static void begin_copying(struct file *file)
+{
+    struct meta_wal *w = file->wal;
+    uint32_t *frames = meta_wal_plan(w, &file->pages_left);
+
+    atomic_fetch_add(&w->checkpoints, 1);
+    for (size_t i = 0; i < file->pages_left && file->refusal == 0; i++) {
+        file->refusal = meta_wal_verify(file->wal_file, frames[i]);
+    }
+    free(frames);
+    if (file->refusal == 0 && !is_late(file)) {
+        wal_copied_write(file->path, &w->copied);
+    }
+}
+
+static void end_copying(struct file *file)
+{
+    struct meta_wal *w = file->wal;
+
+    file->refusal = 0;
+    meta_wal_planned(w, file->pages_left == 0);
+    if (w->copied.whole && !is_late(file) &&
+        sync_real(file, SQLITE_SYNC_NORMAL) == SQLITE_OK) {
+        wal_copied_write(file->path, &w->copied);
+    }
+}
+
+static int file_control(sqlite3_file *f, int op, void *arg)
+{
+    struct file *file = (struct file *)f;
+
+    if (op == SQLITE_FCNTL_CKPT_START && has_sums(file)) {
+        begin_copying(file);
+    }
+    if (op == SQLITE_FCNTL_CKPT_DONE && file->run != NULL) {
+        end_run(file);
+    }
+    if (op == SQLITE_FCNTL_CKPT_DONE && has_sums(file)) {
+        end_copying(file);
+    }
+    if (op == SQLITE_FCNTL_PERSIST_WAL && is_late(file)) {
+        *(int *)arg = 1; /* the next start needs it */
+        return SQLITE_OK;
+    }
+    return file->real->pMethods->xFileControl(file->real, op, arg);
 }
 
 static int file_size(sqlite3_file *f, sqlite3_int64 *size)
@@ -429,9 +554,15 @@ static int land_pages(struct file *file)
 {
     struct meta_wal *w = file->wal;
     sqlite3_file *real = writable_of(&file->base);
+    bool records = has_sums(file) && w->pages.count > 0;
     sqlite3_int64 size = 0;
     int rc = SQLITE_OK;
 
+    if (records) {
+        struct wal_copied begun = w->copied;
+        begun.whole = false;
+        wal_copied_write(file->path, &begun);
+    }
     for (size_t i = 0; i < w->pages.count && rc == SQLITE_OK; i++) {
         rc = write_real(real, file->path, w->pages.pages[i].bytes,
                         (int)w->pages.page_bytes,
@@ -445,6 +576,9 @@ static int land_pages(struct file *file)
         rc = real->pMethods->xTruncate(real, (sqlite3_int64)w->pages.size);
     }
     rc = rc == SQLITE_OK ? sync_real(file, SQLITE_SYNC_NORMAL) : rc;
+    if (rc == SQLITE_OK && records) {
+        wal_copied_write(file->path, &w->copied);
+    }
     if (rc == SQLITE_OK) {
         pthread_mutex_lock(&w->mutex);
         late_drop(&w->pages);
@@ -518,6 +652,78 @@ int meta_vfs_copy_wal(sqlite3 *db)
     return rc;
 }
 
+/* ---- scrubbing ---- */
+
+bool meta_vfs_has_sums(sqlite3 *db)
+{
+    return has_sums(database_of(db));
+}
+
+/* Reads past the page cache, where the file system can. SQLite's codes. */
+static int read_disk(struct file *file, uint8_t *pages, uint32_t first,
+                     uint32_t count)
+{
+    struct meta_wal *w = file->wal;
+    size_t bytes = (size_t)count * PAGE_SUM_PAGE;
+    off_t at = (off_t)(first - 1) * PAGE_SUM_PAGE;
+    ssize_t got;
+
+    pthread_mutex_lock(&w->mutex);
+    if (w->scrub_fd < 0) {
+        w->scrub_fd = open(file->path, O_RDONLY | O_CLOEXEC | O_DIRECT);
+    }
+    got = w->scrub_fd;
+    pthread_mutex_unlock(&w->mutex);
+    if (got < 0 ||
+        ((got = pread((int)got, pages, bytes, at)) < 0 && errno == EINVAL)) {
+        return file->real->pMethods->xRead(file->real, pages, (int)bytes, at);
+    }
+    return got < 0                ? SQLITE_IOERR_READ
+           : (size_t)got != bytes ? SQLITE_IOERR_SHORT_READ
+                                  : SQLITE_OK;
+}
+
+/* A page may look damaged only because a checkpoint is writing it, or because
+ * one was interrupted. So it is read again while no checkpoint touches it. */
+static bool is_damaged(struct file *file, uint8_t *page, uint32_t number)
+{
+    unsigned checkpoints;
+    int rc;
+
+    do {
+        checkpoints = atomic_load(&file->wal->checkpoints);
+        if (meta_wal_supersedes(file->wal, number)) {
+            return false;
+        }
+        rc = read_disk(file, page, number, 1);
+        if (rc == SQLITE_OK && page_sum_matches(page, number)) {
+            return false;
+        }
+    } while (checkpoints != atomic_load(&file->wal->checkpoints));
+    note_damage(file, number, rc);
+    return true;
+}
+
+void meta_vfs_scrub(sqlite3 *db, uint32_t first, uint32_t count,
+                    void (*report)(void *arg, const char *what), void *arg)
+{
+    struct file *file = database_of(db);
+    size_t bytes = (size_t)count * PAGE_SUM_PAGE;
+    uint8_t *pages = mem_pages(bytes);
+
+    CHECK(has_sums(file) && pages != NULL);
+    memset(pages, 0, bytes);
+    read_disk(file, pages, first, count); /* what it misses does not match */
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t *page = pages + (size_t)i * PAGE_SUM_PAGE;
+        if (!page_sum_matches(page, first + i) &&
+            is_damaged(file, page, first + i)) {
+            report(arg, db_damage_last());
+        }
+    }
+    mem_pages_free(pages, bytes);
+}
+
 /* ---- the VFS ---- */
 
 static int open_plain(sqlite3_vfs *v, const char *name, sqlite3_file *f,
@@ -540,10 +746,29 @@ static int open_plain(sqlite3_vfs *v, const char *name, sqlite3_file *f,
     return rc;
 }
 
+/* Finds out whether the database has checksums. An empty one has them if
+ * @new_sums is set. The lock is held. */
+static int examine(struct file *file, bool new_sums)
+{
+    uint8_t first[PAGE_SUM_PAGE];
+    sqlite3_int64 size = 0;
+    int rc = file->real->pMethods->xFileSize(file->real, &size);
+
+    if (rc == SQLITE_OK) {
+        rc = file->real->pMethods->xRead(file->real, first, sizeof first, 0);
+    }
+    if (rc != SQLITE_OK && rc != SQLITE_IOERR_SHORT_READ) {
+        return note_damage(file, 1, rc);
+    }
+    file->wal->has_sums = size == 0 ? new_sums : page_sum_is_expected(first);
+    file->wal->examined = !has_sums(file) || wal_copied_check(file->path);
+    return file->wal->examined ? SQLITE_OK : SQLITE_IOERR_DATA;
+}
+
 /* That the file system is read-only is not SQLite's concern: meta_wal.h holds
  * what is written, and checkpoints fail until writes are taken again. */
-static int open_database(const char *name, sqlite3_file *f, int flags,
-                         int *out_flags)
+static int open_database(const sqlite3_vfs *v, const char *name,
+                         sqlite3_file *f, int flags, int *out_flags)
 {
     struct file *file = (struct file *)f;
     int got = 0;
@@ -559,6 +784,11 @@ static int open_database(const char *name, sqlite3_file *f, int flags,
         memset(file->again, 0, (size_t)real_vfs->szOsFile);
         got = flags;
     }
+    if (rc == SQLITE_OK) {
+        pthread_mutex_lock(&file->wal->mutex);
+        rc = file->wal->examined ? rc : examine(file, v == &vfs_with_sums);
+        pthread_mutex_unlock(&file->wal->mutex);
+    }
     if (out_flags != NULL) {
         *out_flags = got;
     }
@@ -568,12 +798,12 @@ static int open_database(const char *name, sqlite3_file *f, int flags,
 static int open_file(sqlite3_vfs *v, const char *name, sqlite3_file *f,
                      int flags, int *out_flags)
 {
-    (void)v;
     if ((flags & SQLITE_OPEN_WAL) != 0) {
+        ((struct file *)sqlite3_database_file_object(name))->wal_file = f;
         return meta_wal_open_file(&plain_vfs, name, f, flags, out_flags);
     }
     return (flags & SQLITE_OPEN_MAIN_DB) != 0
-               ? open_database(name, f, flags, out_flags)
+               ? open_database(v, name, f, flags, out_flags)
                : open_plain(&plain_vfs, name, f, flags, out_flags);
 }
 
@@ -581,6 +811,10 @@ static void begin(void)
 {
     int database, wal;
 
+    /* Connections are handed from thread to thread, never shared; counting
+     * memory would be a lock that all of them take. */
+    sqlite3_config(SQLITE_CONFIG_MULTITHREAD);
+    sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     real_vfs = sqlite3_vfs_find(NULL);
     CHECK(real_vfs != NULL);
     plain_vfs = *real_vfs;
@@ -593,7 +827,10 @@ static void begin(void)
     vfs.zName = NAME;
     vfs.szOsFile = database > wal ? database : wal;
     vfs.xOpen = open_file;
+    vfs_with_sums = vfs;
+    vfs_with_sums.zName = NAME_WITH_SUMS;
     CHECK(sqlite3_vfs_register(&vfs, 0) == SQLITE_OK);
+    CHECK(sqlite3_vfs_register(&vfs_with_sums, 0) == SQLITE_OK);
 }
 
 const char *meta_vfs(void)
@@ -602,4 +839,10 @@ const char *meta_vfs(void)
 
     CHECK(pthread_once(&once, begin) == 0);
     return NAME;
+}
+
+const char *meta_vfs_with_sums(void)
+{
+    meta_vfs();
+    return NAME_WITH_SUMS;
 }

@@ -1,6 +1,12 @@
 /* meta_vfs.h: how SQLite's files reach the disk.
  *
- * Three things differ from SQLite's default VFS:
+ * Four things differ from SQLite's default VFS:
+ *
+ * In a database with checksums (page_sum.h), every page gets its checksum when
+ * it is written, and is verified when it is read. SQLite itself sees zeros in
+ * that place. A read of a damaged page fails with SQLITE_IOERR_DATA, and the
+ * damage is noted (db_damage.h). A checkpoint that would meet a damaged page in
+ * the WAL fails before it has changed the database.
  *
  * Database files keep no remains of deleted rows. SQLite overwrites the rows
  * that it deletes (PRAGMA secure_delete), but not the old bytes of rows that
@@ -21,11 +27,22 @@
 #define GODWIT_META_META_VFS_H
 
 #include <sqlite3.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 /* The name for sqlite3_open_v2; registers it at the first call. */
 const char *meta_vfs(void);
+/* The same, but an empty file becomes a database with checksums. The caller
+ * must make SQLite reserve the bytes for them. */
+const char *meta_vfs_with_sums(void);
+bool meta_vfs_has_sums(sqlite3 *db);
+
+/* Verifies @count pages of @db, from page @first on, as the disk has them, and
+ * calls @report for each damaged one. Pages whose newest version is in the WAL
+ * are passed over. @db must have checksums, and must have been read from. */
+void meta_vfs_scrub(sqlite3 *db, uint32_t first, uint32_t count,
+                    void (*report)(void *arg, const char *what), void *arg);
 
 /* Zero the unused middle of page @number of a database if it is a B-tree page;
  * no other page is changed. */

@@ -6,8 +6,16 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "meta/db/page_sum.h"
 
 #define WRITE_LOCK 1u /* in SQLite's set of locks */
+/* The index, in 32-bit words (SQLite, "WAL-mode File Format", 2.1 and 2.2). */
+#define INDEX_LAST_FRAME 4 /* mxFrame */
+#define INDEX_SALT 8
+#define INDEX_COPIED 24   /* nBackfill */
+#define INDEX_COPYING 32  /* nBackfillAttempted */
+#define INDEX_PAGES 34    /* from here on, the page number of each frame */
+#define REGION_WORDS 4096 /* of each region, before its hash table */
 
 static pthread_mutex_t all_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct meta_wal *all;
@@ -35,7 +43,7 @@ struct meta_wal *meta_wal_get(const char *path, size_t len)
         w->path = mem_strndup(path, len);
         CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
         CHECK(pthread_mutex_init(&w->landing, NULL) == 0);
-        w->fd = -1;
+        w->fd = w->scrub_fd = -1;
         w->next = all;
         all = w;
     }
@@ -58,6 +66,9 @@ static void wal_free(struct meta_wal *w)
     late_drop(&w->pages);
     if (w->fd >= 0) {
         close(w->fd);
+    }
+    if (w->scrub_fd >= 0) {
+        close(w->scrub_fd);
     }
     pthread_mutex_destroy(&w->landing);
     pthread_mutex_destroy(&w->mutex);
@@ -175,5 +186,102 @@ void meta_wal_barrier(struct meta_wal *w, const struct meta_wal_locks *own)
     }
     atomic_thread_fence(memory_order_seq_cst);
     pthread_mutex_lock(&w->mutex); /* also for the eyes of ThreadSanitizer */
+    pthread_mutex_unlock(&w->mutex);
+}
+
+/* ---- what the index says ---- */
+
+/* Returns 0 for what SQLite has not written yet. The lock is held. */
+static uint32_t index_word(const struct meta_wal *w, size_t i)
+{
+    const uint32_t *region = i / REGION_WORDS < (size_t)w->region_count
+                                 ? w->regions[i / REGION_WORDS]
+                                 : NULL;
+
+    return region != NULL
+               ? __atomic_load_n(&region[i % REGION_WORDS], __ATOMIC_ACQUIRE)
+               : 0;
+}
+
+static uint32_t page_of(const struct meta_wal *w, uint32_t frame)
+{
+    return index_word(w, (size_t)INDEX_PAGES + frame - 1);
+}
+
+uint32_t meta_wal_page_of(struct meta_wal *w, uint32_t frame)
+{
+    uint32_t number;
+
+    pthread_mutex_lock(&w->mutex);
+    number = page_of(w, frame);
+    pthread_mutex_unlock(&w->mutex);
+    return number;
+}
+
+bool meta_wal_supersedes(struct meta_wal *w, uint32_t number)
+{
+    uint32_t copied, frame;
+    uint8_t byte;
+    bool does;
+
+    pthread_mutex_lock(&w->mutex);
+    copied = index_word(w, INDEX_COPIED);
+    frame = index_word(w, INDEX_LAST_FRAME);
+    while (frame > copied && page_of(w, frame) != number) {
+        frame--;
+    }
+    does = frame > copied || late_get(&w->pages, &byte, 1,
+                                      (uint64_t)(number - 1) * PAGE_SUM_PAGE);
+    pthread_mutex_unlock(&w->mutex);
+    return does;
+}
+
+static int compare_u64(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+uint32_t *meta_wal_plan(struct meta_wal *w, size_t *count)
+{
+    struct wal_copied *copied = &w->copied;
+    uint64_t *pairs; /* the page in the upper half, the frame in the lower */
+    uint32_t salt[2], before, *frames;
+    size_t n;
+
+    pthread_mutex_lock(&w->mutex);
+    salt[0] = index_word(w, INDEX_SALT);
+    salt[1] = index_word(w, INDEX_SALT + 1);
+    before = index_word(w, INDEX_COPIED);
+    w->owed = memcmp(copied->salt, salt, WAL_SALT) == 0 ? w->owed : 0;
+    *copied = (struct wal_copied){.frames = index_word(w, INDEX_COPYING)};
+    memcpy(copied->salt, salt, WAL_SALT);
+    n = copied->frames > before ? copied->frames - before : 0;
+    pairs = mem_calloc(n + 1, sizeof *pairs);
+    for (uint32_t i = 0; i < n; i++) {
+        pairs[i] =
+            (uint64_t)page_of(w, before + i + 1) << 32 | (before + i + 1);
+    }
+    pthread_mutex_unlock(&w->mutex);
+    qsort(pairs, n, sizeof *pairs, compare_u64);
+    frames = mem_calloc(n + 1, sizeof *frames);
+    *count = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (pairs[i] >> 32 != pairs[i + 1] >> 32) {
+            frames[(*count)++] = (uint32_t)pairs[i];
+        }
+    }
+    free(pairs);
+    return frames;
+}
+
+/* SQLite leaves out a page if a reader does not yet see its newest frame. The
+ * database lacks that page until a checkpoint has come as far as that frame. */
+void meta_wal_planned(struct meta_wal *w, bool wrote_all)
+{
+    pthread_mutex_lock(&w->mutex);
+    w->owed = wrote_all ? w->owed : index_word(w, INDEX_LAST_FRAME);
+    w->copied.whole = wrote_all && w->copied.frames >= w->owed;
     pthread_mutex_unlock(&w->mutex);
 }

@@ -18,6 +18,9 @@
  * SQLite writes a transaction frame by frame. They are gathered and written at
  * once, before any other connection may read them.
  *
+ * If the database has checksums (page_sum.h), each page gets its checksum when
+ * it is written to the WAL, and is verified when it is read from there.
+ *
  * Threads: any; a struct meta_wal has its own lock.
  */
 #ifndef GODWIT_META_META_WAL_H
@@ -31,13 +34,21 @@
 #include <stdint.h>
 
 #include "meta/db/meta_late.h"
+#include "meta/db/wal_copied.h"
 
 #define META_WAL_PIECE ((size_t)64 << 10) /* bytes held at a time */
+#define META_WAL_HEADER 32                /* bytes before the first frame */
+#define META_WAL_FRAME_HEADER 24          /* bytes of a frame before its page */
 
 struct meta_wal {
     struct meta_wal *next; /* with refs, under a lock of all */
     char *path;            /* of the database */
     unsigned refs;
+    /* The first connection sets both, under the mutex. */
+    bool examined, has_sums;
+    atomic_uint checkpoints;  /* that have begun */
+    struct wal_copied copied; /* by the last of them; the checkpointer's */
+    uint32_t owed; /* frame up to which a page that was left out may be */
     pthread_mutex_t mutex; /* guards what follows */
     void **regions;        /* of the index */
     int region_count;
@@ -55,7 +66,8 @@ struct meta_wal {
     atomic_bool late;        /* since then, until the disk has all */
     atomic_bool stuck;       /* ... for which it has no room */
     struct meta_late pages;
-    int fd; /* of the database, for the keeper; -1: not open */
+    int fd;       /* of the database, for the keeper; -1: not open */
+    int scrub_fd; /* the same for the scrubber, past the page cache */
 };
 
 /* That of the database at @path, of @len characters. Release it once. */
@@ -79,6 +91,19 @@ int meta_wal_lock(struct meta_wal *w, struct meta_wal_locks *own, int at, int n,
                   int flags);
 void meta_wal_barrier(struct meta_wal *w, const struct meta_wal_locks *own);
 
+/* ---- what the index says; frames are numbered from 1 ---- */
+
+/* Returns the number of the page that @frame holds. */
+uint32_t meta_wal_page_of(struct meta_wal *w, uint32_t frame);
+/* Returns true if the database file does not yet have the newest version of
+ * page @number, because that is in the WAL or in memory. */
+bool meta_wal_supersedes(struct meta_wal *w, uint32_t number);
+/* For a checkpoint that has begun: sets @w->copied, and returns the last frame
+ * of each page that the checkpoint is to copy. The caller frees the result. */
+uint32_t *meta_wal_plan(struct meta_wal *w, size_t *count);
+/* At its end: sets @w->copied.whole. */
+void meta_wal_planned(struct meta_wal *w, bool wrote_all);
+
 /* ---- the file (meta_wal_file.c) ---- */
 
 /* Open the WAL @name as @f, which has meta_wal_file_bytes() bytes. As xOpen of
@@ -91,6 +116,8 @@ size_t meta_wal_file_bytes(const sqlite3_vfs *real);
  * SQLite's codes. For who has the lock @landing. */
 int meta_wal_sync_old(sqlite3_file *f);
 int meta_wal_land(sqlite3_file *f);
+/* Reads and verifies the page of @frame, with SQLite's codes. */
+int meta_wal_verify(sqlite3_file *f, uint32_t frame);
 /* Write the frames that are gathered. For who has the write lock. */
 void meta_wal_write_frames(struct meta_wal *w);
 

@@ -7,15 +7,17 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_wal.h"
+#include "meta/db/page_sum.h"
 #include "meta/disk/meta_stop.h"
 
 #define SUFFIX "-wal"
 #define PIECE_BYTES META_WAL_PIECE
 #define SECTOR_BYTES 4096
-#define HEADER_BYTES 32 /* of a WAL */
-#define FRAME_BYTES 24  /* of a frame, before its page */
+#define HEADER_BYTES META_WAL_HEADER
+#define FRAME_BYTES META_WAL_FRAME_HEADER
 #define GATHERED_MAX ((size_t)128 << 10)
 
 struct wal_file {
@@ -31,6 +33,10 @@ struct wal_file {
     size_t gathered_bytes;
     uint64_t gathered_at;
     bool commits; /* the page of the last frame of a transaction comes next */
+    /* From the frame header that was written last: where its page goes, and the
+     * page's number. */
+    uint64_t page_at;
+    uint32_t page_number;
 };
 
 static struct wal_file *file_of(sqlite3_file *f)
@@ -394,6 +400,62 @@ int meta_wal_land(sqlite3_file *file)
     return rc;
 }
 
+/* ---- checksums ---- */
+
+static uint64_t offset_of_page(uint32_t frame)
+{
+    return HEADER_BYTES + (uint64_t)frame * (FRAME_BYTES + PAGE_SUM_PAGE) -
+           PAGE_SUM_PAGE;
+}
+
+/* Returns the frame whose page is exactly these bytes, or 0 if there is none or
+ * the database has no checksums. SQLite reads a page together with its frame
+ * header only to compute the frame's own checksum. */
+static uint32_t frame_of(const struct wal_file *f, int n, sqlite3_int64 at)
+{
+    uint32_t frame = (uint32_t)(at / (FRAME_BYTES + PAGE_SUM_PAGE)) + 1;
+
+    return f->wal->has_sums && n == PAGE_SUM_PAGE &&
+                   offset_of_page(frame) == (uint64_t)at
+               ? frame
+               : 0;
+}
+
+/* SQLite overwrites a frame of the same transaction without its header. */
+static void put_sum(struct wal_file *f, uint8_t *page, uint32_t frame)
+{
+    static const uint8_t zeros[PAGE_SUM_BYTES];
+
+    /* Otherwise the frame's own checksum would no longer match. */
+    CHECK(memcmp(page + PAGE_SUM_USABLE, zeros, sizeof zeros) == 0);
+    page_sum_put(page, offset_of_page(frame) == f->page_at
+                           ? f->page_number
+                           : meta_wal_page_of(f->wal, frame));
+}
+
+/* @rc is the result of reading @page. */
+static int take_sum(struct wal_file *f, uint8_t *page, uint32_t frame, int rc)
+{
+    uint32_t number = meta_wal_page_of(f->wal, frame);
+
+    if (rc == SQLITE_OK && page_sum_matches(page, number)) {
+        memset(page + PAGE_SUM_USABLE, 0, PAGE_SUM_BYTES);
+        return SQLITE_OK;
+    }
+    db_damage_note(f->wal->path, DB_DAMAGE_WAL, "%s: page %u at offset %llu %s",
+                   f->name, number, (unsigned long long)offset_of_page(frame),
+                   db_damage_kind(rc));
+    return SQLITE_IOERR_DATA;
+}
+
+int meta_wal_verify(sqlite3_file *f, uint32_t frame)
+{
+    uint8_t page[PAGE_SUM_PAGE];
+
+    return f->pMethods->xRead(f, page, sizeof page,
+                              (sqlite3_int64)offset_of_page(frame));
+}
+
 /* ---- the methods ---- */
 
 static int wal_close(sqlite3_file *f)
@@ -408,15 +470,20 @@ static int wal_close(sqlite3_file *f)
 static int wal_read(sqlite3_file *file, void *p, int n, sqlite3_int64 at)
 {
     struct wal_file *f = file_of(file);
+    uint32_t frame = frame_of(f, n, at);
     int rc = write_gathered(f);
 
-    if (rc != SQLITE_OK || atomic_load(&f->wal->holding) == 0) {
-        return rc == SQLITE_OK ? read_real(f, p, n, at) : rc;
+    if (rc != SQLITE_OK) {
+        return rc;
     }
-    pthread_mutex_lock(&f->wal->mutex);
-    rc = read_held(f, p, (size_t)n, (uint64_t)at);
-    pthread_mutex_unlock(&f->wal->mutex);
-    return rc;
+    if (atomic_load(&f->wal->holding) == 0) {
+        rc = read_real(f, p, n, at);
+    } else {
+        pthread_mutex_lock(&f->wal->mutex);
+        rc = read_held(f, p, (size_t)n, (uint64_t)at);
+        pthread_mutex_unlock(&f->wal->mutex);
+    }
+    return frame != 0 ? take_sum(f, p, frame, rc) : rc;
 }
 
 /* SQLite writes each frame by two calls. What it has written goes out together
@@ -425,6 +492,7 @@ static int wal_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 at)
 {
     struct wal_file *f = file_of(file);
     size_t bytes = (size_t)n;
+    uint32_t frame = frame_of(f, n, at);
     bool commits = f->commits && bytes != FRAME_BYTES;
     int rc = SQLITE_OK;
 
@@ -437,7 +505,14 @@ static int wal_write(sqlite3_file *file, const void *p, int n, sqlite3_int64 at)
     }
     if (rc == SQLITE_OK) {
         gather(f, p, bytes, (uint64_t)at);
+        if (frame != 0) {
+            put_sum(f, f->gathered + f->gathered_bytes - bytes, frame);
+        }
         rc = commits ? write_gathered(f) : SQLITE_OK;
+    }
+    if (bytes == FRAME_BYTES) {
+        f->page_at = (uint64_t)at + FRAME_BYTES;
+        f->page_number = __builtin_bswap32(load_u32(p));
     }
     f->commits = bytes == FRAME_BYTES && load_u32((const uint8_t *)p + 4) != 0;
     return rc;

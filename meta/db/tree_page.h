@@ -16,8 +16,6 @@
  * page could make one that does, and no row lets a user do that: what users
  * choose beyond META_INLINE_MAX bytes is text.
  *
- * The database has no reserved bytes at the end of its pages.
- *
  * Source: SQLite, "Database File Format", 1.2 to 1.8.
  * Threads: any.
  */
@@ -33,7 +31,7 @@
 
 /* The bytes of page @number from *@start up to *@end stand between the cell
  * pointers and the cells, and SQLite reads none of them. False: this is no
- * B-tree page. */
+ * B-tree page. @size does not count the reserved bytes at the page's end. */
 bool tree_page_middle(const uint8_t *page, size_t size, uint64_t number,
                       size_t *start, size_t *end);
 

@@ -110,7 +110,8 @@ static void job_run(struct work *w)
     struct err err;
 
     j->status = raft_room_write(j->store->room, &j->need, job_write, j, &err);
-    if (j->status != 0 && !err_is_no_room(j->status)) {
+    if (j->status != 0 && !err_is_no_room(j->status) &&
+        !(j->status == ERR_BUSY && j->need.may_fail)) {
         meta_stop(j->what, err.text);
     }
     j->call.fn = job_back;

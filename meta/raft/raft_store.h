@@ -42,7 +42,8 @@ struct raft_store_options {
     struct loop *loop;                  /* kept */
     struct workers *keeper;             /* kept; one thread */
     /* Return when the database holds all up to @index on stable media. Runs on
-     * the keeper's thread. A failure stops the process. */
+     * the keeper's thread. A failure stops the process, but ERR_BUSY only
+     * calls off a snapshot of our own. */
     int (*make_durable)(void *arg, uint64_t index, struct err *err);
     void *arg;
 };

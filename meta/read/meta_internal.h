@@ -43,6 +43,10 @@ void meta_readers_changed(struct meta_readers *r);
  * they would hold back. NULL is nothing. */
 void meta_readers_release(struct meta_readers *r);
 
+#define META_STALLED_TEXT "this server's copy of the catalogue is damaged"
+/* While @refused is set, no connection is given out (meta_repair.h). */
+void meta_readers_refuse(struct meta_readers *r, bool refused);
+
 /* Was meta_leave called? */
 bool meta_readers_ended(struct meta_readers *r);
 

@@ -247,7 +247,7 @@ static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
     int rc = meta_read_bucket(db, bucket, &id, NULL);
 
     if (rc != 0) {
-        return state;
+        return rc == ERR_NO_BUCKET ? state : META_OWED_PENDING;
     }
     for (unsigned i = 0; i < META_QUEUES && state != META_OWED_FAILED; i++) {
         s = meta_db_stmt(db, STMT_OWED_GET);
@@ -266,7 +266,7 @@ static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
         *walked = column_u64(s, 0);
     }
     meta_db_done(db, STMT_LINK_WALKED);
-    return state;
+    return rc == 0 ? state : META_OWED_PENDING;
 }
 
 enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,

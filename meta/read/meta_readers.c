@@ -37,6 +37,7 @@ struct meta_readers {
     char *path;
     bool keep;
     atomic_bool ended;        /* nothing is read any more */
+    atomic_bool refused;      /* the database is unusable */
     atomic_ullong generation; /* counts changes of the database */
 };
 
@@ -166,10 +167,18 @@ void meta_leave(struct meta *m)
     }
 }
 
+void meta_readers_refuse(struct meta_readers *r, bool refused)
+{
+    atomic_store(&r->refused, refused);
+}
+
 static int refuse(struct meta_readers *r, struct err *err)
 {
-    return atomic_load(&r->ended)
-               ? err_set(err, ERR_CLOSED, "the catalogue is closing")
+    if (atomic_load(&r->ended)) {
+        return err_set(err, ERR_CLOSED, "the catalogue is closing");
+    }
+    return atomic_load(&r->refused)
+               ? err_set(err, ERR_UNAVAILABLE, META_STALLED_TEXT)
                : 0;
 }
 

@@ -435,17 +435,21 @@ static void none_of(struct verify *v, const char *what, const char *sql)
 static void check_integrity(struct verify *v)
 {
     sqlite3_stmt *s;
+    int step;
 
     if (sqlite3_prepare_v2(v->db->sqlite, "PRAGMA integrity_check", -1, &s,
                            NULL) != SQLITE_OK) {
         defect(v, sqlite3_errmsg(v->db->sqlite));
         return;
     }
-    while (sqlite3_step(s) == SQLITE_ROW) {
+    while ((step = sqlite3_step(s)) == SQLITE_ROW) {
         const char *t = (const char *)sqlite3_column_text(s, 0);
         if (t == NULL || strcmp(t, "ok") != 0) {
             defect(v, t != NULL ? t : "integrity check: no text");
         }
+    }
+    if (step != SQLITE_DONE) {
+        defect(v, sqlite3_errmsg(v->db->sqlite));
     }
     sqlite3_finalize(s);
 }

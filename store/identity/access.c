@@ -564,7 +564,7 @@ static int user_of_key(struct store *store, const struct meta_key *key,
                  err->text);
     }
     access_user_free(u);
-    return ERR_NOT_FOUND;
+    return rc == ERR_IO ? rc : ERR_NOT_FOUND;
 }
 
 /* A configured key of root needs no row, but obeys the terms of one. */
@@ -641,7 +641,7 @@ static int role_read(struct store *store, const char *name,
         log_errf(LOG_ERROR, "could not load a role's policy", "%s: %s", name,
                  err->text);
         access_user_free(u);
-        rc = ERR_NOT_FOUND;
+        rc = rc == ERR_IO ? rc : ERR_NOT_FOUND;
     } else {
         *out = &u->counted;
     }

@@ -45,9 +45,14 @@ static int add_managed(struct texts *t, const char *row, const char *arn,
     struct meta_user policy = {.policy = NULL};
     struct iam_record record = {.path = ""};
     const char *text = NULL;
+    int rc = row_of(row, arn, name)
+                 ? meta_user_local(t->store->meta, name, &policy, err)
+                 : ERR_NOT_FOUND;
 
-    if (row_of(row, arn, name) &&
-        meta_user_local(t->store->meta, name, &policy, err) == 0 &&
+    if (rc == ERR_IO) {
+        return rc;
+    }
+    if (rc == 0 &&
         iam_record_read(policy.policy, policy.policy_len, &record, err) == 0) {
         text = iam_record_document(&record);
     }

@@ -21,6 +21,7 @@ struct jobs;
     X(janitor)    \
     X(witness)    \
     X(strays)     \
+    X(scrubber)   \
     X(mender)     \
     X(recode)     \
     X(bundles)    \

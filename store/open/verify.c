@@ -1,5 +1,6 @@
 /* godwit verify: everything of a stopped store is looked at. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -8,6 +9,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
 #include "meta/meta.h"
+#include "meta/meta_damage.h"
 #include "object/object_gc.h"
 #include "store/open/open.h"
 #include "store/open/stopped.h"
@@ -147,6 +149,30 @@ static int check_store(struct store *store, struct err *err)
                : rc;
 }
 
+/* This comes first, because a damaged catalogue may not open. */
+static int verify_pages(struct verify *v, struct err *err)
+{
+    struct store *store = v->store;
+    char *dir = mem_printf("%s/meta", store->options->data);
+    int rc = store_lock(store, err);
+
+    if (rc == 0) {
+        v->defects = meta_verify_pages(dir, store->partitions, report_text, v);
+        close(store->lock_fd);
+        store->lock_fd = -1;
+    }
+    if (v->defects > 0) {
+        v->report(v->arg,
+                  store_is_member(store->options)
+                      ? "the shards were not checked; start this server, and "
+                        "it will replace its copy of the catalogue"
+                      : "the shards were not checked; see the alarm "
+                        "catalogue-damaged in the manual");
+    }
+    free(dir);
+    return rc;
+}
+
 static int open_store(struct verify *v, struct err *err)
 {
     struct store *store = v->store;
@@ -179,13 +205,13 @@ int store_verify(const struct server_options *options, bool repair,
         rc = check_store(store, err);
     }
     if (rc == 0) {
-        rc = open_store(&v, err);
+        rc = verify_pages(&v, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && v.defects == 0 && (rc = open_store(&v, err)) == 0) {
         v.defects += meta_verify(store->meta, report_text, &v);
         rc = meta_each_manifest(store->meta, verify_manifest, &v, err);
-        *defects = v.defects;
     }
+    *defects = v.defects;
     free(v.good.ids);
     store_close(store);
     store_free(store);

@@ -1,0 +1,199 @@
+#include "meta/meta_repair.h"
+
+#include <stdlib.h>
+
+#include "base/alarm.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/db/db_damage.h"
+#include "meta/db/meta_era.h"
+#include "meta/meta_core.h"
+#include "meta/read/meta_internal.h"
+
+#define HAND_OVER_MS 1000 /* between two attempts; an election takes less */
+
+static const struct alarm_kind damaged = {
+    "catalogue-damaged",
+    "The catalogue is damaged, and requests that need the damaged part fail.",
+    "Copy out the objects that were written since the last backup of the "
+    "catalogue, and check the disk. Then stop the server and run \"godwit "
+    "catalogue restore\". Until then, no garbage is collected and no erasure "
+    "is confirmed."};
+static const struct alarm_kind wal_damaged = {
+    "catalogue-wal-damaged",
+    "The catalogue's write-ahead log is damaged, and writes are refused.",
+    "Restart the server, which then applies the affected changes again from "
+    "its Raft log. Check the disk."};
+static const struct alarm_kind replacing = {
+    "catalogue-replacing",
+    "A server's copy of the catalogue is damaged, and is being replaced.",
+    "Check the server's disk. If the alarm lasts, see that another server is "
+    "running, and that both have room for a copy of the catalogue."};
+static const struct alarm_kind all_damaged = {
+    "catalogue-all-damaged",
+    "Every copy of the catalogue is damaged, and writes are refused.",
+    "All copies are kept. Copy out the objects that were written since the "
+    "last backup of the catalogue, and check the disks. Then stop all servers "
+    "and run \"godwit catalogue restore\"."};
+
+struct meta_repair {
+    struct meta *m;
+    atomic_bool hopeless; /* all other members said that they are damaged */
+    struct err failure;   /* of the last attempt; under apply_mutex */
+    /* The loop's. */
+    const struct alarm_kind *raised;
+    uint64_t hand_over_ms;
+    size_t heir; /* counts the attempts */
+};
+
+struct meta_repair *meta_repair_new(struct meta *m)
+{
+    struct meta_repair *r = mem_alloc(sizeof *r);
+
+    r->m = m;
+    return r;
+}
+
+static uint64_t subject_of(const struct meta *m)
+{
+    return (uint64_t)m->server << 32 | m->partition;
+}
+
+void meta_repair_free(struct meta_repair *r)
+{
+    if (r->raised != NULL) {
+        alarm_clear(r->raised, subject_of(r->m));
+    }
+    free(r);
+}
+
+/* A member that did not know its era could mix its log into that of a cluster
+ * that was restored meanwhile. */
+bool meta_repair_start_stalled(struct meta *m, const struct err *why)
+{
+    uint64_t era;
+
+    if (m->net == NULL || raft_store_last(m->store) == 0 ||
+        !meta_era_recall(m->dir, &era)) {
+        return false;
+    }
+    db_damage_note(m->db_path, DB_DAMAGE_FILE, "%s", why->text);
+    meta_close_database(m);
+    meta_readers_refuse(m->readers, true);
+    atomic_store(&m->db_era, era);
+    atomic_store(&m->era, era);
+    atomic_store(&m->stalled, true);
+    m->apply.state = m->shown = (struct meta_state){.applied = 0};
+    m->applied = m->erased = m->clean = m->told_clean = 0;
+    m->dropped = raft_store_snapshot_index(m->store);
+    return true;
+}
+
+/* Returns the alarm that is due, or NULL. */
+static const struct alarm_kind *judge(struct meta_repair *r, struct err *why)
+{
+    unsigned found = db_watch_found(r->m->damage, why);
+
+    if (found == 0) {
+        return NULL;
+    }
+    if (r->m->net != NULL && !atomic_load(&r->hopeless)) {
+        return &replacing;
+    }
+    if ((found & DB_DAMAGE_WAL) != 0) {
+        return &wal_damaged;
+    }
+    return r->m->net != NULL ? &all_damaged : &damaged;
+}
+
+int meta_repair_admit(struct meta_repair *r, struct err *err)
+{
+    const struct alarm_kind *kind = judge(r, NULL);
+
+    return kind == &wal_damaged || kind == &all_damaged
+               ? err_set(err, ERR_IO, "%s", kind->title)
+               : 0;
+}
+
+bool meta_repair_needs_log(struct meta *m)
+{
+    return atomic_load(&m->stalled) ||
+           (db_watch_found(m->damage, NULL) & DB_DAMAGE_WAL) != 0;
+}
+
+/* Each attempt is with the next voter, because one may be down or damaged. */
+static void hand_over(struct meta_repair *r)
+{
+    struct meta_member members[META_MEMBERS_MAX];
+    size_t count = meta_members(r->m, members);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct meta_member *to = &members[r->heir++ % count];
+        if (to->role == META_VOTER && to->server != r->m->server) {
+            raft_driver_hand_over(r->m->driver, to->server);
+            return;
+        }
+    }
+}
+
+void meta_repair_tick(struct meta_repair *r)
+{
+    struct meta *m = r->m;
+    struct err why, failure;
+    const struct alarm_kind *kind = judge(r, &why);
+
+    if (kind != NULL) {
+        pthread_mutex_lock(&m->apply_mutex);
+        failure = r->failure;
+        pthread_mutex_unlock(&m->apply_mutex);
+        alarm_raise(kind, subject_of(m), "%s%s%s", why.text,
+                    failure.text[0] != '\0' ? "; " : "", failure.text);
+    } else {
+        atomic_store(&r->hopeless, false);
+    }
+    if (r->raised != NULL && r->raised != kind) {
+        alarm_clear(r->raised, subject_of(m));
+    }
+    r->raised = kind;
+    if (kind == &replacing && atomic_load(&m->stalled) && m->leading &&
+        m->handover == NULL && clock_mono_ms() >= r->hand_over_ms) {
+        r->hand_over_ms = clock_mono_ms() + HAND_OVER_MS;
+        hand_over(r);
+    }
+}
+
+int meta_repair_fetch(struct meta_repair *r, const char *path, uint64_t index,
+                      struct err *err)
+{
+    struct meta_member members[META_MEMBERS_MAX];
+    struct meta *m = r->m;
+    size_t count = meta_members(m, members);
+    bool hopeless = count > 0;
+    int rc = ERR_CORRUPT;
+
+    err_set(err, rc, "no other server has an intact copy");
+    for (size_t i = 0; i < count && rc != 0; i++) {
+        uint32_t from = members[i].server;
+        struct err why;
+        if (from == m->server) {
+            continue;
+        }
+        rc = meta_readers_ended(m->readers)
+                 ? err_set(&why, ERR_CLOSED, "the catalogue is closing")
+                 : meta_copy_take(m->copy, from, index, path, &why);
+        if (rc != 0 && rc != ERR_CORRUPT) {
+            err_set(err, rc, "no copy from server %u: %s", from, why.text);
+        }
+        hopeless = hopeless && rc == ERR_CORRUPT;
+    }
+    atomic_store(&r->hopeless, hopeless);
+    return rc == 0 ? 0 : hopeless ? ERR_CORRUPT : ERR_UNAVAILABLE;
+}
+
+void meta_repair_tried(struct meta_repair *r, const char *failure)
+{
+    pthread_mutex_lock(&r->m->apply_mutex);
+    err_set(&r->failure, ERR_IO, "%s", failure);
+    pthread_mutex_unlock(&r->m->apply_mutex);
+}
