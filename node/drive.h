@@ -19,6 +19,7 @@
 #ifndef GODWIT_NODE_DRIVE_H
 #define GODWIT_NODE_DRIVE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/uio.h>
@@ -59,6 +60,10 @@ struct drive_ops {
     void (*close)(void *data, struct drive_file *file); /* NULL: nothing */
     int (*size)(void *data, struct drive_file *file, uint64_t *bytes,
                 struct err *err);
+    /* Returns true if @name is now another file than the open @file. This
+     * function may be NULL. */
+    bool (*is_replaced)(void *data, struct drive_file *file, const char *dir,
+                        const char *name);
     /* All or an error. At most DRIVE_IOV_MAX pieces. */
     int (*write)(void *data, struct drive_file *file, const struct iovec *iov,
                  int count, uint64_t offset, struct err *err);

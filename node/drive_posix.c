@@ -195,6 +195,21 @@ static int posix_size(void *data, struct drive_file *file, uint64_t *bytes,
     return 0;
 }
 
+static bool posix_is_replaced(void *data, struct drive_file *file,
+                              const char *dir, const char *name)
+{
+    char *path = mem_printf("%s/%s", dir, name);
+    struct stat opened, named;
+    bool replaced;
+
+    (void)data;
+    CHECK_OBJ(file, DRIVE_FILE_MAGIC);
+    replaced = fstat(file->fd, &opened) == 0 && stat(path, &named) == 0 &&
+               (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino);
+    free(path);
+    return replaced;
+}
+
 /* Drop the first @done bytes of the run; gives the pieces left. */
 static int skip(struct iovec *iov, int count, size_t done)
 {
@@ -349,6 +364,7 @@ const struct drive_ops *drive_posix(void)
         .allocate = posix_allocate,
         .close = posix_close,
         .size = posix_size,
+        .is_replaced = posix_is_replaced,
         .write = posix_write,
         .read = posix_read,
         .read_now = posix_read_now,

@@ -16,6 +16,8 @@
 #define SEGMENT_BYTES_LARGE ((uint64_t)256 << 20)
 #define TICK_MS_MIN 10
 #define TICK_MS_MAX 1000
+/* Each probe looks at this many segment files, which takes about 0.5 ms. */
+#define WATCH_FILES_MAX 128
 
 void store_fail_locked(struct shard_store *s, const struct err *why)
 {
@@ -114,6 +116,7 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
         s->failed_opens++;
         return err_wrap(err, status, "%s", s->path);
     }
+    damage_load(v);
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
     if (made && !first) {
@@ -137,6 +140,17 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
     s->demand = SUPPLY_NONE;
     pthread_mutex_unlock(&s->mutex);
     return 0;
+}
+
+int store_check_length(struct shard_store *s, struct drive_file *file,
+                       uint64_t bytes, struct err *err)
+{
+    uint64_t found = 0;
+    int status = s->ops->size(s->ops->data, file, &found, err);
+
+    return status == 0 && found < bytes
+               ? err_set(err, ERR_IO, "the file has become shorter")
+               : status;
 }
 
 /* Where the footer goes and how long the file is then: a file that is nearly
@@ -176,7 +190,10 @@ static int write_footer(struct shard_store *s, struct segment *g,
     }
     segment_footer_encode(&g->header, g->tail, g->entries, g->count,
                           iov.iov_base);
-    status = ops->write(ops->data, g->writer, &iov, 1, place, err);
+    status = store_check_length(s, g->writer, g->file_bytes, err);
+    if (status == 0) {
+        status = ops->write(ops->data, g->writer, &iov, 1, place, err);
+    }
     if (status == 0 && *file_bytes < g->file_bytes) {
         status = ops->truncate(ops->data, g->writer, *file_bytes, err);
     }
@@ -191,6 +208,7 @@ void keeper_seal_retired(struct shard_store *s)
 {
     struct err err = {{0}};
 
+    damage_save(s); /* first, because a footer lists bad records as good */
     pthread_mutex_lock(&s->mutex);
     while (s->state != DRIVE_FAILED && !list_empty(&s->volume->retired)) {
         struct volume *v = s->volume;
@@ -228,6 +246,52 @@ void keeper_seal_retired(struct shard_store *s)
     pthread_mutex_unlock(&s->mutex);
 }
 
+static int watch_segment(struct shard_store *s, uint32_t number, uint64_t bytes,
+                         struct err *err)
+{
+    char name[SEGMENT_NAME_MAX];
+    struct drive_file *file;
+    int status;
+
+    segment_name(number, name);
+    status = s->ops->open(s->ops->data, s->path, name, 0, &file, err);
+    if (status == 0) {
+        status = store_check_length(s, file, bytes, err);
+        s->ops->close(s->ops->data, file);
+    }
+    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+}
+
+/* Checks that the next few segment files still hold their records. If one does
+ * not, the drive fails, and is opened again with what is really there. */
+static int watch_segments(struct shard_store *s, struct err *err)
+{
+    const struct volume *v = s->volume;
+    int status = 0;
+
+    pthread_mutex_lock(&s->mutex);
+    for (uint32_t i = 0;
+         i < WATCH_FILES_MAX && i < v->segment_count && status == 0; i++) {
+        const struct segment *g = v->segments[s->watched++ % v->segment_count];
+        if (g != NULL && g->live_bytes > 0) {
+            uint64_t bytes = g->file_bytes;
+            pthread_mutex_unlock(&s->mutex);
+            status = watch_segment(s, g->number, bytes, err);
+            pthread_mutex_lock(&s->mutex);
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return status;
+}
+
+/* A copy of the folder has the same identity, but in another file. */
+static bool is_replaced(struct shard_store *s)
+{
+    return s->ops->is_replaced != NULL &&
+           s->ops->is_replaced(s->ops->data, s->volume->lock, s->path,
+                               DRIVE_IDENTITY_NAME);
+}
+
 /* A folder that was removed or replaced takes writes as before through the
  * open files; its identity tells. */
 static void probe(struct shard_store *s)
@@ -241,6 +305,10 @@ static void probe(struct shard_store *s)
     status = drive_identity_check(s->ops, s->path, s->drive, s->cluster, &err);
     if (status == ERR_NOT_FOUND) {
         err_wrap(&err, status, "the drive's folder is gone");
+    } else if (status == 0 && is_replaced(s)) {
+        status = err_set(&err, ERR_IO, "the drive's folder was replaced");
+    } else if (status == 0) {
+        status = watch_segments(s, &err);
     }
     if (store_is_fatal(status)) {
         store_fail(s, &err);
@@ -344,6 +412,7 @@ static void work(struct shard_store *s, bool asked)
     /* Who writes again gets a new one made ahead of him, step by step. */
     supply_trim(s, idle ? 0 : FREE_SEGMENTS_KEPT);
     scrub_round(s);
+    damage_save(s);
 }
 
 void *keeper_main(void *arg)

@@ -123,7 +123,10 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
     if (status == 0) {
         pthread_mutex_unlock(&s->mutex);
         segment_name(g->number, name);
-        status = extend(s, g->writer, from, to, in_bulk, err);
+        status = store_check_length(s, g->writer, from, err);
+        if (status == 0) {
+            status = extend(s, g->writer, from, to, in_bulk, err);
+        }
         if (status == ERR_FULL) {
             s->ops->truncate(s->ops->data, g->writer, from, NULL);
         }

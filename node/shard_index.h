@@ -32,7 +32,8 @@ struct index_entry {
     uint32_t group;
     uint32_t length;
     uint16_t stale; /* dead shard records of this key in all segments */
-    uint8_t state;
+    uint8_t state : 7;
+    uint8_t damaged : 1; /* see volume_mark_damaged */
     uint8_t slot;
 };
 _Static_assert(sizeof(struct index_entry) == 40, "memory for each shard");

@@ -368,8 +368,12 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     if (status == 0) {
         status = read_range(r, &f, file, get, err);
     }
+    if (store_is_fatal(status) && (status == ERR_CORRUPT || suspect(s) == 0)) {
+        store_report_bad(
+            s, &(struct shard_info){
+                   .key = f.e.key, .group = f.e.group, .length = f.e.length});
+    }
     if (status != 0 && status != ERR_CORRUPT) {
-        suspect(s);
         status = err_wrap(err, ERR_IO, "drive %u: segment %08x",
                           (unsigned)s->drive, (unsigned)f.g->number);
     }

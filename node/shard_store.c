@@ -223,8 +223,10 @@ struct listing {
 
 static void describe(const struct index_entry *x, struct shard_info *out)
 {
-    *out = (struct shard_info){
-        .key = index_entry_key(x), .group = x->group, .length = x->length};
+    *out = (struct shard_info){.key = index_entry_key(x),
+                               .group = x->group,
+                               .length = x->length,
+                               .damaged = x->damaged};
 }
 
 static bool is_shard(const struct index_entry *x)
@@ -334,6 +336,17 @@ enum drive_state shard_store_state(struct shard_store *s)
 uint16_t shard_store_drive(const struct shard_store *s)
 {
     return s->drive;
+}
+
+struct shard_store_losses shard_store_losses(struct shard_store *s)
+{
+    struct shard_store_losses losses;
+
+    pthread_mutex_lock(&s->mutex);
+    losses.opens = s->count_openings;
+    losses.damaged = s->volume != NULL ? s->volume->damaged : 0;
+    pthread_mutex_unlock(&s->mutex);
+    return losses;
 }
 
 const char *shard_store_path(const struct shard_store *s)

@@ -159,6 +159,9 @@ struct shard_info {
     struct shard_key key;
     uint32_t group;
     uint32_t length;
+    /* True if the shard was found damaged, and has not been put again since.
+     * This is set only for local drives. */
+    bool damaged;
 };
 
 /* Lists up to @max shards in key order, and returns their number. The list
@@ -223,12 +226,21 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
 /* Returns the drive's state. This is cheaper than shard_store_stats. */
 enum drive_state shard_store_state(struct shard_store *s);
 uint16_t shard_store_drive(const struct shard_store *s);
+
+struct shard_store_losses {
+    /* How often the drive's folder was opened, which happens at the start and
+     * after each failure. Any shard may be gone after an opening. */
+    uint64_t opens;
+    uint64_t damaged; /* shards that are known to be damaged */
+};
+struct shard_store_losses shard_store_losses(struct shard_store *s);
+
 const char *shard_store_path(const struct shard_store *s);
 
-/* Registers the callback @fn, which is called on the drive's thread whenever a
- * scrub or a compaction finds a damaged shard. @fn must not call any function
- * of the shard store. Once shard_store_on_bad has returned, the previously
- * registered callback is no longer called. */
+/* Registers the callback @fn, which is called on a thread of the drive when a
+ * read, a scrub or a compaction finds a damaged shard for the first time. @fn
+ * must not call any function of the shard store. Once shard_store_on_bad has
+ * returned, the previously registered callback is no longer called. */
 void shard_store_on_bad(struct shard_store *s,
                         void (*fn)(void *arg, const struct shard_info *bad),
                         void *arg);

@@ -114,6 +114,7 @@ struct shard_store {
     bool compact_asked;         /* by shard_store_compact_now */
     uint64_t copied_in_vain_ms; /* when compaction last found no room; or 0 */
     unsigned failed_opens;      /* in a row */
+    uint32_t watched;           /* the next segment whose file is looked at */
     pthread_cond_t keeper_cond;
     pthread_cond_t quiet_cond; /* a busy flag fell, a ref went, a round ended */
 
@@ -153,6 +154,11 @@ void store_become(struct shard_store *s, enum drive_state state,
 bool store_is_fatal(int status);
 /* ERR_IO and the reason, lock held. */
 int store_failed(struct shard_store *s, struct err *err);
+
+/* Returns ERR_IO if @file has fewer than @bytes. Call it before a segment is
+ * extended, which would hide that somebody has truncated it. */
+int store_check_length(struct shard_store *s, struct drive_file *file,
+                       uint64_t bytes, struct err *err);
 
 /* Open the drive's folder and put its volume in place. Keeper, or at open. */
 int store_attach(struct shard_store *s, bool first, struct err *err);
@@ -209,7 +215,15 @@ int reader_read_record(struct shard_store *s, struct segment *g,
 /* Read and check one shard; @span gets the bytes read. */
 int reader_verify(struct shard_store *s, const struct shard_key *key,
                   uint32_t *span, struct err *err);
+
+/* Marks a shard as damaged and, if that is new, calls the callback of
+ * shard_store_on_bad. Takes the lock. */
 void store_report_bad(struct shard_store *s, const struct shard_info *bad);
+/* Marks the shards that were known to be damaged when @v was last open. */
+void damage_load(struct volume *v);
+/* Makes new marks durable. If that fails, the next call tries again. Only the
+ * keeper may call this function. */
+void damage_save(struct shard_store *s);
 
 /* Nothing was put or deleted for a while. Lock held. */
 bool store_idle(const struct shard_store *s);

@@ -43,6 +43,7 @@ void volume_free(struct volume *v)
         }
     }
     free(v->segments);
+    free(v->unsaved);
     shard_index_free(v->index);
     v->ops->close(v->ops->data, v->lock);
     free(v->dir);
@@ -171,8 +172,28 @@ static void unplace(struct volume *v, struct index_entry *x)
     } else if (x->state == INDEX_LOST) {
         v->shards--;
     }
+    v->damaged -= x->damaged;
+    x->damaged = false;
     x->segment = INDEX_NOWHERE;
     x->unit = 0;
+}
+
+bool volume_mark_damaged(struct volume *v, const struct shard_key *key)
+{
+    struct index_entry *x = shard_index_find(v->index, key);
+
+    if (x == NULL || x->state == INDEX_TOMBSTONE || x->damaged) {
+        return false;
+    }
+    x->damaged = true;
+    v->damaged++;
+    if (v->unsaved_count == v->unsaved_cap) {
+        v->unsaved_cap = v->unsaved_cap == 0 ? 16 : v->unsaved_cap * 2;
+        v->unsaved =
+            mem_realloc(v->unsaved, v->unsaved_cap * sizeof *v->unsaved);
+    }
+    v->unsaved[v->unsaved_count++] = *key;
+    return true;
 }
 
 static void apply_shard(struct volume *v, struct segment *g,
@@ -192,6 +213,9 @@ static void apply_shard(struct volume *v, struct segment *g,
     add_live(v, g, record_span(e->length));
     v->data_bytes += e->length;
     v->shards++;
+    if (e->bad) {
+        volume_mark_damaged(v, &e->key);
+    }
 }
 
 static void apply_tombstone(struct volume *v, struct segment *g,

@@ -85,6 +85,11 @@ struct volume {
     uint64_t live_bytes; /* of segments' live_bytes */
     uint64_t data_bytes; /* lengths of live shards */
     uint64_t used_bytes; /* file_bytes of segments not FREE */
+    uint64_t damaged;    /* shards that are marked as damaged */
+    /* The keys that were marked, but are not yet in the file of damage.c. */
+    struct shard_key *unsaved;
+    size_t unsaved_count, unsaved_cap;
+    bool has_damage_file;
     unsigned bad_segments;
     unsigned open_readers;
     uint64_t get_turn;
@@ -124,6 +129,9 @@ bool volume_move(struct volume *v, struct segment *from, uint32_t from_unit,
                  struct segment *g, const struct segment_entry *e);
 /* The record can no longer be read and loses its place. */
 void volume_lose(struct volume *v, const struct shard_key *key);
+/* Marks a shard as damaged, until it is put again or deleted. Returns false if
+ * there is no such shard, or if it was marked already. */
+bool volume_mark_damaged(struct volume *v, const struct shard_key *key);
 /* A tombstone that could not be written again: in memory only from now on. */
 void volume_unplace_tombstone(struct volume *v, const struct shard_key *key);
 /* One of a key's dead shard records goes away with its segment; the last one

@@ -282,12 +282,56 @@ static void a_removed_folder_is_noticed_and_the_process_lives(void **state)
     assert_int_equal(system(text), 0);
 }
 
+static void a_deleted_segment_is_noticed_without_a_read(void **state)
+{
+    const struct drive_ops *ops = fake_disk_ops(disk);
+    struct shard_key k = key(1);
+    struct shard_info info;
+
+    (void)state;
+    assert_int_equal(shard_put_wait(store, k, data, 9000, NULL), 0);
+    assert_int_equal(ops->unlink(ops->data, "fake", "00000000.seg", NULL), 0);
+    while (shard_store_losses(store).opens == 1) {
+        clock_sleep_ms(10);
+    }
+    assert_false(shard_store_stat(store, &k, &info));
+}
+
+static void damage_stays_known_until_the_shard_is_put_again(void **state)
+{
+    static const uint8_t record[20] = {[8] = 1}; /* docs/DISK.md */
+    struct shard_store_options o = options();
+    struct shard_key k = key(1);
+    struct shard_info info;
+    uint8_t *saved;
+    uint64_t len;
+
+    (void)state;
+    assert_int_equal(shard_put_wait(store, k, data, 9000, NULL), 0);
+    assert_true(fake_disk_flip(disk, "00000000.seg", 10000));
+    assert_int_equal(shard_get_wait(store, k, 0, 9000, out, NULL), ERR_CORRUPT);
+    shard_store_close(store);
+    saved = fake_disk_bytes(disk, "damaged", &len);
+    assert_int_equal(len, sizeof record + 4);
+    assert_memory_equal(saved, record, sizeof record);
+    free(saved);
+    assert_int_equal(shard_store_open(&o, &store, NULL), 0);
+    assert_true(shard_store_stat(store, &k, &info) && info.damaged);
+    assert_int_equal(shard_store_losses(store).damaged, 1);
+    assert_int_equal(shard_put_wait(store, k, data, 9000, NULL), 0);
+    assert_true(shard_store_stat(store, &k, &info) && !info.damaged);
+    shard_store_compact_now(store); /* a round of the keeper */
+    assert_null(fake_disk_bytes(disk, "damaged", &len));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_failed_sync_fails_the_batch_and_the_drive),
+        TEST(a_deleted_segment_is_noticed_without_a_read),
+        TEST(damage_stays_known_until_the_shard_is_put_again),
         TEST(a_folder_that_goes_away_fails_and_comes_back),
         TEST(an_empty_folder_is_made_a_drive_only_where_it_may),
         TEST(a_folder_that_comes_back_empty_begins_anew),

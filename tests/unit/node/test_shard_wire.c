@@ -57,7 +57,8 @@ static void add_head(struct buf *all, const void *head, size_t len)
 /* Each question and each answer once. */
 static void encode_all(struct buf *all)
 {
-    struct shard_info infos[2] = {{key, 9, 65536}, {{~0ull, 2, 1}, 8, 1}};
+    struct shard_info infos[2] = {{key, 9, 65536, false},
+                                  {{~0ull, 2, 1}, 8, 1, false}};
     struct shard_page page = {.last = key, .count = 2, .shards = infos};
     struct shard_got got = {7, 4096, 0x12345678};
     struct shard_store_stats stats[2] = {
@@ -308,7 +309,7 @@ static void an_answer_of_get_comes_back_and_no_flipped_bit(void **state)
 
 static void an_answer_of_stat_is_not_one_of_verify(void **state)
 {
-    struct shard_info i = {key, 9, SHARD_BYTES_MAX}, back;
+    struct shard_info i = {key, 9, SHARD_BYTES_MAX, false}, back;
     uint8_t head[SHARD_INFO_BYTES];
     struct err err;
 
@@ -340,7 +341,8 @@ static void a_page_of_shards_comes_back(void **state)
 
     (void)state;
     for (unsigned i = 0; i < SHARD_LIST_MAX; i++) {
-        in[i] = (struct shard_info){{i, ~(uint64_t)i, (uint8_t)i}, i, i + 1};
+        in[i] =
+            (struct shard_info){{i, ~(uint64_t)i, (uint8_t)i}, i, i + 1, false};
     }
     shard_page_encode(&l, &b);
     assert_int_equal(
