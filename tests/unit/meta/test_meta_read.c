@@ -20,6 +20,7 @@
 #include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/read/meta_internal.h"
+#include "meta/read/meta_manifests.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"
@@ -342,6 +343,75 @@ static void each_manifest_of_many_names_is_visited_once(void **state)
     temp_dir_free(dir);
 }
 
+static void rename_object(struct meta *m, const char *from, const char *to)
+{
+    struct meta_object o;
+    struct buf b = {0};
+
+    assert_int_equal(meta_object_get(m, "b", from, false, &o, NULL), 0);
+    command_object_copy(&b, "b", from, o.body, "b", to, NULL, "e", NULL, 0, 2);
+    assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
+    buf_clear(&b);
+    command_object_delete(&b, "b", from, NULL, 3);
+    assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
+    meta_object_free(&o);
+    buf_free(&b);
+}
+
+struct scan {
+    struct meta *meta;
+    unsigned count, stop_after;
+    const char *move; /* this key is renamed to "a" at the first manifest */
+};
+
+static bool scan_one(void *arg, const void *manifest, size_t len)
+{
+    struct scan *s = arg;
+
+    assert_non_null(manifest);
+    assert_int_equal(len, RANDOM_MANIFEST_SIZE);
+    if (s->count++ == 0 && s->move != NULL) {
+        rename_object(s->meta, s->move, "a");
+    }
+    return s->count != s->stop_after;
+}
+
+static void a_scan_misses_no_manifest_that_is_renamed(void **state)
+{
+    enum { COUNT = 5000, PARTS = 4 }; /* more than a page */
+    char *dir = temp_dir_new();
+    struct meta *m = must_open(dir);
+    uint8_t id[META_UPLOAD_ID] = "0123456789abcde";
+    struct buf *b = calloc(COUNT, sizeof *b);
+    struct scan s = {.meta = m, .move = "k4999"};
+
+    (void)state;
+    bucket_create(m, "b");
+    make_multipart(m, id, 100);
+    for (unsigned i = 0; i < COUNT; i++) {
+        uint8_t manifest[RANDOM_MANIFEST_SIZE];
+        struct meta_content c = {.size_bytes = 10,
+                                 .manifest = manifest,
+                                 .manifest_len = sizeof manifest};
+        char key[16];
+        random_manifest(i + 1000, manifest);
+        snprintf(key, sizeof key, "k%04u", i);
+        command_object_put(&b[i], "b", key, NULL, &c, "e", NULL, 0, 1);
+    }
+    assert_int_equal(propose_all(m, b, COUNT), 0);
+    assert_int_equal(meta_scan_manifests(m, scan_one, &s, NULL), 0);
+    assert_int_equal(s.count, COUNT + PARTS);
+    s = (struct scan){.stop_after = 2};
+    assert_int_equal(meta_scan_manifests(m, scan_one, &s, NULL), ERR_CLOSED);
+    assert_int_equal(s.count, 2);
+    for (unsigned i = 0; i < COUNT; i++) {
+        buf_free(&b[i]);
+    }
+    free(b);
+    meta_close(m);
+    temp_dir_free(dir);
+}
+
 /* Propose and empty @b; gives the version of the answer. */
 static uint64_t version_of(struct meta *m, struct buf *b)
 {
@@ -509,6 +579,7 @@ int main(void)
         cmocka_unit_test(uploads_and_their_parts_are_listed),
         cmocka_unit_test(runs_are_known_until_their_garbage_is_done),
         cmocka_unit_test(each_manifest_of_many_names_is_visited_once),
+        cmocka_unit_test(a_scan_misses_no_manifest_that_is_renamed),
         cmocka_unit_test(versions_are_read_by_number_or_as_null),
         cmocka_unit_test(the_layout_is_kept),
         cmocka_unit_test(reads_end_when_the_catalogue_is_left),
