@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
@@ -11,6 +12,10 @@
 
 /* An election takes less when a majority is there. */
 #define ELECTION_MS 5000
+/* A small store checks its shards in less time, so a script that runs the
+ * command right after a start need not repeat it. */
+#define CHECK_WAIT_MS 2000
+#define CHECK_POLL_MS 50
 
 /* The bucket that this server stores anew, if any. */
 static void print_recoding(const char *json)
@@ -383,6 +388,22 @@ static bool print_alarms(const char *json)
     return first == NULL;
 }
 
+/* Returns false unless every object has all its shards. Earlier releases do not
+ * report on that. */
+static bool print_redundancy(const char *json)
+{
+    char *says = json_text(json, "redundancy.says");
+    char *todo = json_text(json, "redundancy.todo");
+    bool complete = *todo == '\0';
+
+    if (!complete) {
+        printf("SHARDS     %s\n           %s\n", says, todo);
+    }
+    free(says);
+    free(todo);
+    return complete;
+}
+
 /* Gives false when the server serves nobody. */
 static bool print_ready(const char *json)
 {
@@ -405,6 +426,7 @@ static bool print_status(const char *endpoint, const char *json)
     char *version = json_text(json, "version");
     char *ec = json_text(json, "ec");
     char log_size[24], db_size[24], free_size[24], used[24], budget[24];
+    uint64_t lost = json_u64(json, "redundancy.chunks_lost");
     size_t bad, len;
     bool well = true;
 
@@ -416,6 +438,7 @@ static bool print_status(const char *endpoint, const char *json)
     }
     well = print_ready(json) && well;
     well = print_room(json) && well;
+    well = print_redundancy(json) && well;
     well = print_alarms(json) && well;
     print_clock(json);
     print_limits(json);
@@ -444,11 +467,12 @@ static bool print_status(const char *endpoint, const char *json)
         (unsigned long long)json_u64(json, "object.reads_degraded"),
         (unsigned long long)json_u64(json, "object.shards_repaired"),
         (unsigned long long)json_u64(json, "object.repairs_waiting"));
-    if (json_u64(json, "object.chunks_lost") > 0) {
+    lost = lost > 0 ? lost : json_u64(json, "object.chunks_lost");
+    if (lost > 0) {
         printf(
             "           %llu chunks CANNOT BE READ; to list the affected "
             "objects, run godwit explain --lost s3://BUCKET\n",
-            (unsigned long long)json_u64(json, "object.chunks_lost"));
+            (unsigned long long)lost);
         well = false;
     }
     print_recoding(json);
@@ -457,13 +481,31 @@ static bool print_status(const char *endpoint, const char *json)
     return bad == 0 && well;
 }
 
+static int ask(const struct cli_admin_options *o, struct buf *json,
+               struct err *err)
+{
+    uint64_t end_ms = clock_mono_ms() + CHECK_WAIT_MS;
+
+    for (;;) {
+        int rc =
+            cli_ask(&o->common, o->data, "GET", "/-/status", NULL, json, err);
+        if (rc != 0 || o->json || clock_mono_ms() >= end_ms ||
+            !json_true((char *)json->data, "ready") ||
+            !json_is((char *)json->data, "redundancy.state", "checking")) {
+            return rc;
+        }
+        buf_clear(json);
+        clock_sleep_ms(CHECK_POLL_MS);
+    }
+}
+
 static int status(const struct cli_admin_options *o, bool *well,
                   struct err *err)
 {
     char *endpoint = cli_admin_endpoint(&o->common, o->data);
     struct buf json = {0};
     size_t len;
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/status", NULL, &json, err);
+    int rc = ask(o, &json, err);
 
     if (rc != 0) {
         goto done;
@@ -511,7 +553,8 @@ const struct cli_command cli_status = {
     "Show a server's drives, catalogue, memory and repairs. In a cluster, also "
     "show the servers, the leader, which failures the data survives, and what "
     "is being moved. Exits with 1 if a server or drive is down, shards are "
-    "missing or must move, an alarm is raised, there is no leader, or the "
+    "missing, not checked yet or must move, an alarm is raised, there is no "
+    "leader, or the "
     "server does not answer.",
     cli_admin_table,
     run,

@@ -131,6 +131,7 @@ static void cluster_free(struct cluster *c)
     pthread_cond_destroy(&c->cond);
     pthread_cond_destroy(&c->mover_cond);
     pthread_cond_destroy(&c->unused);
+    cluster_surveyor_free(c->surveyor);
     pthread_mutex_destroy(&c->following);
     pthread_mutex_destroy(&c->mutex);
     free(c->master_key_path);
@@ -294,6 +295,7 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
                        CLUSTER_DRIVES_MAX);
     }
     c = mem_alloc(sizeof *c);
+    c->surveyor = cluster_surveyor_new();
     CHECK(pthread_mutex_init(&c->following, NULL) == 0);
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
     latch_cond_init(&c->cond);

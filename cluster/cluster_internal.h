@@ -51,6 +51,7 @@ struct renewal {
 struct map_list;
 struct meta_proposal;
 struct meta_stats;
+struct surveyor;
 struct tls_context;
 
 struct cluster {
@@ -76,6 +77,7 @@ struct cluster {
     void *credentials_arg;
     char *master_key_path; /* NULL: what comes is not kept */
     struct cluster_root_keys root_keys;
+    struct surveyor *surveyor;
 
     /* clock_mono_ms: when it began to ask others, and when it first knew who
      * leads the catalogue; 0: not yet. */
@@ -237,7 +239,18 @@ struct cluster_owed {
 void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
                            uint32_t but, struct map_list *maps,
                            struct cluster_owed *out);
+/* Returns true if @server says that shards are missing, or fails to answer.
+ * Release 0.1.0 cannot say, which gives false. Blocks. */
+bool cluster_may_owe(struct cluster *c, uint32_t server);
 void cluster_answer_owed(struct cluster *c, struct net_request *r);
+
+/* ---- survey.c ---- */
+
+#define CLUSTER_SURVEY 19 /* NET_CLUSTER, to each server */
+
+struct surveyor *cluster_surveyor_new(void);
+void cluster_surveyor_free(struct surveyor *v);
+void cluster_answer_survey(struct cluster *c, struct net_request *r);
 
 /* ---- ask.c ---- */
 

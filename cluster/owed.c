@@ -72,6 +72,20 @@ static int ask(struct cluster *c, uint32_t server, struct buf *out,
     return cluster_ask(c, server, CLUSTER_OWED, &nothing, out, err);
 }
 
+bool cluster_may_owe(struct cluster *c, uint32_t server)
+{
+    struct buf said = {0};
+    struct wire_reader in;
+    int rc = ask(c, server, &said, NULL);
+    bool owes;
+
+    wire_init(&in, said.data, said.len);
+    get_u8(&in);
+    owes = get_u64(&in) > 0 || !wire_done(&in);
+    buf_free(&said);
+    return owes && rc != ERR_UNSUPPORTED;
+}
+
 /* ---- out of a layout ---- */
 
 static void take_out(struct map_list *maps, uint32_t group, uint32_t slots)

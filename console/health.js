@@ -26,7 +26,7 @@ const judges = [
     level: "warn", title: "This server is starting.",
     advice: "It is waiting for a majority of the servers. This takes seconds if they are running.",
   },
-  (s) => s.cluster?.layout?.lost > 0 && {
+  (s) => (s.cluster?.layout?.lost > 0 || s.redundancy?.state === "lost") && {
     level: "bad", title: "Some objects cannot be read.",
     advice: "Too many of their shards are unavailable. Nothing was deleted: bring back the " +
       "missing drives or servers.",
@@ -102,8 +102,22 @@ export function survival(s) {
     : "If a drive fails now, data can be lost.";
 }
 
+const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+// A server or drive that is down has a finding of its own, which says more.
+function judgeShards(s, others) {
+  const r = s.redundancy;
+  return r && r.state !== "complete" && (others.length === 0 ||
+    (s.ready && ["checking", "repairing"].includes(r.state))) && {
+    level: "warn",
+    title: r.state === "checking" ? "The store is checking its shards." : "Shards may be missing.",
+    advice: `${sentence(r.says)} ${sentence(r.todo)}`,
+  };
+}
+
 export function judge(s) {
-  const found = judges.flatMap((j) => j(s)).filter(Boolean);
+  const others = judges.flatMap((j) => j(s)).filter(Boolean);
+  const found = [...others, judgeShards(s, others)].filter(Boolean);
   return found.length > 0 ? found
     : [{ level: "good", title: "The store is healthy.", advice: survival(s) }];
 }

@@ -1568,6 +1568,18 @@ components:
         moves_left: {type: integer, description: "On a single server: slots that must still move to other drives"}
         recoding: {$ref: "#/components/schemas/Recoding"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
+        redundancy:
+          type: object
+          description: Whether every object has all its shards, as all servers answer now (OPERATE.md, "Missing shards")
+          required: [state, says, todo, servers_unchecked, chunks_queued, chunks_lost]
+          additionalProperties: false
+          properties:
+            state: {type: string, enum: [complete, checking, repairing, degraded, lost]}
+            says: {type: string}
+            todo: {type: string, description: Empty if the state is complete}
+            servers_unchecked: {type: integer, description: Servers that have not finished their check or did not answer}
+            chunks_queued: {type: integer, description: "Chunks that wait for repair, summed over the servers"}
+            chunks_lost: {type: integer, description: The most unreadable chunks that any server has found}
         alarms:
           type: array
           description: Conditions that need an operator, on this server and on those that answer it (ALARMS.md)

@@ -129,6 +129,9 @@ void link_close(struct link *l, int status, const struct err *why)
     if (was_open) {
         atomic_fetch_sub(&l->net->links_open, 1);
     }
+    if (l->used && l->peer != NULL && l->peer->id != 0) {
+        atomic_fetch_add(&l->net->links_lost, 1);
+    }
     l->state = LINK_CLOSED;
     process_leave(l);
     loop_remove_fd(l->lane->loop, &l->fd);

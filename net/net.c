@@ -659,6 +659,7 @@ void net_stats(struct net *n, struct net_stats *out)
 {
     *out = (struct net_stats){.links = atomic_load(&n->links_open),
                               .strangers = atomic_load(&n->strangers),
+                              .links_lost = atomic_load(&n->links_lost),
                               .calls = atomic_load(&n->calls),
                               .calls_failed = atomic_load(&n->failed),
                               .served = atomic_load(&n->served),

@@ -218,6 +218,8 @@ struct net_stats {
     /* @links is the number of open connections. @strangers is the number of
      * open connections whose peer is not authenticated. */
     uint64_t links, strangers;
+    /* Connections to other servers that have ended after they were used. */
+    uint64_t links_lost;
     uint64_t calls, calls_failed, served, refused;
     uint64_t bytes_in, bytes_out; /* plaintext bytes, without TLS overhead */
 };

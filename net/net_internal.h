@@ -203,6 +203,7 @@ struct net {
     } services[NET_SERVICES];
     atomic_uint_least64_t calls, failed, served, refused, bytes_in, bytes_out;
     atomic_uint links_open, strangers;
+    atomic_uint_least64_t links_lost;
 
     /* These belong to the first lane. */
     struct acceptor acceptor;

@@ -139,6 +139,11 @@ static inline unsigned shard_slot(const struct chunk_shape *shape, unsigned i)
 {
     return i < shape->pieces ? i : i - shape->pieces + shape->k;
 }
+/* Returns the mask of the slots that the chunk has shards in. */
+static inline uint32_t shape_slots(const struct chunk_shape *shape)
+{
+    return ((1u << shape->pieces) - 1) | ((1u << shape->m) - 1) << shape->k;
+}
 static inline unsigned slot_shard(const struct chunk_shape *shape,
                                   unsigned slot)
 {
@@ -155,11 +160,18 @@ void object_mend_later(struct object_store *s);
 /* One of those slots was not copied, as its drive was gone: object_owed. After
  * the table has it. Any thread. */
 void object_mend_came(struct object_store *s, uint32_t group, unsigned slot);
-/* When that is, if the first came at @first_ms and the last at @last_ms: not
- * put off for as long as slots move, which may be days. */
-uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms);
+/* When that is, if the first came at @first_ms, the last at @last_ms, and a
+ * walk takes @walk_ms: not put off for as long as slots move, which may be
+ * days. */
+uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms, uint64_t walk_ms);
 /* A chunk is lost: look again in an hour. Any thread. */
 void object_mend_lost(struct object_store *s);
+
+/* ---- object_put.c ---- */
+
+/* Returns true if a put in doubt (object_doubt_puts) may have been
+ * acknowledged, but has not queued its checks yet. Any thread. */
+bool object_has_doubted_put(struct object_store *s);
 
 /* ---- object_read.c ---- */
 
@@ -202,6 +214,10 @@ int object_probe_shard(struct object_store *s, const struct chunk_ref *chunk,
  * forgets what is over OBJECT_REPAIRS_MAX. */
 void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
                          uint32_t slots);
+/* Queues a check that every shard of the chunk is on its drive, and the
+ * rebuilding of those that are not. Any thread. */
+void object_repair_suspect(struct object_store *s,
+                           const struct chunk_ref *chunk);
 /* Are fewer than @enough queued? Those are not counted that only wait for
  * drives which are away, full or hung, perhaps for days. Any thread. */
 bool object_repair_has_room(struct object_store *s, size_t enough);
@@ -212,6 +228,8 @@ void object_repair_owed(struct object_store *s, uint32_t *slots,
 /* A chunk is about to be deleted: what is queued for it is forgotten, and what
  * is just being written for it will be deleted again. Any thread. */
 void object_repair_forget(struct object_store *s, uint64_t hi, uint64_t lo);
+/* Tries all queued repairs now. Any thread. */
+void object_repair_hurry(struct object_store *s);
 /* Things have changed: try all that is queued now, and find out anew what is
  * lost. Any thread. */
 void object_repair_anew(struct object_store *s);

@@ -11,75 +11,61 @@
 #include "node/peers.h"
 #include "object/object_internal.h"
 
-#define BAD_MAX 4096
 #define DRIVE_IDS 65536
 #define QUEUE_ENOUGH 2000
 #define URGENT_ENOUGH (OBJECT_REPAIRS_MAX / 2)
 #define QUEUE_WAIT_MS 50
 #define QUIET_MS 5000         /* without slots coming, before a look */
+#define QUIET_WALKS 20        /* or as long as this many walks take */
 #define SLOTS_MS 60000        /* but no longer after the first came */
 #define AGAIN_MS 5000         /* after a walk that did not reach its end */
 #define LOST_AGAIN_MS 3600000 /* between looks at what is lost */
 #define IDLE_MS 5000          /* a mender asks each half second */
+/* Dropped repairs are looked for once the queue is empty, or after this long.
+ */
+#define DROPPED_MS 600000
+
+/* The events that call for a walk. Each count only grows. */
+struct causes {
+    uint64_t opens;   /* of local drives */
+    uint64_t damage;  /* shards that local drives have found damaged */
+    uint64_t dropped; /* repairs */
+};
 
 struct object_mend {
     struct object_store *store;
-    pthread_mutex_t mutex;         /* guards bad to lost; innermost */
-    struct shard_key bad[BAD_MAX]; /* what scrub found since the last pass */
-    size_t bad_count;
-    uint64_t slots_ms; /* slots have come since then; 0: none */
-    uint64_t due_ms;   /* of a look; 0: none */
+    pthread_mutex_t mutex;      /* guards covered to lost; innermost */
+    struct causes covered;      /* by a walk that has begun */
+    bool walking;               /* or no walk has reached its end since */
+    uint64_t began_ms, took_ms; /* of the last walk */
+    uint64_t dropped_ms;        /* repairs were dropped since then; 0: none */
+    uint64_t slots_ms;          /* slots have come since then; 0: none */
+    uint64_t due_ms;            /* of a look; 0: none */
     /* Slots that may miss shards, a mask for each group: since the walk under
      * way began, and those that it is for. */
     uint32_t *came, *sought;
     uint32_t groups;
     uint64_t lost;                  /* chunks, when that walk began */
+    atomic_uint_least64_t damage;   /* see struct causes */
+    atomic_uint_least64_t gave_up;  /* see object_mend_mishaps */
     atomic_uint_least64_t alive_ms; /* when the mender last showed itself */
-    atomic_bool was_up[DRIVE_IDS];  /* drives of this server; the mender's */
-    /* Of the one thread that mends. */
-    struct shard_key pass[BAD_MAX]; /* what walks look for, sorted */
-    size_t pass_count;
-    bool was_lost[DRIVE_IDS]; /* drives of others */
+    atomic_bool was_up[DRIVE_IDS];  /* the mender's */
 };
 
-static int compare_keys(const void *a, const void *b)
-{
-    const struct shard_key *x = a;
-    const struct shard_key *y = b;
-
-    if (x->hi != y->hi) {
-        return x->hi < y->hi ? -1 : 1;
-    }
-    if (x->lo != y->lo) {
-        return x->lo < y->lo ? -1 : 1;
-    }
-    return (int)x->slot - (int)y->slot;
-}
-
-/* On a drive's thread: scrub has found a shard bad. */
+/* On a drive's thread. */
 static void on_bad(void *arg, const struct shard_info *info)
 {
     struct object_mend *m = arg;
     char chunk[40];
     char slot[8];
-    bool known = false;
 
-    pthread_mutex_lock(&m->mutex);
-    for (size_t i = 0; i < m->bad_count && !known; i++) {
-        known = compare_keys(&m->bad[i], &info->key) == 0;
-    }
-    if (!known && m->bad_count < BAD_MAX) {
-        m->bad[m->bad_count++] = info->key;
-    }
-    pthread_mutex_unlock(&m->mutex);
-    if (!known) {
-        snprintf(chunk, sizeof chunk, "%016llx%016llx",
-                 (unsigned long long)info->key.hi,
-                 (unsigned long long)info->key.lo);
-        snprintf(slot, sizeof slot, "%u", info->key.slot);
-        log_line(LOG_WARN, "scrub found a damaged shard; it will be rebuilt",
-                 "chunk", chunk, "slot", slot, NULL);
-    }
+    atomic_fetch_add(&m->damage, 1);
+    snprintf(chunk, sizeof chunk, "%016llx%016llx",
+             (unsigned long long)info->key.hi,
+             (unsigned long long)info->key.lo);
+    snprintf(slot, sizeof slot, "%u", info->key.slot);
+    log_line(LOG_WARN, "found a damaged shard; it will be rebuilt", "chunk",
+             chunk, "slot", slot, NULL);
 }
 
 struct object_mend *object_mend_new(struct object_store *s)
@@ -89,6 +75,8 @@ struct object_mend *object_mend_new(struct object_store *s)
     uint16_t drive;
 
     m->store = s;
+    m->walking = true;
+    m->due_ms = 1;
     atomic_store(&m->alive_ms, clock_mono_ms());
     CHECK(pthread_mutex_init(&m->mutex, NULL) == 0);
     for (size_t i = 0; peers_at(s->options.peers, i, &drive, &store); i++) {
@@ -177,6 +165,11 @@ static void seek_all(struct object_mend *m, uint64_t lost)
     m->lost = lost > m->lost ? lost : m->lost;
 }
 
+static bool is_paused(const struct object_mend *m)
+{
+    return clock_mono_ms() > atomic_load(&m->alive_ms) + IDLE_MS;
+}
+
 void object_owed_look(struct object_store *s, struct object_owed *out)
 {
     struct object_mend *m = s->mend;
@@ -204,44 +197,84 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
     if (stats.chunks_lost > out->chunks_lost) {
         out->chunks_lost = stats.chunks_lost;
     }
-    out->idle = clock_mono_ms() > atomic_load(&m->alive_ms) + IDLE_MS;
+    out->idle = is_paused(m);
 }
 
 /* ---- when to look ---- */
 
-/* Has a drive of this server come up since it was last looked at, or has a
- * server been found again, which may have missed ours as we missed it? */
+static struct shard_store_losses all_losses(struct object_store *s)
+{
+    struct shard_store_losses all = {0};
+    struct shard_store *store;
+    uint16_t drive;
+
+    for (size_t i = 0; peers_at(s->options.peers, i, &drive, &store); i++) {
+        struct shard_store_losses one = shard_store_losses(store);
+        all.opens += one.opens;
+        all.damaged += one.damaged;
+    }
+    return all;
+}
+
+uint64_t object_mend_mishaps(struct object_store *s)
+{
+    return all_losses(s).opens + atomic_load(&s->mend->gave_up);
+}
+
+/* Returns true if any shard is still damaged. The read that finds damage queues
+ * the repair itself, and then no walk is needed. Call this without the lock. */
+static bool count_causes(struct object_store *s, struct causes *out)
+{
+    uint64_t damage = atomic_load(&s->mend->damage);
+    struct shard_store_losses losses = all_losses(s);
+
+    *out = (struct causes){.opens = losses.opens,
+                           .damage = damage,
+                           .dropped = atomic_load(&s->repairs_dropped)};
+    return losses.damaged > 0;
+}
+
+/* Lock held. Returns true if a drive may have lost shards since the last walk
+ * began. */
+static bool has_new_losses(const struct object_mend *m,
+                           const struct causes *now, bool damaged)
+{
+    return now->opens != m->covered.opens ||
+           (damaged && now->damage != m->covered.damage);
+}
+
+/* Returns true if a drive of this server has come up since the last call. If
+ * another server's drive has, the repairs that wait for it are tried now. */
 static bool drive_came_up(struct object_mend *m)
 {
     struct peers *peers = m->store->options.peers;
     size_t count;
     struct peer_info *all = object_all_drives(m->store, &count);
-    bool came = false;
+    bool own = false, other = false;
 
     for (size_t i = 0; i < count; i++) {
         uint16_t drive = all[i].drive;
-        enum peer_state state = peers_state(peers, drive);
-        if (all[i].server == 0) {
-            if (state == PEER_UP && !m->was_up[drive]) {
-                seek_drive(m, drive);
-                came = true;
-            }
-            m->was_up[drive] = state == PEER_UP;
-        } else {
-            bool lost = state == PEER_UNREACHABLE;
-            came = came || (!lost && m->was_lost[drive]);
-            m->was_lost[drive] = lost;
+        bool up = peers_state(peers, drive) == PEER_UP;
+        if (up && !m->was_up[drive] && all[i].server == 0) {
+            seek_drive(m, drive);
+            own = true;
         }
+        other = other || (up && !m->was_up[drive]);
+        m->was_up[drive] = up;
     }
     free(all);
-    return came;
+    if (other) {
+        object_repair_hurry(m->store);
+    }
+    return own;
 }
 
-uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms)
+uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms, uint64_t walk_ms)
 {
-    uint64_t latest = first_ms + SLOTS_MS;
+    uint64_t quiet = walk_ms * QUIET_WALKS;
+    uint64_t due = last_ms + (quiet < QUIET_MS ? quiet : QUIET_MS);
 
-    return last_ms + QUIET_MS < latest ? last_ms + QUIET_MS : latest;
+    return due < first_ms + SLOTS_MS ? due : first_ms + SLOTS_MS;
 }
 
 void object_mend_later(struct object_store *s)
@@ -251,7 +284,7 @@ void object_mend_later(struct object_store *s)
 
     pthread_mutex_lock(&m->mutex);
     m->slots_ms = m->slots_ms == 0 ? now : m->slots_ms;
-    m->due_ms = object_mend_due(m->slots_ms, now);
+    m->due_ms = object_mend_due(m->slots_ms, now, m->took_ms);
     pthread_mutex_unlock(&m->mutex);
 }
 
@@ -270,47 +303,56 @@ void object_mend_lost(struct object_store *s)
     look_in(s->mend, LOST_AGAIN_MS);
 }
 
-/* Lock held. */
-static bool is_due(struct object_mend *m)
+void object_mend_request(struct object_store *s)
 {
-    if (m->due_ms == 0 || clock_mono_ms() < m->due_ms) {
-        return false;
-    }
-    m->due_ms = 0;
-    m->slots_ms = 0;
-    return true;
+    look_in(s->mend, 0);
 }
 
-/* Lock held. What scrub found is looked for until a walk reached its end; what
- * finds no room is found by the next scrub. */
-static void take_bad(struct object_mend *m)
+/* Lock held. Returns true if it is time to look for dropped repairs. While the
+ * queue is still full, a walk would only drop them again. */
+static bool dropped_are_due(struct object_mend *m, uint64_t dropped,
+                            uint64_t queued)
 {
-    size_t room = BAD_MAX - m->pass_count;
-    size_t count = m->bad_count < room ? m->bad_count : room;
+    uint64_t now = clock_mono_ms();
 
-    memcpy(m->pass + m->pass_count, m->bad, count * sizeof m->bad[0]);
-    m->pass_count += count;
-    m->bad_count = 0;
-    qsort(m->pass, m->pass_count, sizeof m->pass[0], compare_keys);
+    if (dropped == m->covered.dropped) {
+        return false;
+    }
+    m->dropped_ms = m->dropped_ms == 0 ? now : m->dropped_ms;
+    if (queued > 0 && now < m->dropped_ms + DROPPED_MS) {
+        return false;
+    }
+    m->covered.dropped = dropped;
+    m->dropped_ms = 0;
+    atomic_fetch_add(&m->gave_up, 1);
+    return true;
 }
 
 bool object_mend_wanted(struct object_store *s)
 {
     struct object_mend *m = s->mend;
-    /* Asked without the lock: on_bad takes it under the store's. */
     bool wanted = drive_came_up(m);
     struct object_store_stats stats;
+    struct causes now;
+    bool damaged = count_causes(s, &now);
 
     object_store_stats(s, &stats);
     atomic_store(&m->alive_ms, clock_mono_ms());
     pthread_mutex_lock(&m->mutex);
-    wanted = is_due(m) || wanted || m->bad_count > 0;
-    take_bad(m);
+    wanted = dropped_are_due(m, now.dropped, stats.repairs_waiting) || wanted ||
+             has_new_losses(m, &now, damaged) ||
+             (m->due_ms != 0 && clock_mono_ms() >= m->due_ms);
+    m->covered.opens = now.opens;
+    m->covered.damage = now.damage;
     if (wanted) {
+        m->walking = true;
+        m->began_ms = clock_mono_ms();
+        m->due_ms = m->slots_ms = 0;
         seek_all(m, stats.chunks_lost);
     }
     pthread_mutex_unlock(&m->mutex);
     if (wanted) {
+        object_doubt_puts(s);
         object_repair_anew(s);
     } else {
         object_repair_check_lost(s);
@@ -323,8 +365,9 @@ void object_mend_ended(struct object_store *s, bool whole)
     struct object_mend *m = s->mend;
 
     if (whole) {
-        m->pass_count = 0;
         pthread_mutex_lock(&m->mutex);
+        m->walking = false;
+        m->took_ms = clock_mono_ms() - m->began_ms;
         m->lost = 0;
         if (m->groups > 0) {
             memset(m->sought, 0, m->groups * sizeof *m->sought);
@@ -335,10 +378,57 @@ void object_mend_ended(struct object_store *s, bool whole)
     }
 }
 
-/* Must the shard in @slot be rebuilt, as far as its drive's index and the last
- * scrub know? Drives of other servers are their own servers' care. One that is
- * away is passed over. It, and one that is full, is looked at once more when it
- * is up, also if that is so at the next look already. */
+/* ---- the report ---- */
+
+static bool is_cut_off(struct object_store *s)
+{
+    const struct group_table *t = s->table;
+
+    for (uint32_t i = 0; i < t->count; i++) {
+        struct ec_policy policy = t->groups[i].policy;
+        for (unsigned n = 0; n < (unsigned)policy.k + policy.m; n++) {
+            if (peers_state(s->options.peers, object_group_drive(s, i, n)) >
+                PEER_FULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Everything is read in the order in which a missing shard becomes known: its
+ * drive fails and is opened again, a put or a walk finds it, it is queued, and
+ * its repair may be dropped. So a shard cannot slip between two readings. */
+void object_mend_report(struct object_store *s, struct object_report *out)
+{
+    struct object_mend *m = s->mend;
+    struct object_store_stats stats;
+    struct causes now;
+    bool damaged;
+
+    out->cut_off = is_cut_off(s);
+    out->paused = is_paused(m);
+    damaged = count_causes(s, &now);
+    out->unchecked = object_has_doubted_put(s);
+    pthread_mutex_lock(&m->mutex);
+    out->unchecked = out->unchecked || m->walking || m->slots_ms != 0 ||
+                     has_new_losses(m, &now, damaged);
+    pthread_mutex_unlock(&m->mutex);
+    object_store_stats(s, &stats);
+    out->chunks_queued = stats.repairs_waiting;
+    out->chunks_lost = stats.chunks_lost;
+    pthread_mutex_lock(&m->mutex);
+    out->unchecked = out->unchecked || m->walking ||
+                     atomic_load(&s->repairs_dropped) != m->covered.dropped;
+    pthread_mutex_unlock(&m->mutex);
+}
+
+/* ---- the walk ---- */
+
+/* Must the shard in @slot be rebuilt, as far as its drive's index knows? Drives
+ * of other servers are their own servers' care. One that is away is passed
+ * over. It, and one that is full, is looked at once more when it is up, also if
+ * that is so at the next look already. */
 static bool is_wanting(struct object_mend *m, const struct chunk_ref *chunk,
                        unsigned slot)
 {
@@ -353,8 +443,7 @@ static bool is_wanting(struct object_mend *m, const struct chunk_ref *chunk,
         return false;
     }
     if (shard_store_stat(store, &key, &info)) {
-        return bsearch(&key, m->pass, m->pass_count, sizeof key,
-                       compare_keys) != NULL;
+        return info.damaged;
     }
     state = shard_store_state(store);
     if (state != DRIVE_UP) {

@@ -10,6 +10,10 @@
  * object_mend_urgent skipped any chunks, the job then passes every manifest to
  * object_mend. Finally the job calls object_mend_ended.
  *
+ * A shard that a write has skipped is known to the writer's repair queue. A
+ * walk finds it again if that knowledge is lost; cluster/survey.h says how the
+ * servers of a cluster agree on that.
+ *
  * Threads: any, but one at a time. A new walk may be started from inside the
  * go_on callback of object_mend.
  */
@@ -25,10 +29,26 @@ struct object_store;
 /* Returns true if it is time to check all manifests for shards that need
  * rebuilding. That is the case:
  * - once after the server starts;
- * - after a local drive comes up, or another server becomes reachable again;
+ * - after a local drive comes up;
  * - shortly after the layout has assigned new slots to local drives;
- * - after a scrub has found damage. */
+ * - after a local drive has found a damaged shard;
+ * - after the repair queue has overflowed;
+ * - after object_mend_request.
+ * If it returns true, it has called object_doubt_puts. */
 bool object_mend_wanted(struct object_store *s);
+
+/* Asks for a walk at once. */
+void object_mend_request(struct object_store *s);
+
+/* Makes each put that is open now check its shards when it is closed. A walk
+ * cannot do that, because the manifest is not in the catalogue yet. Any thread
+ * may call this function. */
+void object_doubt_puts(struct object_store *s);
+
+/* Returns a number that grows whenever the other servers must walk too, because
+ * this one has opened a drive or has given up repairs. Any thread may call this
+ * function. */
+uint64_t object_mend_mishaps(struct object_store *s);
 
 /* Call this at the end of a pass over the manifests. @whole says whether the
  * pass covered every manifest. If the pass was incomplete, object_mend_wanted
@@ -37,7 +57,7 @@ bool object_mend_wanted(struct object_store *s);
 void object_mend_ended(struct object_store *s, bool whole);
 
 /* Checks the shards in @manifest, and queues a repair for each shard that is
- * missing from a working local drive or was found damaged by a scrub. A damaged
+ * missing from a working local drive or was found damaged there. A damaged
  * manifest is skipped, because object_verify reports it.
  *
  * If the repair queue is long, the call waits for it to shrink. (Repairs that
@@ -53,6 +73,18 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
  * a second pass with object_mend. */
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
+
+/* What this server knows of missing shards. If all fields but @paused are zero,
+ * it knows of none, and has no reason to look for any. */
+struct object_report {
+    bool unchecked; /* a walk is needed, or has not ended yet */
+    bool paused;    /* the job that walks has shown no recent activity */
+    bool cut_off;   /* a drive that has slots has failed or is unreachable */
+    uint64_t chunks_queued, chunks_lost;
+};
+
+/* Any thread may call this function, which does no I/O. */
+void object_mend_report(struct object_store *s, struct object_report *out);
 
 /* The rebuilding that may still be outstanding. For each placement group, this
  * struct lists the slots whose drive is up but may still lack some shards. */

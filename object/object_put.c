@@ -21,6 +21,7 @@
 #include "object/object_gc.h"
 #include "object/object_handoff.h"
 #include "object/object_internal.h"
+#include "object/object_mend.h"
 #include "object/pack.h"
 
 #define PUT_MAGIC 0x474f5055u
@@ -77,7 +78,8 @@ struct object_put {
     uint32_t magic;
     struct object_store *store;
     struct object_put_how how;
-    enum put_state state;
+    _Atomic enum put_state state;
+    atomic_bool doubted; /* object_doubt_puts */
     struct manifest manifest;
     uint32_t capacity;                            /* of manifest.chunks */
     uint32_t block_capacity;                      /* of manifest.blocks */
@@ -156,6 +158,28 @@ bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo)
     LIST_EACH (node, &s->puts) {
         const struct object_put *p = LIST_OF(node, struct object_put, node);
         found = found || (p->manifest.id_hi == hi && p->manifest.id_lo == lo);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return found;
+}
+
+void object_doubt_puts(struct object_store *s)
+{
+    pthread_mutex_lock(&s->mutex);
+    LIST_EACH (node, &s->puts) {
+        LIST_OF(node, struct object_put, node)->doubted = true;
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
+bool object_has_doubted_put(struct object_store *s)
+{
+    bool found = false;
+
+    pthread_mutex_lock(&s->mutex);
+    LIST_EACH (node, &s->puts) {
+        const struct object_put *p = LIST_OF(node, struct object_put, node);
+        found = found || (p->doubted && p->state == PUT_COMMITTED);
     }
     pthread_mutex_unlock(&s->mutex);
     return found;
@@ -519,17 +543,6 @@ static int explain(struct chunk_write *w, unsigned quorum, struct err *err)
     return rc;
 }
 
-/* The slots of the chunk. */
-static uint32_t all_slots(const struct chunk_write *w)
-{
-    uint32_t slots = 0;
-
-    for (unsigned i = 0; i < (unsigned)w->shape.pieces + w->shape.m; i++) {
-        slots |= 1u << shard_slot(&w->shape, i);
-    }
-    return slots;
-}
-
 /* What a chunk that will not be has elsewhere than its run says. */
 static void drop_handoffs(struct chunk_write *w)
 {
@@ -554,7 +567,7 @@ static int settle(struct chunk_write *w, bool unwanted, struct err *err)
     if (!is_safe(w, false)) {
         rc = explain(w, quorum, err);
     } else {
-        missed = all_slots(w) & ~w->own;
+        missed = shape_slots(&w->shape) & ~w->own;
     }
     if (rc != 0 || unwanted) {
         drop_handoffs(w);
@@ -764,6 +777,10 @@ void object_put_close(struct object_put *p, int stored)
     CHECK(p->state == PUT_COMMITTED);
     if (!stored) {
         undo(p);
+    }
+    for (uint32_t i = 0; stored && p->doubted && i < p->manifest.count; i++) {
+        struct chunk_ref chunk = object_chunk_ref(&p->manifest, i);
+        object_repair_suspect(p->store, &chunk);
     }
     put_free(p);
 }

@@ -1,7 +1,7 @@
 /* Rebuild shards that drives miss: one thread, one queue with a bound.
  *
- * What is forgotten at the bound or at a stop is found again by the next read
- * or by godwit verify.
+ * What is forgotten at the bound or at a stop is found again by a walk over the
+ * manifests (object_mend.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +33,7 @@ struct repair {
     uint64_t not_before_ms;
     bool forgotten; /* while it is worked on: its chunk was deleted */
     bool lost;      /* at the last try */
+    bool suspected; /* no shard is known to be missing yet */
     bool held; /* all it misses waits for drives; changes out of the queue only
                 */
     uint32_t away;         /* slots whose drives are not there */
@@ -183,8 +184,8 @@ bool object_repair_has_room(struct object_store *s, size_t enough)
     return room;
 }
 
-void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
-                         uint32_t slots)
+static void queue(struct object_store *s, const struct chunk_ref *chunk,
+                  uint32_t slots, bool suspected)
 {
     uint32_t away = object_away_slots(s, chunk);
     bool held = is_held(s, chunk, slots);
@@ -192,6 +193,9 @@ void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
 
     pthread_mutex_lock(&s->mutex);
     r = find(s, chunk->id_hi, chunk->id_lo);
+    if (r != NULL) {
+        r->suspected = r->suspected && suspected;
+    }
     if (is_repairing(s, chunk->id_hi, chunk->id_lo)) {
         s->repairing->more |= slots; /* by its own reads, often */
         s->repairing->more_held = s->repairing->more_held && held;
@@ -214,16 +218,31 @@ void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
         r->slots = slots;
         r->away = away;
         r->held = held;
+        r->suspected = suspected;
         enqueue(s, r);
         pthread_cond_signal(&s->cond);
     }
     pthread_mutex_unlock(&s->mutex);
 }
 
+void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
+                         uint32_t slots)
+{
+    queue(s, chunk, slots, false);
+}
+
+void object_repair_suspect(struct object_store *s,
+                           const struct chunk_ref *chunk)
+{
+    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
+
+    queue(s, chunk, shape_slots(&shape), true);
+}
+
 static void add_owed(const struct repair *r, uint32_t missed, uint32_t *slots,
                      uint32_t count)
 {
-    if (r->chunk.group < count) {
+    if (r->chunk.group < count && !r->suspected) {
         slots[r->chunk.group] |= missed;
     }
 }
@@ -263,10 +282,9 @@ void object_repair_forget(struct object_store *s, uint64_t hi, uint64_t lo)
     pthread_mutex_unlock(&s->mutex);
 }
 
-void object_repair_anew(struct object_store *s)
+void object_repair_hurry(struct object_store *s)
 {
     pthread_mutex_lock(&s->mutex);
-    s->lost.count = 0;
     for (unsigned i = 0; i < OBJECT_REPAIR_DANGERS * OBJECT_REPAIR_LEVELS;
          i++) {
         struct list_node *list = list_at(s, i);
@@ -276,6 +294,14 @@ void object_repair_anew(struct object_store *s)
     }
     pthread_cond_signal(&s->cond);
     pthread_mutex_unlock(&s->mutex);
+}
+
+void object_repair_anew(struct object_store *s)
+{
+    pthread_mutex_lock(&s->mutex);
+    s->lost.count = 0;
+    pthread_mutex_unlock(&s->mutex);
+    object_repair_hurry(s);
 }
 
 /* Is the run named by the catalogue, or about to be? */
@@ -453,10 +479,24 @@ enum shard_need { SHARD_GOOD, SHARD_OWED, SHARD_LATER };
 
 /* Does the drive of @slot want this shard, and can it take it now? */
 static enum shard_need shard_need(struct object_store *s,
-                                  const struct chunk_ref *chunk, unsigned slot)
+                                  const struct repair *r, unsigned slot)
 {
+    const struct chunk_ref *chunk = &r->chunk;
+    uint16_t drive = object_drive(s, chunk, slot);
+    struct shard_key key = chunk_key(chunk, slot);
+    struct shard_info info = {0};
+    bool listed =
+        (r->suspected || peers_store(s->options.peers, drive) != NULL) &&
+        peers_stat(s->options.peers, drive, &key, &info, NULL) == 0;
+
+    if (listed && r->suspected && !info.damaged) {
+        return SHARD_GOOD;
+    }
     if (!takes_shards(s, chunk, slot)) {
         return SHARD_LATER;
+    }
+    if (listed && info.damaged) {
+        return SHARD_OWED; /* a probe might get a good copy from the cache */
     }
     switch (object_probe_shard(s, chunk, slot, NULL)) {
         case 0:
@@ -475,6 +515,17 @@ static uint32_t shard_bytes(const struct chunk_ref *chunk, unsigned slot)
     struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
 
     return geometry_shard_bytes(&shape, slot);
+}
+
+static bool has_local_slot(struct object_store *s, const struct repair *r)
+{
+    for (uint32_t slots = r->slots; slots != 0; slots &= slots - 1) {
+        unsigned slot = (unsigned)__builtin_ctz(slots);
+        if (peers_store(s->options.peers, object_drive(s, &r->chunk, slot))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* A chunk cannot be read. False: it is no use to try again, as it was deleted,
@@ -499,6 +550,8 @@ static bool judge_unreadable(struct object_store *s, struct repair *r,
              (unsigned long long)c->id_hi, (unsigned long long)c->id_lo,
              err->text);
     object_mend_lost(s);
+    /* This server's own walks would not find it again. */
+    atomic_fetch_add(&s->repairs_dropped, !has_local_slot(s, r));
     return false;
 }
 
@@ -539,7 +592,7 @@ static bool try_repair(struct object_store *s, struct repair *r, uint32_t *owed,
         if (!(*owed >> slot & 1)) {
             continue;
         }
-        need = shard_need(s, &r->chunk, slot);
+        need = shard_need(s, r, slot);
         if (need == SHARD_GOOD) {
             *owed &= ~(1u << slot);
         }
@@ -551,10 +604,8 @@ static bool try_repair(struct object_store *s, struct repair *r, uint32_t *owed,
             *owed &= ~(1u << slot);
             *written |= 1u << slot;
             keep_pace(s, shard_bytes(&r->chunk, slot));
-        } else if (rc == ERR_UNAVAILABLE && !judge_unreadable(s, r, &err)) {
-            return false;
-        } else if (rc == ERR_CORRUPT) {
-            log_errf(LOG_ERROR, "repair", "%s", err.text);
+        } else if ((rc == ERR_UNAVAILABLE || rc == ERR_CORRUPT) &&
+                   !judge_unreadable(s, r, &err)) {
             return false;
         }
         r->held = r->held && rc == 0;
@@ -602,6 +653,7 @@ static void work_on(struct object_store *s, struct repair *r)
     r->away = object_away_slots(s, &r->chunk);
     pthread_mutex_lock(&s->mutex);
     s->repairing = NULL;
+    r->suspected = false;
     if (r->forgotten) {
         pthread_mutex_unlock(&s->mutex);
         object_delete_shards(s, &r->chunk, written);
@@ -616,6 +668,7 @@ static void work_on(struct object_store *s, struct repair *r)
         r->not_before_ms = clock_mono_ms() + delay_ms(s, level_of(r));
         enqueue(s, r);
     } else {
+        atomic_fetch_add(&s->repairs_dropped, keep && r->slots != 0);
         free(r);
     }
 }

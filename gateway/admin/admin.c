@@ -14,6 +14,7 @@
 #include "erasure/geometry.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/health.h"
+#include "gateway/admin/redundancy.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "gateway/serve/http.h"
@@ -250,6 +251,33 @@ static void alarms_json(struct buf *b, struct cluster *cluster)
     alarms_free(&alarms);
 }
 
+void admin_survey(struct store *store, struct survey *out)
+{
+    if (atomic_load(&store->ready)) {
+        cluster_survey(store->cluster, store->objects, out);
+    } else {
+        *out = (struct survey){.unchecked.count = 1};
+    }
+}
+
+static void redundancy_json(struct buf *b, struct store *store)
+{
+    struct redundancy r;
+    struct survey s;
+
+    admin_survey(store, &s);
+    redundancy_judge(&s, &r);
+    buf_str(b, "\"redundancy\":{");
+    put_json_member(b, "state", r.name, false);
+    put_json_member(b, "says", r.says, false);
+    put_json_member(b, "todo", r.todo, false);
+    put_json_u64(b, "servers_unchecked", s.unchecked.count + s.silent.count,
+                 false);
+    put_json_u64(b, "chunks_queued", s.chunks_queued, false);
+    put_json_u64(b, "chunks_lost", s.chunks_lost, true);
+    buf_str(b, "},");
+}
+
 void admin_status(struct request *r)
 {
     struct store *store = r->store;
@@ -286,6 +314,7 @@ void admin_status(struct request *r)
     admin_recode_json(store, b);
     admin_jobs_json(store, b);
     admin_limits_json(store, b);
+    redundancy_json(b, store); /* after all that reports slots to move */
     alarms_json(b, store->cluster);
     catalogue_json(b, store->meta);
     traffic_json(b);

@@ -14,6 +14,7 @@ struct gateway;
 struct meta_registry;
 struct request;
 struct store;
+struct survey;
 
 /* ---- admin.c ---- */
 
@@ -24,6 +25,8 @@ bool admin_param_is_true(const struct request *r, const char *name);
 /* Why S3 is not served here, as load balancers, people and monitors are told;
  * NULL: it is. */
 const char *admin_unready(struct store *store);
+/* Asks all servers whether shards are missing (cluster/survey.h). Blocks. */
+void admin_survey(struct store *store, struct survey *out);
 /* Propose r->command, which is about @what. Returns false if an error reply was
  * sent. */
 bool admin_propose(struct request *r, const char *what);

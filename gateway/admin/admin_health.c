@@ -11,7 +11,6 @@
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "object/drives.h"
-#include "object/object_store.h"
 #include "store/events/event_sender.h"
 #include "store/store.h"
 
@@ -34,7 +33,6 @@ static void add_drive(struct health_facts *f, const struct shard_store_stats *s)
 static void gather(struct store *store, struct meta_stats *meta,
                    struct health_facts *f)
 {
-    struct object_store_stats objects;
     struct cluster_progress moves = {0};
     struct shard_store_stats drive;
     size_t servers = 0, silent = 0;
@@ -62,10 +60,8 @@ static void gather(struct store *store, struct meta_stats *meta,
     f->servers = servers;
     f->servers_silent = silent;
     f->slots_homeless = moves.homeless;
+    admin_survey(store, &f->shards);
     if (atomic_load(&store->ready)) {
-        object_store_stats(store->objects, &objects);
-        f->chunks_lost = objects.chunks_lost;
-        f->repairs_waiting = objects.repairs_waiting;
         event_sender_look(store->events, &f->targets_failing, &f->events_lost);
     }
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "gateway/admin/redundancy.h"
 
 #define FREE_LOW_PERCENT 10
 #define POOL_HIGH_PERCENT 95
@@ -94,18 +95,21 @@ static void judge_drives(struct judging *j, const struct health_facts *f)
 
 static void judge_data(struct judging *j, const struct health_facts *f)
 {
-    if (f->chunks_lost > 0) {
-        add(j, "data", HEALTH_FAILING,
-            "bring back the missing drives and servers",
-            "%llu chunks cannot be read", (unsigned long long)f->chunks_lost);
-    } else {
-        add(j, "data", warn_if(f->slots_homeless > 0),
+    struct redundancy r;
+
+    redundancy_judge(&f->shards, &r);
+    if (r.state != REDUNDANCY_LOST && f->slots_homeless > 0) {
+        add(j, "data", HEALTH_WARNING,
             "add a zone, server or drive, because there are too few for the "
             "erasure code",
-            "all data is readable; %llu shards are waiting to be rebuilt, and "
-            "%llu placement group slots have no drive to move to",
-            (unsigned long long)f->repairs_waiting,
+            "%s; %llu placement group slots have no drive to move to", r.says,
             (unsigned long long)f->slots_homeless);
+    } else {
+        add(j, "data",
+            r.state == REDUNDANCY_LOST
+                ? HEALTH_FAILING
+                : warn_if(r.state != REDUNDANCY_COMPLETE),
+            r.todo, "%s", r.says);
     }
 }
 

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/alarm.h"
+#include "cluster/survey.h"
 #include "store/jobs/timekeeper.h"
 
 /* The catalogue may be without a leader for so long: an election takes less
@@ -26,7 +27,8 @@ struct health_facts {
     uint64_t servers, servers_silent; /* others */
     uint64_t drives, drives_failed, drives_full;
     unsigned free_percent; /* of the fullest drive */
-    uint64_t chunks_lost, repairs_waiting, slots_homeless;
+    struct survey shards;
+    uint64_t slots_homeless;
     uint64_t corrupt_blocks;               /* since the start; rebuilt */
     uint64_t pool_percent;                 /* of the memory for bodies */
     uint64_t targets_failing, events_lost; /* where the catalogue is led */

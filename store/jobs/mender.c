@@ -1,9 +1,10 @@
-/* Mender: shards that drives of this server lost, looked for and queued.
+/* The job "mender" checks that this server's drives have all their shards, and
+ * queues the repairs.
  *
- * A thread that walks all manifests when object/object_mend.h wants it. Such a
- * walk lasts as long as what it finds is rebuilt, which for a large drive is
- * hours. When something else is lost or found meanwhile, a walk for what misses
- * most by then comes in between.
+ * It walks all manifests when object/object_mend.h or cluster/survey.h finds a
+ * reason. A walk lasts until nearly all that it finds is rebuilt, which takes
+ * hours for a large drive. If a new reason comes up meanwhile, a quick walk for
+ * the most endangered chunks comes in between.
  */
 
 #include <stdlib.h>
@@ -12,18 +13,25 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "meta/meta.h"
+#include "cluster/survey.h"
+#include "meta/read/meta_manifests.h"
+#include "object/drives.h"
 #include "object/object_mend.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
-#define LOOK_MS 500 /* asking costs nothing */
+#define LOOK_MS 500
+/* Reasons come in bursts, such as a server's stop and its start. For this long,
+ * a new reason therefore restarts the first walk instead of waiting for it. */
+#define RESTART_MS 60000
 
 struct mender {
     struct store *store;
     struct job *job;
     uint64_t looked_ms;
+    uint64_t restart_until_ms;
     uint64_t manifests; /* that an urgent walk has seen */
+    bool restart;       /* the urgent walk */
     bool left_out;      /* by urgent walks since the last full one began */
     bool failed;        /* a walk of this mending */
 };
@@ -35,66 +43,78 @@ static bool goes_on(void *arg)
     return job_goes_on(m->job);
 }
 
+/* If the result is true, a walk must begin. */
 static bool is_wanted(struct mender *m)
 {
+    struct store *store = m->store;
+    bool wanted;
+
+    if (cluster_check_is_outdated(store->cluster)) {
+        object_mend_request(store->objects);
+    }
+    wanted = object_mend_wanted(store->objects);
+    if (wanted) {
+        cluster_check_begin(store->cluster);
+    }
     m->looked_ms = clock_mono_ms();
-    return object_mend_wanted(m->store->objects);
+    return wanted;
 }
 
-static void walk(struct mender *m,
-                 bool (*fn)(void *arg, const char *bucket, const char *key,
-                            uint32_t part, const void *manifest, size_t len))
+static bool is_wanted_again(struct mender *m)
+{
+    return clock_mono_ms() - m->looked_ms >= LOOK_MS && is_wanted(m);
+}
+
+static void walk(struct mender *m, meta_scan_fn fn)
 {
     struct err err = {{0}};
-    int rc = meta_each_manifest(m->store->meta, fn, m, &err);
+    int rc = drives_count(m->store->drives) > 0
+                 ? meta_scan_manifests(m->store->meta, fn, m, &err)
+                 : 0;
 
     if (rc != 0 && rc != ERR_CLOSED) {
         log_errf(LOG_WARN, "mend", "%s", err.text);
     }
-    m->failed = m->failed || rc != 0;
+    m->failed = m->failed || (rc != 0 && !m->restart);
 }
 
-static bool mend_urgent(void *arg, const char *bucket, const char *key,
-                        uint32_t part, const void *manifest, size_t len)
+static bool mend_urgent(void *arg, const void *manifest, size_t len)
 {
     struct mender *m = arg;
 
-    (void)bucket;
-    (void)key;
-    (void)part;
     m->manifests++;
     if (object_mend_urgent(m->store->objects, manifest, len, goes_on, m)) {
         m->left_out = true;
     }
-    return goes_on(m);
+    m->restart = m->looked_ms < m->restart_until_ms && is_wanted_again(m);
+    return !m->restart && goes_on(m);
 }
 
 static void walk_urgent(struct mender *m)
 {
-    m->manifests = 0;
-    walk(m, mend_urgent);
+    do {
+        m->manifests = 0;
+        m->restart = false;
+        walk(m, mend_urgent);
+    } while (m->restart);
 }
 
-/* The full walk is not begun anew for what came up meanwhile: where things
- * happen often it would never reach its end. */
+/* The full walk is never restarted, because where things happen often it would
+ * never reach its end. */
 static bool looks_and_goes_on(void *arg)
 {
     struct mender *m = arg;
 
-    if (clock_mono_ms() - m->looked_ms >= LOOK_MS && is_wanted(m)) {
+    if (is_wanted_again(m)) {
         walk_urgent(m);
     }
     return goes_on(m);
 }
 
-static bool mend_any(void *arg, const char *bucket, const char *key,
-                     uint32_t part, const void *manifest, size_t len)
+static bool mend_any(void *arg, const void *manifest, size_t len)
 {
     struct mender *m = arg;
 
-    (void)bucket;
-    (void)key;
-    (void)part;
     object_mend(m->store->objects, manifest, len, looks_and_goes_on, m);
     job_did(m->job, 1);
     return looks_and_goes_on(m);
@@ -103,8 +123,11 @@ static bool mend_any(void *arg, const char *bucket, const char *key,
 /* First what misses most; then all, as often as something was left out. */
 static void mend(struct mender *m)
 {
+    bool whole;
+
     m->failed = false;
     m->left_out = false;
+    m->restart_until_ms = clock_mono_ms() + RESTART_MS;
     job_begin(m->job, "looking for lost shards", 0);
     walk_urgent(m);
     while (m->left_out && !m->failed && goes_on(m)) {
@@ -112,7 +135,11 @@ static void mend(struct mender *m)
         job_begin(m->job, "rebuilding lost shards", m->manifests);
         walk(m, mend_any);
     }
-    object_mend_ended(m->store->objects, !m->failed);
+    whole = !m->failed && !m->left_out;
+    if (whole) {
+        cluster_check_end(m->store->cluster);
+    }
+    object_mend_ended(m->store->objects, whole);
 }
 
 static uint64_t mender_round(void *state)
@@ -125,13 +152,27 @@ static uint64_t mender_round(void *state)
     return LOOK_MS;
 }
 
+static void wake(void *job)
+{
+    job_wake(job);
+}
+
 static void *mender_open(void *arg, struct job *job)
 {
     struct mender *m = mem_alloc(sizeof *m);
 
     m->store = arg;
     m->job = job;
+    cluster_check_on_demand(m->store->cluster, wake, job);
     return m;
+}
+
+static void mender_close(void *state)
+{
+    struct mender *m = state;
+
+    cluster_check_on_demand(m->store->cluster, NULL, NULL);
+    free(m);
 }
 
 const struct job_kind mender_job = {
@@ -140,5 +181,5 @@ const struct job_kind mender_job = {
     .place = JOB_EVERY_SERVER,
     .open = mender_open,
     .round = mender_round,
-    .close = free,
+    .close = mender_close,
 };

@@ -217,8 +217,8 @@ class Cluster:
         first = self.members[0].start()
         for member in self.members[1:]:
             member.start(first.peer_address, first.token())
-        self.settle()
         self.spread()
+        self.settle()
 
     def spread(self, timeout=60):
         """Wait until every drive has its share: what joined last has none at

@@ -394,7 +394,7 @@ def test_scrub_finds_damage_unasked_and_has_it_rebuilt(make_server):
     s.start()
 
     def corrupt():
-        said = s.cli("status").stdout.decode()
+        said = s.cli("status", check=False).stdout.decode()  # 1 until it is rebuilt
         row = re.search(r"^3 .*", said, re.M).group(0).split()
         return int(row[-2])  # the column CORRUPT
 

@@ -804,6 +804,11 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
     assert judge(ready=False, cluster={**silent, "starting": True},
                  catalogue={"leader": 0, "leaderless_ms": 9000})[0].startswith(
                      "This server is starting.")
+    shards = {"state": "checking", "says": "it has not finished", "todo": "wait"}
+    assert judge(redundancy=shards) == [
+        "The store is checking its shards. It has not finished. Wait."]
+    assert judge(redundancy={**shards, "state": "degraded"})[0].startswith("Shards may be missing.")
+    assert "cannot be read" in judge(redundancy={**shards, "state": "lost"})[0]
     assert judge(removed=True)[0].startswith("This server was removed")
     assert "cannot be read" in judge(cluster={**silent, "layout": {"lost": 3}})[0]
     failed = {"id": 4, "state": "failed", "reason": "I/O error"}

@@ -59,7 +59,7 @@ static void each_fact_has_its_check(void **state)
     f[4].drives_failed = 1;
     f[5].drives_full = 1;
     f[6].free_percent = 9;
-    f[7].chunks_lost = 1;
+    f[7].shards.chunks_lost = 1;
     f[8].slots_homeless = 1;
     f[9].pool_percent = 95;
     f[10].events_lost = 1;
@@ -78,11 +78,41 @@ static void each_fact_has_its_check(void **state)
     }
 }
 
+static void data_is_well_only_if_all_was_checked_and_repaired(void **state)
+{
+    static const struct {
+        struct survey shards;
+        const char *says;
+    } cases[] = {
+        {{.unchecked = {1, 0}}, "has not finished on this server"},
+        {{.unchecked = {3, 2}}, "has not finished on server 2 and 2 more"},
+        {{.unchecked = {1, 2}, .paused = {1, 2}}, "not running on server 2"},
+        {{.chunks_queued = 7}, "rebuilt (chunks: 7)"},
+        {{.chunks_queued = 7, .unchecked = {1, 2}}, "chunks: at least 7"},
+        {{.silent = {1, 3}}, "server 3 did not answer"},
+        {{.cut_off = {1, 3}}, "server 3 cannot use every drive"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct health_check checks[HEALTH_CHECKS], *data = checks;
+        struct health_facts f = well;
+        f.shards = cases[i].shards;
+        assert_int_equal(health_judge(&f, checks), HEALTH_WARNING);
+        while (strcmp(data->name, "data") != 0) {
+            data++;
+        }
+        assert_non_null(strstr(data->says, cases[i].says));
+        assert_string_not_equal(data->todo, "");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_is_well),
         cmocka_unit_test(each_fact_has_its_check),
+        cmocka_unit_test(data_is_well_only_if_all_was_checked_and_repaired),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -272,14 +272,15 @@ static void what_was_deleted_is_not_called_lost(void **state)
 
 static void slots_that_keep_coming_do_not_put_it_off(void **state)
 {
-    uint64_t now = 1000, due = object_mend_due(now, now);
+    uint64_t now = 1000, due = object_mend_due(now, now, 1000);
 
     (void)state;
     assert_true(due > now);
-    assert_true(object_mend_due(now, now + 3000) > due);
+    assert_true(object_mend_due(now, now, 1) < due); /* a walk costs little */
+    assert_true(object_mend_due(now, now + 3000, 1000) > due);
     while (now < due) { /* one each 3 seconds */
         now += 3000;
-        due = object_mend_due(1000, now);
+        due = object_mend_due(1000, now, 1000);
         assert_true(now < 100000);
     }
 }
@@ -661,6 +662,147 @@ static void what_finds_no_room_is_owed(void **state)
     world_close(w);
 }
 
+static struct object_report report(struct world *w)
+{
+    struct object_report r;
+
+    object_mend_report(w->objects, &r);
+    return r;
+}
+
+/* Opens the store, and ends the walk that follows a start. */
+static void open_checked(struct world *w)
+{
+    world_open(w, 0);
+    assert_true(report(w).unchecked);
+    assert_true(object_mend_wanted(w->objects));
+    assert_true(report(w).unchecked);
+    object_mend_ended(w->objects, true);
+    assert_false(report(w).unchecked);
+}
+
+/* The drive is up at both looks of the mender. */
+static void a_drive_that_was_opened_again_is_unchecked(void **state)
+{
+    struct world *w = *state;
+    uint64_t mishaps;
+
+    open_checked(w);
+    mishaps = object_mend_mishaps(w->objects);
+    fake_disk_set_present(w->disks[4], false);
+    world_await(w, 4, DRIVE_FAILED);
+    assert_true(report(w).cut_off);
+    fake_disk_set_present(w->disks[4], true);
+    world_await(w, 4, DRIVE_UP);
+    assert_false(report(w).cut_off);
+    assert_true(report(w).unchecked);
+    assert_true(object_mend_mishaps(w->objects) > mishaps);
+    assert_true(object_mend_wanted(w->objects));
+    object_mend_ended(w->objects, false);
+    assert_true(report(w).unchecked);
+    world_close(w);
+}
+
+static void slots_that_were_copied_are_unchecked(void **state)
+{
+    struct world *w = *state;
+
+    open_checked(w);
+    move_slot(w, slot_on(w, 1), 2);
+    assert_true(report(w).unchecked);
+    await_wanted(w);
+    object_mend_ended(w->objects, true);
+    assert_false(report(w).unchecked);
+    world_close(w);
+}
+
+static void dropped_repairs_are_looked_for_once_there_is_room(void **state)
+{
+    struct world *w = *state;
+    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = MIB};
+    uint64_t mishaps;
+
+    open_checked(w);
+    fake_disk_set_present(w->disks[0], false);
+    world_await(w, 0, DRIVE_FAILED);
+    mishaps = object_mend_mishaps(w->objects);
+    while (world_stats(w).repairs_dropped == 0) {
+        chunk.id_hi++;
+        object_repair_queue(w->objects, &chunk, 1u << slot_on(w, 0));
+    }
+    assert_true(report(w).unchecked);
+    assert_false(object_mend_wanted(w->objects));
+    assert_int_equal(object_mend_mishaps(w->objects), mishaps);
+    for (; chunk.id_hi > 0; chunk.id_hi--) {
+        object_repair_forget(w->objects, chunk.id_hi, 0);
+    }
+    world_await_repairs(w);
+    assert_true(report(w).unchecked);
+    assert_true(object_mend_wanted(w->objects));
+    assert_true(object_mend_mishaps(w->objects) > mishaps);
+    object_mend_ended(w->objects, true);
+    assert_false(report(w).unchecked);
+    world_close(w);
+}
+
+static void a_put_that_was_open_during_a_walk_checks_itself(void **state)
+{
+    struct world *w = *state;
+    struct buf manifest = {0};
+    struct object_put *put;
+    struct manifest m;
+    void *chunk;
+
+    open_checked(w);
+    put = object_put_open(w->objects);
+    chunk = pool_get(w->pool, object_buffer_bytes(w->objects, MIB));
+    memset(chunk, 7, MIB);
+    assert_int_equal(object_put_write(put, chunk, MIB, MIB, NULL), 0);
+    object_mend_request(w->objects);
+    assert_true(object_mend_wanted(w->objects));
+    object_mend_ended(w->objects, true);
+    assert_false(report(w).unchecked); /* a slow upload delays nothing */
+    assert_int_equal(object_put_commit(put, MIB, &manifest, NULL), 0);
+    assert_true(report(w).unchecked);
+    harm(w, &manifest, 1 << 5);
+    object_put_close(put, true);
+    world_await_repairs(w);
+    assert_false(report(w).unchecked);
+    assert_int_equal(world_stats(w).shards_repaired, 1);
+    assert_int_equal(manifest_decode(manifest.data, manifest.len, &m, NULL), 0);
+    await_shard(w, &m, 5);
+    manifest_free(&m);
+    buf_free(&manifest);
+    world_close(w);
+}
+
+static void damage_is_rebuilt_after_a_restart_without_a_scrub(void **state)
+{
+    struct world *w = *state;
+    struct buf manifests[RUNS] = {{0}};
+    struct manifest m;
+
+    w->scrub_interval_ms = 500;
+    open_checked(w);
+    put_runs(w, manifests);
+    assert_int_equal(
+        manifest_decode(manifests[5].data, manifests[5].len, &m, NULL), 0);
+    world_damage(w, world_drive_of(w, &m, 5), manifest_shard(&m, 0, 5), 99);
+    while (!report(w).unchecked) {
+        clock_sleep_ms(10);
+    }
+    world_close(w);
+    w->scrub_interval_ms = 0;
+    world_open(w, 0);
+    assert_true(object_mend_wanted(w->objects));
+    mend(w, manifests);
+    world_await_repairs(w);
+    assert_int_equal(world_stats(w).shards_repaired, 1);
+    all_heal(w, manifests);
+    manifest_free(&m);
+    world_close(w);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -682,6 +824,11 @@ int main(void)
         TEST(what_drives_may_miss_is_owed_until_a_walk_has_ended),
         TEST(what_waits_to_be_rebuilt_is_owed),
         TEST(what_finds_no_room_is_owed),
+        TEST(a_drive_that_was_opened_again_is_unchecked),
+        TEST(slots_that_were_copied_are_unchecked),
+        TEST(dropped_repairs_are_looked_for_once_there_is_room),
+        TEST(a_put_that_was_open_during_a_walk_checks_itself),
+        TEST(damage_is_rebuilt_after_a_restart_without_a_scrub),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

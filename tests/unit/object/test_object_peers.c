@@ -256,17 +256,19 @@ static void orphans_are_each_servers_own_care(void **state)
     buf_free(&manifest);
 }
 
-static void a_server_that_returns_lets_mending_be_wanted(void **state)
+/* Whether to walk then is decided in cluster/survey.c. */
+static void a_server_that_is_away_is_reported(void **state)
 {
+    struct object_report report;
+
     (void)state;
     open_4_2();
-    assert_true(object_mend_wanted(w.objects)); /* after each start */
-    assert_false(object_mend_wanted(w.objects));
     lose_server_3(true);
-    assert_false(object_mend_wanted(w.objects));
+    object_mend_report(w.objects, &report);
+    assert_true(report.cut_off);
     regain_server_3();
-    assert_true(object_mend_wanted(w.objects));
-    assert_false(object_mend_wanted(w.objects));
+    object_mend_report(w.objects, &report);
+    assert_false(report.cut_off);
 }
 
 static int set_up_all(void **state)
@@ -294,7 +296,7 @@ int main(void)
         TEST(what_a_lost_server_missed_is_written_once_it_is_back),
         TEST(verify_looks_at_drives_of_all_servers),
         TEST(orphans_are_each_servers_own_care),
-        TEST(a_server_that_returns_lets_mending_be_wanted),
+        TEST(a_server_that_is_away_is_reported),
     };
 
     return cmocka_run_group_tests(tests, set_up_all, tear_down_all);

@@ -1,0 +1,77 @@
+#include "gateway/admin/redundancy.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define SERVERS_TEXT_MAX 48
+
+static const char *servers_text(struct survey_servers s,
+                                char out[SERVERS_TEXT_MAX])
+{
+    if (s.first == 0) {
+        return "this server";
+    }
+    if (s.count > 1) {
+        snprintf(out, SERVERS_TEXT_MAX, "server %u and %u more", s.first,
+                 s.count - 1);
+    } else {
+        snprintf(out, SERVERS_TEXT_MAX, "server %u", s.first);
+    }
+    return out;
+}
+
+static void say(struct redundancy *out, enum redundancy_state state,
+                const char *todo, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+
+static void say(struct redundancy *out, enum redundancy_state state,
+                const char *todo, const char *fmt, ...)
+{
+    static const char *const names[] = {"complete", "checking", "repairing",
+                                        "degraded", "lost"};
+    va_list ap;
+
+    out->state = state;
+    out->name = names[state];
+    out->todo = todo;
+    va_start(ap, fmt);
+    vsnprintf(out->says, sizeof out->says, fmt, ap);
+    va_end(ap);
+}
+
+void redundancy_judge(const struct survey *s, struct redundancy *out)
+{
+    static const char bring_back[] =
+        "bring back the missing drives and servers";
+    char text[SERVERS_TEXT_MAX];
+
+    if (s->chunks_lost > 0) {
+        say(out, REDUNDANCY_LOST, bring_back, "%llu chunks cannot be read",
+            (unsigned long long)s->chunks_lost);
+    } else if (s->silent.count > 0) {
+        say(out, REDUNDANCY_DEGRADED, bring_back,
+            "shards may be missing, because %s did not answer",
+            servers_text(s->silent, text));
+    } else if (s->cut_off.count > 0) {
+        say(out, REDUNDANCY_DEGRADED, bring_back,
+            "shards are missing, because %s cannot use every drive",
+            servers_text(s->cut_off, text));
+    } else if (s->paused.count > 0) {
+        say(out, REDUNDANCY_CHECKING,
+            "if the job was paused, run `godwit job resume mender` there",
+            "the check for missing shards is not running on %s",
+            servers_text(s->paused, text));
+    } else if (s->chunks_queued > 0) {
+        say(out, REDUNDANCY_REPAIRING,
+            "wait before you stop a server; if a drive is full, make room",
+            "shards are waiting to be rebuilt (chunks: %s%llu)",
+            s->unchecked.count > 0 ? "at least " : "",
+            (unsigned long long)s->chunks_queued);
+    } else if (s->unchecked.count > 0) {
+        say(out, REDUNDANCY_CHECKING, "wait before you stop a server",
+            "the check for missing shards has not finished on %s",
+            servers_text(s->unchecked, text));
+    } else {
+        say(out, REDUNDANCY_COMPLETE, "", "every object has all its shards");
+    }
+}
