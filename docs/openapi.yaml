@@ -1650,7 +1650,7 @@ components:
         live_bytes: {$ref: "#/components/schemas/Count"}
         used_bytes: {$ref: "#/components/schemas/Count"}
         free_bytes: {$ref: "#/components/schemas/Count"}
-        room_bytes: {type: integer, description: "Of the free bytes, its share: drives may stand on one disk"}
+        room_bytes: {type: integer, description: "Its share of the free bytes, because drives may share a disk; 0 if the drive cannot be used"}
         size_bytes: {$ref: "#/components/schemas/Count"}
     OwnDrive:
       allOf:

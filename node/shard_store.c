@@ -301,9 +301,9 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
     out->state = s->state;
     memcpy(out->reason, s->reason, sizeof out->reason);
     out->drive = s->drive;
-    out->free_bytes = s->free_bytes;
-    out->size_bytes = s->size_bytes;
     if (s->volume != NULL && s->state != DRIVE_FAILED) {
+        out->free_bytes = s->free_bytes;
+        out->size_bytes = s->size_bytes;
         out->shards = s->volume->shards;
         out->live_bytes = s->volume->data_bytes;
         out->used_bytes = s->volume->used_bytes;

@@ -206,8 +206,8 @@ struct shard_store_stats {
     uint64_t live_bytes;
     /* The disk space, in bytes, of the segment files that contain records. */
     uint64_t used_bytes;
-    uint64_t free_bytes; /* of the file system */
-    uint64_t size_bytes;
+    uint64_t free_bytes; /* of the file system; 0 if the drive has failed */
+    uint64_t size_bytes; /* likewise */
     uint64_t segments;
     uint64_t puts, gets, deletes, syncs;
     uint64_t corrupt; /* damaged blocks found since startup */

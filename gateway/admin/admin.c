@@ -135,18 +135,21 @@ static bool is_removed(const struct meta_registry *r, uint16_t drive)
     return false;
 }
 
-/* Of the free bytes of its disk, what falls to drive @i: others may share it.
- */
+/* Returns drive @i's share of the free bytes of its disk. The drives on a disk
+ * share them equally, except for those that have failed. */
 static uint64_t room_of(struct drives *drives, size_t i, uint64_t free_bytes)
 {
     struct stat own, other;
     uint64_t sharing = 0;
 
     if (stat(drives_path(drives, i), &own) != 0) {
-        return free_bytes;
+        return 0;
     }
     for (size_t n = 0; n < drives_count(drives); n++) {
-        sharing += stat(drives_path(drives, n), &other) == 0 &&
+        struct shard_store_stats s;
+        drives_stats(drives, n, &s);
+        sharing += s.state != DRIVE_FAILED &&
+                   stat(drives_path(drives, n), &other) == 0 &&
                    other.st_dev == own.st_dev;
     }
     return sharing > 0 ? free_bytes / sharing : free_bytes;

@@ -120,11 +120,14 @@ static const char *drive_state_text(const struct cluster_drive *d)
 }
 
 /* Of the free bytes of its disk, what falls to it: by its weight, which is its
- * share of that disk. */
+ * share of that disk. A drive that does not answer has no room. */
 static uint64_t room_of(const struct cluster_drive *d)
 {
     uint64_t disk_mib = d->size_bytes >> 20;
 
+    if (!d->reached) {
+        return 0;
+    }
     return disk_mib > d->row->weight ? d->free_bytes / disk_mib * d->row->weight
                                      : d->free_bytes;
 }

@@ -102,7 +102,7 @@ groups:
           description: >-
             Add a drive or a server.
       - alert: GodwitDriveFullInAWeek
-        expr: predict_linear(godwit_drive_free_bytes[6h], 7 * 86400) < 0
+        expr: predict_linear(godwit_drive_free_bytes[6h], 7 * 86400) < 0 and godwit_drive_size_bytes > 0
         for: 1h
         labels: {severity: info}
         annotations:
