@@ -10,7 +10,24 @@
 
 #define PATH "/-/master-keys"
 
-static int list(const struct cli_admin_options *o, struct err *err)
+struct options {
+    struct cli_options common;
+    char *data;
+    bool json, accept_loss;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
+            "With root rotate: replace a lost root key even though objects or "
+            "secrets were encrypted with it."),
+    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+            "Print the server's JSON response."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static int list(const struct options *o, struct err *err)
 {
     struct buf json = {0};
     int rc = cli_ask(&o->common, o->data, "GET", PATH, NULL, &json, err);
@@ -27,19 +44,24 @@ static int list(const struct cli_admin_options *o, struct err *err)
         const char *k = json_item((char *)json.data, "keys", i);
         char *name = json_text(k, "name");
         char created[40], rotated[40];
-        printf("%-24s %6llu  %-19s  %-19s  %s\n", name,
+        printf("%-24s %6llu  %-19s  %-19s  %s", name,
                (unsigned long long)json_u64(k, "number"),
                cli_time(json_u64(k, "created_ms"), created),
                cli_time(json_u64(k, "rotated_ms"), rotated),
                json_true(k, "disabled") ? "disabled" : "enabled");
+        if (json_u64(k, "unreadable_versions") > 0) {
+            printf(", versions without their root key: %llu",
+                   (unsigned long long)json_u64(k, "unreadable_versions"));
+        }
+        putchar('\n');
         free(name);
     }
     buf_free(&json);
     return rc;
 }
 
-static int change(const struct cli_admin_options *o, const char *what,
-                  const char *name, struct err *err)
+static int change(const struct options *o, const char *what, const char *name,
+                  struct err *err)
 {
     const char *const pairs[] = {"name", name, what, "", NULL};
     struct buf json = {0};
@@ -56,7 +78,7 @@ static int change(const struct cli_admin_options *o, const char *what,
 }
 
 /* What wraps them all. */
-static int show_root(const struct cli_admin_options *o, struct err *err)
+static int show_root(const struct options *o, struct err *err)
 {
     struct buf json = {0};
     int rc = cli_ask(&o->common, o->data, "GET", PATH, NULL, &json, err);
@@ -80,6 +102,11 @@ static int show_root(const struct cli_admin_options *o, struct err *err)
                                                 : "being overwritten",
                    aside);
         }
+        if (mark[0] != '\0' && strcmp(from, "--master-key none") == 0) {
+            puts(
+                "The key is in master.key in each server's data folder. Keep "
+                "a copy, and restart the servers without --master-key none.");
+        }
         free(aside);
         free(mark);
         free(from);
@@ -88,9 +115,12 @@ static int show_root(const struct cli_admin_options *o, struct err *err)
     return rc;
 }
 
-static int change_root(const struct cli_admin_options *o, struct err *err)
+/* @what is "root" to rotate the key, or "save-root". */
+static int change_root(const struct options *o, const char *what,
+                       struct err *err)
 {
-    const char *const pairs[] = {"root", "", NULL};
+    const char *const pairs[] = {
+        what, "", o->accept_loss ? "accept-loss" : NULL, "true", NULL};
     struct buf json = {0};
     int rc = cli_ask(&o->common, o->data, "POST", PATH, pairs, &json, err);
 
@@ -113,35 +143,42 @@ static bool is_change(const char *word)
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    struct cli_admin_options *o = options;
+    struct options *o = options;
+    const char *of_root =
+        rest == 2 && strcmp(argv[1], "root") == 0 ? argv[2] : "";
     int rc;
 
-    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
+    if (o->accept_loss && strcmp(of_root, "rotate") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "--accept-loss requires root rotate");
+    } else if (strcmp(argv[1], "ls") == 0 && rest == 1) {
         rc = list(o, err);
     } else if (strcmp(argv[1], "root") == 0 && rest == 1) {
         rc = show_root(o, err);
-    } else if (strcmp(argv[1], "root") == 0 && strcmp(argv[2], "rotate") == 0) {
-        rc = change_root(o, err);
+    } else if (strcmp(of_root, "rotate") == 0) {
+        rc = change_root(o, "root", err);
+    } else if (strcmp(of_root, "save") == 0) {
+        rc = change_root(o, "save-root", err);
     } else if (is_change(argv[1]) && rest == 2) {
         rc = change(o, argv[1], argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "expected ls, root, root rotate, create NAME, rotate "
-                     "NAME, disable NAME or enable NAME");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected ls, root, root rotate, root save, create NAME, rotate "
+            "NAME, disable NAME or enable NAME");
     }
     return rc;
 }
 
 static int run(int argc, char **argv)
 {
-    struct cli_admin_options o;
+    struct options o;
 
     return cli_do(&cli_kms, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_kms = {
     "kms",
-    "ls | create|rotate|disable|enable NAME | root [rotate]",
+    "ls | create|rotate|disable|enable NAME | root [rotate|save]",
     "create and rotate encryption keys",
     "An upload that uses aws:kms selects one of the store's master keys by "
     "name. Uploads that use AES256, or aws:kms without a key name, get the key "
@@ -154,7 +191,10 @@ const struct cli_command cli_kms = {
     "root rotate\" replaces it. If the servers run with --master-key, the "
     "first key from that source becomes the new root key; otherwise Godwit "
     "generates one. The master keys are encrypted again and their old copies "
-    "are overwritten; no object is rewritten.",
-    cli_admin_table,
+    "are overwritten; no object is rewritten.\n\n"
+    "If master.key is lost while the server runs, \"kms root save\" writes it "
+    "again. If the key is lost altogether, start the servers with --master-key "
+    "none, and \"kms root rotate\" makes a new one.",
+    table,
     run,
 };

@@ -153,6 +153,12 @@ struct cluster_root_keys {
      * callback durably stores both keys, unless this server has them
      * already. */
     int (*take)(void *arg, const uint8_t *keys, struct err *err);
+    /* Returns true if this server has the current root key. */
+    bool (*has)(void *arg);
+    /* Like @give, but fails unless the keys may be stored on disk. */
+    int (*give_stored)(void *arg, struct buf *out, struct err *err);
+    /* Writes this server's root keys to their file again. */
+    int (*save)(void *arg, struct err *err);
 };
 /* Installs the callbacks that read and store this server's root keys. Call this
  * function before cluster_start. */
@@ -165,6 +171,17 @@ void cluster_use_root_keys(struct cluster *c,
  * keys, the error message names that server. */
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
                             uint64_t *revision, struct err *err);
+/* The next three functions ask the other servers with the role gateway or meta,
+ * and block. Unless one of these has what is sought, they return the first
+ * error, which names its server. */
+/* Sets *@holder to a server that has the current root key, or to 0. */
+int cluster_find_root_key(struct cluster *c, uint32_t *holder, struct err *err);
+/* Puts another server's root keys into @out, which the caller must wipe. */
+int cluster_fetch_root_keys(struct cluster *c, struct buf *out,
+                            struct err *err);
+/* Has each server write its root keys to their file again. */
+int cluster_save_root_keys(struct cluster *c, struct err *err);
+
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint);
 /* Gets the ids of this server's drives, in the order in which they are

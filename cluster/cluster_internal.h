@@ -280,8 +280,10 @@ void cluster_answer_issue(struct cluster *c, struct net_request *r);
 /* ---- root_keys.c ---- */
 
 #define CLUSTER_ROOT_KEYS 10 /* NET_CLUSTER: the new key and the present */
+#define CLUSTER_ROOT_LOST 20 /* NET_CLUSTER: after the loss of a key file */
 
 void cluster_answer_root_keys(struct cluster *c, struct net_request *r);
+void cluster_answer_root_lost(struct cluster *c, struct net_request *r);
 
 _Static_assert(CLUSTER_FLIGHT != CLUSTER_REPLAN &&
                    CLUSTER_FLIGHT != CLUSTER_RENEW &&

@@ -93,6 +93,8 @@ static void on_request(void *arg, struct net_request *r)
         cluster_answer_ca(c, r);
     } else if (r->type == CLUSTER_ROOT_KEYS) {
         cluster_answer_root_keys(c, r);
+    } else if (r->type == CLUSTER_ROOT_LOST) {
+        cluster_answer_root_lost(c, r);
     } else {
         net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
                   NULL, 0, NULL, NULL);

@@ -1,25 +1,38 @@
-/* Root keys (crypto/root_key.h) from server to server, when a new one is to
- * take the place of the old: all that open what is encrypted must have it
- * first.
- *
- *     question   the new key and the present one, ROOT_KEY bytes each
- *     answer     none: the server has them, also after a new start
+/* Carries root keys (crypto/root_key.h) between servers: a new one before it
+ * replaces the old one, and the current ones to a server that has lost them.
+ * docs/WIRE.md describes the requests.
  */
 #include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/wire.h"
 #include "cluster/cluster_internal.h"
 #include "crypto/root_key.h"
+
+enum question { HAS, GIVE, SAVE };
+
+static bool keeps_keys(const struct meta_server *s)
+{
+    return s->state != META_SERVER_REMOVED &&
+           (s->roles & (CLUSTER_ROLE_META | CLUSTER_ROLE_GATEWAY)) != 0;
+}
+
+/* ---- answering ---- */
+
+static int malformed(struct err *err)
+{
+    return err_set(err, ERR_BAD_INPUT,
+                   "the request is malformed, or this server does not accept "
+                   "root keys");
+}
 
 static int take(struct cluster *c, struct net_request *r, struct buf *answer,
                 struct err *err)
 {
     (void)answer;
     if (r->head_len != 2 * ROOT_KEY || c->root_keys.take == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "the request is malformed, or this server does not "
-                       "accept root keys");
+        return malformed(err);
     }
     return c->root_keys.take(c->root_keys.arg, r->head, err);
 }
@@ -27,6 +40,55 @@ static int take(struct cluster *c, struct net_request *r, struct buf *answer,
 void cluster_answer_root_keys(struct cluster *c, struct net_request *r)
 {
     cluster_answer_server(c, r, take);
+}
+
+static int check_asker(struct cluster *c, uint32_t server, struct err *err)
+{
+    struct meta_registry r = {0};
+    int rc = meta_registry_local(c->meta, &r, err);
+    bool may = false;
+
+    for (size_t i = 0; i < r.server_count && rc == 0; i++) {
+        may = may || (r.servers[i].id == server && keeps_keys(&r.servers[i]));
+    }
+    meta_registry_free(&r);
+    return rc != 0 || may ? rc
+                          : err_set(err, ERR_PRECONDITION,
+                                    "only servers with the role gateway or "
+                                    "meta get the root key");
+}
+
+static int answer_lost(struct cluster *c, struct net_request *r,
+                       struct buf *answer, struct err *err)
+{
+    const struct cluster_root_keys *keys = &c->root_keys;
+    int rc;
+
+    if (r->head_len != 1 || r->head[0] > SAVE || keys->has == NULL) {
+        return malformed(err);
+    }
+    if (r->head[0] == HAS) {
+        put_u8(answer, keys->has(keys->arg));
+        return 0;
+    }
+    rc = check_asker(c, r->server, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return r->head[0] == GIVE ? keys->give_stored(keys->arg, answer, err)
+                              : keys->save(keys->arg, err);
+}
+
+void cluster_answer_root_lost(struct cluster *c, struct net_request *r)
+{
+    cluster_answer_server(c, r, answer_lost);
+}
+
+/* ---- asking ---- */
+
+static bool is_asked(const struct cluster *c, const struct meta_server *s)
+{
+    return keeps_keys(s) && s->id != c->identity.server;
 }
 
 int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
@@ -38,16 +100,84 @@ int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
 
     buf_append(&question, keys, (size_t)2 * ROOT_KEY);
     for (size_t i = 0; i < r.server_count && rc == 0; i++) {
-        const struct meta_server *s = &r.servers[i];
-        if (s->state != META_SERVER_REMOVED && s->id != c->identity.server &&
-            (s->roles & (CLUSTER_ROLE_META | CLUSTER_ROLE_GATEWAY)) != 0) {
-            rc = cluster_ask(c, s->id, CLUSTER_ROOT_KEYS, &question, &answer,
-                             err);
+        if (is_asked(c, &r.servers[i])) {
+            rc = cluster_ask(c, r.servers[i].id, CLUSTER_ROOT_KEYS, &question,
+                             &answer, err);
         }
     }
     *revision = r.cluster.revision;
     meta_registry_free(&r);
     buf_wipe(&question);
+    buf_free(&answer);
+    return rc;
+}
+
+static int ask(struct cluster *c, uint32_t server, enum question q,
+               struct buf *answer, struct err *err)
+{
+    struct buf question = {0};
+    int rc;
+
+    put_u8(&question, (uint8_t)q);
+    rc =
+        cluster_hears(c, server)
+            ? cluster_ask(c, server, CLUSTER_ROOT_LOST, &question, answer, err)
+            : err_set(err, ERR_UNAVAILABLE, "server %u is unreachable", server);
+    buf_free(&question);
+    return rc != ERR_UNSUPPORTED
+               ? rc
+               : err_set(err, ERR_PRECONDITION,
+                         "server %u must be upgraded first", server);
+}
+
+/* Asks the servers in turn, until one gives an answer that is not empty or 0.
+ * Sets *@who to that server. If there is none, it returns the first error. */
+static int ask_each(struct cluster *c, enum question q, uint32_t *who,
+                    struct buf *answer, struct err *err)
+{
+    struct meta_registry r = {0};
+    int rc = meta_registry_local(c->meta, &r, err);
+
+    *who = 0;
+    for (size_t i = 0; i < r.server_count && *who == 0; i++) {
+        uint32_t server = r.servers[i].id;
+        int one;
+        if (!is_asked(c, &r.servers[i])) {
+            continue;
+        }
+        buf_clear(answer);
+        one = ask(c, server, q, answer, rc == 0 ? err : NULL);
+        rc = rc != 0 ? rc : one;
+        if (answer->len > 1 || (answer->len == 1 && answer->data[0] != 0)) {
+            *who = server;
+        }
+    }
+    meta_registry_free(&r);
+    return *who != 0 ? 0 : rc;
+}
+
+int cluster_find_root_key(struct cluster *c, uint32_t *holder, struct err *err)
+{
+    struct buf answer = {0};
+    int rc = ask_each(c, HAS, holder, &answer, err);
+
+    buf_free(&answer);
+    return rc;
+}
+
+int cluster_fetch_root_keys(struct cluster *c, struct buf *out, struct err *err)
+{
+    uint32_t giver;
+
+    return ask_each(c, GIVE, &giver, out, err);
+}
+
+int cluster_save_root_keys(struct cluster *c, struct err *err)
+{
+    struct buf answer = {0};
+    uint32_t nobody;
+    int rc = ask_each(c, SAVE, &nobody, &answer, err);
+
     buf_free(&answer);
     return rc;
 }

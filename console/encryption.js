@@ -49,7 +49,8 @@ const rootCard = (root) => panel("Root key", root.mark && button("Replace…", c
   ["Fingerprint", h("code", {}, root.mark)], ["Source", h("code", {}, root.source)],
   root.changed_ms > 0 && ["Replaced", time(root.changed_ms)]])
     : h("p", { class: "warn" }, "This server has no root key and cannot read encrypted objects. ",
-      "Start it with the key of the other servers."),
+      "Start it with that key or, if the key is lost, run ", h("code", {}, "godwit kms root rotate"),
+      "."),
   hint("The root key encrypts the master keys. Keep a copy of it apart from your backups: ",
     "without it, all encrypted objects are lost. To read it from a vault, start each server ",
     "like this:"),

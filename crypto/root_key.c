@@ -78,14 +78,19 @@ int root_keys_parse(const char *from, const void *text, size_t len,
     return rc;
 }
 
-void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY])
+bool root_keys_has(const struct root_keys *keys, const uint8_t key[ROOT_KEY])
 {
     for (size_t i = 0; i < keys->count; i++) {
         if (mem_diff(keys->key[i], key, ROOT_KEY) == 0) {
-            return;
+            return true;
         }
     }
-    if (keys->count < ROOT_KEYS_MAX) {
+    return false;
+}
+
+void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY])
+{
+    if (!root_keys_has(keys, key) && keys->count < ROOT_KEYS_MAX) {
         memcpy(keys->key[keys->count++], key, ROOT_KEY);
     }
 }

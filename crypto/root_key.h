@@ -17,6 +17,7 @@
 #ifndef GODWIT_CRYPTO_ROOT_KEY_H
 #define GODWIT_CRYPTO_ROOT_KEY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -51,6 +52,7 @@ int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
                    struct err *err);
 int root_keys_ask(const char *command, struct root_keys *out, struct err *err);
 
+bool root_keys_has(const struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 /* Appends @key, unless it is already present or the list is full. */
 void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 

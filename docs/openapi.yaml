@@ -513,6 +513,10 @@ paths:
         - {name: enable, in: query, allowEmptyValue: true, schema: {type: string}}
         - {name: root, in: query, allowEmptyValue: true, schema: {type: string},
            description: 'alone: another root key in place of the one that wraps them'}
+        - {name: accept-loss, in: query, schema: {type: boolean},
+           description: 'With root: replace a lost root key although something was encrypted with it'}
+        - {name: save-root, in: query, allowEmptyValue: true, schema: {type: string},
+           description: 'Alone: write the root key to DATA/master.key again, on every server'}
       responses:
         "200":
           description: number is of the newest
@@ -1973,6 +1977,7 @@ components:
         number: {type: integer}
         created_ms: {$ref: "#/components/schemas/Ms"}
         rotated_ms: {$ref: "#/components/schemas/Ms"}
+        unreadable_versions: {type: integer, description: Versions whose root key this server does not have}
         disabled: {type: boolean}
     AuditState:
       type: object

@@ -54,7 +54,8 @@ static int begin(struct store *store, struct meta_backup **out, struct err *err)
     if (rc == 0 && count > 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
                      "this server has no root key to encrypt the backup with; "
-                     "ask another server");
+                     "ask another server or, if the key is lost, run `godwit "
+                     "kms root rotate`");
     }
     return rc == 0
                ? meta_backup_now(store->meta, store->cluster_id, NULL, out, err)

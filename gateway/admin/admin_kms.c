@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/root_loss.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_user.h"
 #include "store/jobs/cleanness.h"
@@ -18,22 +19,28 @@
 #include "store/store.h"
 
 /* Rows of one name stand together, the newest last. */
-static void show(struct buf *b, const struct meta_master_key *keys,
-                 size_t count)
+static void show(struct store *store, struct buf *b,
+                 const struct meta_master_key *keys, size_t count)
 {
     const char *comma = "";
 
     buf_str(b, ",\"keys\":[");
     for (size_t i = 0; i < count; i++) {
         size_t first = i;
+        uint64_t unreadable = 0;
         while (i + 1 < count && strcmp(keys[i + 1].name, keys[i].name) == 0) {
             i++;
+        }
+        for (size_t n = first; n <= i; n++) {
+            unreadable +=
+                !master_keys_is_readable(store, keys[n].name, keys[n].number);
         }
         buf_printf(b, "%s{", comma);
         put_json_member(b, "name", keys[i].name, false);
         put_json_u64(b, "number", keys[i].number, false);
         put_json_u64(b, "created_ms", keys[first].created_ms, false);
         put_json_u64(b, "rotated_ms", keys[i].created_ms, false);
+        put_json_u64(b, "unreadable_versions", unreadable, false);
         put_json_bool(b, "disabled", keys[i].disabled, true);
         buf_char(b, '}');
         comma = ",";
@@ -72,10 +79,38 @@ static int show_root(struct request *r, struct buf *b, struct err *err)
     return rc;
 }
 
+static int replace_lost_root(struct request *r, struct err *err)
+{
+    struct buf loss = {0};
+    int rc = root_may_replace_lost(r->store, err);
+
+    if (rc == 0 && !admin_param_is_true(r, "accept-loss")) {
+        rc = root_loss_describe(r->store, &loss, err);
+    }
+    if (rc == 0 && loss.len > 0) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "without the lost root key, these stay unreadable (%s). "
+                     "Restore that key, or use --accept-loss",
+                     (const char *)loss.data);
+    }
+    buf_free(&loss);
+    return rc == 0 ? root_replace_lost(r->store, err) : rc;
+}
+
+static int rotate_root(struct request *r, struct err *err)
+{
+    uint8_t root[ROOT_KEY];
+    bool has_root = master_keys_root(r->store, root);
+
+    mem_wipe(root, sizeof root);
+    return has_root ? root_change(r->store, err) : replace_lost_root(r, err);
+}
+
 static void change_root(struct request *r)
 {
     struct err err = {{0}};
-    int rc = root_change(r->store, &err);
+    int rc = request_param(r, "save-root") != NULL ? root_save(r->store, &err)
+                                                   : rotate_root(r, &err);
 
     if (rc == ERR_PRECONDITION) {
         reply_error(r, S3_PreconditionFailed, "%s", err.text);
@@ -108,7 +143,7 @@ void admin_master_keys(struct request *r)
         reply_json(r);
         buf_char(&r->reply_body, '{');
         buf_append(&r->reply_body, root.data, root.len);
-        show(&r->reply_body, keys, count);
+        show(r->store, &r->reply_body, keys, count);
     }
     buf_free(&root);
     free(keys);
@@ -136,7 +171,7 @@ static void refuse(struct request *r, const char *name, int rc,
 }
 
 /* ?name=NAME and what to do: create, rotate, disable or enable; or ?root, to
- * have another root key. */
+ * have another root key; or ?save-root, to write the root key's file again. */
 void admin_master_key_set(struct request *r)
 {
     const char *name = request_param(r, "name");
@@ -147,7 +182,8 @@ void admin_master_key_set(struct request *r)
     if (!admin_is_ready(r)) {
         return;
     }
-    if (request_param(r, "root") != NULL) {
+    if (request_param(r, "root") != NULL ||
+        request_param(r, "save-root") != NULL) {
         change_root(r);
         return;
     }

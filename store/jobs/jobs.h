@@ -41,6 +41,7 @@ struct jobs;
     X(rates)      \
     X(access_log) \
     X(audit)      \
+    X(root_key)   \
     X(timekeeper)
 
 #define X(name) extern const struct job_kind name##_job;

@@ -1,9 +1,11 @@
 #include "store/keys/master_keys.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -25,6 +27,7 @@
 #define OBJECT_INFO "godwit object key 1"
 #define ROW_SEALED (AEAD_NONCE + MASTER_KEY + AEAD_TAG)
 #define ROW_WRAPPED (ROOT_MARK + ROW_SEALED)
+#define FETCH_AGAIN_MS 200
 #define AD_MAX (sizeof MASTER_AD + META_MASTER_NAME_MAX + 1 + 4)
 
 _Static_assert(MASTER_KEY == AEAD_KEY && MASTER_KEY == ROOT_KEY, "one size");
@@ -41,7 +44,9 @@ struct opened {
 struct master_keys {
     pthread_mutex_t mutex; /* guards all below */
     struct root_keys roots;
-    size_t wraps; /* the one of them that the list is wrapped by */
+    size_t wraps;    /* the current one of them, unless @lost */
+    bool lost;       /* none of them is the current root key */
+    unsigned in_use; /* see struct master_roots */
     bool known;
     uint64_t revision; /* of the catalogue that the list is of */
     struct opened *list;
@@ -85,11 +90,13 @@ void master_keys_use(struct store *store, const struct root_keys *roots)
     pthread_mutex_lock(&k->mutex);
     k->roots = *roots;
     k->wraps = 0;
+    k->lost = false;
+    k->in_use = UINT_MAX;
     k->known = false; /* whoever looks opens them anew, and finds what wraps */
     pthread_mutex_unlock(&k->mutex);
 }
 
-int master_keys_load(struct store *store, bool make, struct err *err)
+static int load(struct store *store, bool make, struct err *err)
 {
     struct root_keys roots = {.count = 0};
     char *own = root_source_own(store);
@@ -112,6 +119,17 @@ int master_keys_load(struct store *store, bool make, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, rc, "master key");
 }
 
+/* A new key would not open the master keys of an existing catalogue, and would
+ * be in the way of the right one. */
+int master_keys_load(struct store *store, bool make, struct err *err)
+{
+    char *catalogue = mem_printf("%s/meta", store->options->data);
+    bool is_new = access(catalogue, F_OK) != 0;
+
+    free(catalogue);
+    return load(store, make && is_new, err);
+}
+
 bool master_keys_has_root(const struct store *store)
 {
     struct master_keys *k = store->master;
@@ -125,9 +143,9 @@ bool master_keys_has_root(const struct store *store)
 
 static int no_root(struct err *err)
 {
-    return err_set(
-        err, ERR_UNAVAILABLE,
-        "this server has no root key; give it one with --master-key");
+    return err_set(err, ERR_UNAVAILABLE,
+                   "this server has no root key; start it with that key or, if "
+                   "the key is lost, run `godwit kms root rotate`");
 }
 
 /* ---- wrapping ---- */
@@ -213,23 +231,41 @@ static int fetch(const struct store *store, bool local, struct rows *out,
     return meta_master_keys(store->meta, local, &out->items, &out->count, err);
 }
 
-/* Make them the list, opened; frees them. The mutex is held. */
-static void install(struct master_keys *k, struct rows *rows)
+/* Returns the index of the root key that opens @row, or the number of keys. */
+static size_t open_by_any(const struct master_keys *k,
+                          const struct meta_master_key *row, struct opened *o)
 {
+    size_t root = 0;
+
+    while (root < k->roots.count && !open_row(k, root, row, o->key)) {
+        root++;
+    }
+    memcpy(o->name, row->name, sizeof o->name);
+    o->number = row->number;
+    o->disabled = row->disabled;
+    o->good = root < k->roots.count;
+    return root;
+}
+
+/* Makes the rows the list, opened. The mutex is held. */
+static void install(struct master_keys *k, const struct rows *rows)
+{
+    size_t current = 0;
+    bool has_s3 = false;
+
     drop_list(k);
     k->list = mem_calloc(rows->count > 0 ? rows->count : 1, sizeof *k->list);
+    k->in_use = rows->count == 0;
     for (size_t i = 0; i < rows->count; i++) {
-        const struct meta_master_key *row = &rows->items[i];
         struct opened *o = &k->list[k->count++];
-        memcpy(o->name, row->name, sizeof o->name);
-        o->number = row->number;
-        o->disabled = row->disabled;
-        for (size_t j = 0; j < k->roots.count && !o->good; j++) {
-            o->good = open_row(k, j, row, o->key);
-            k->wraps = o->good ? j : k->wraps;
-        }
+        size_t root = open_by_any(k, &rows->items[i], o);
+        bool is_s3 = strcmp(o->name, MASTER_S3) == 0;
+        current = is_s3 || !has_s3 ? root : current;
+        has_s3 = has_s3 || is_s3;
+        k->in_use |= (unsigned)o->good << root;
     }
-    free(rows->items);
+    k->lost = current == k->roots.count;
+    k->wraps = k->lost ? 0 : current;
     k->revision = rows->revision;
     k->known = true;
 }
@@ -271,33 +307,54 @@ static int refresh(const struct store *store, struct err *err)
         rc = fetch(store, true, &rows, err);
         if (rc == 0) {
             install(k, &rows);
+            free(rows.items);
         }
     }
     return rc;
 }
 
-void master_keys_roots(const struct store *store, struct root_keys *out,
-                       size_t *wraps)
+/* Reads the newest rows, and returns with the mutex held unless it fails. Free
+ * @rows->items. */
+static int lock_newest(struct store *store, struct rows *rows, struct err *err)
+{
+    int rc = fetch(store, false, rows, err);
+
+    if (rc == 0) {
+        pthread_mutex_lock(&store->master->mutex);
+        install(store->master, rows);
+    }
+    return rc;
+}
+
+static void unlock(struct store *store, struct rows *rows)
+{
+    pthread_mutex_unlock(&store->master->mutex);
+    free(rows->items);
+}
+
+void master_keys_roots(const struct store *store, struct master_roots *out)
 {
     struct master_keys *k = store->master;
 
     pthread_mutex_lock(&k->mutex);
     refresh(store, NULL); /* fails: as it was */
-    *out = k->roots;
-    *wraps = k->wraps;
+    *out = (struct master_roots){.keys = k->roots,
+                                 .is_needed = k->count > 0,
+                                 .has_current = k->roots.count > 0 && !k->lost,
+                                 .current = k->wraps,
+                                 .in_use = k->in_use};
     pthread_mutex_unlock(&k->mutex);
 }
 
 bool master_keys_root(const struct store *store, uint8_t out[ROOT_KEY])
 {
-    struct root_keys roots;
-    size_t wraps;
+    struct master_roots roots;
     bool there;
 
-    master_keys_roots(store, &roots, &wraps);
-    there = roots.count > 0;
+    master_keys_roots(store, &roots);
+    there = roots.has_current;
     if (there) {
-        memcpy(out, roots.key[wraps], ROOT_KEY);
+        memcpy(out, roots.keys.key[roots.current], ROOT_KEY);
     }
     mem_wipe(&roots, sizeof roots);
     return there;
@@ -320,17 +377,26 @@ static int find_here(struct store *store, const char *name, uint32_t number,
 static int find_anywhere(struct store *store, const char *name, uint32_t number,
                          bool *found, struct opened *out, struct err *err)
 {
-    struct master_keys *k = store->master;
     struct rows rows;
-    int rc = fetch(store, false, &rows, err);
+    int rc = lock_newest(store, &rows, err);
 
     if (rc == 0) {
-        pthread_mutex_lock(&k->mutex);
-        install(k, &rows);
-        *found = copy_one(k, name, number, out);
-        pthread_mutex_unlock(&k->mutex);
+        *found = copy_one(store->master, name, number, out);
+        unlock(store, &rows);
     }
     return rc;
+}
+
+bool master_keys_is_readable(struct store *store, const char *name,
+                             uint32_t number)
+{
+    struct opened o;
+    bool found = false;
+
+    find_here(store, name, number, &found, &o, NULL);
+    found = found && o.good;
+    mem_wipe(&o, sizeof o);
+    return found;
 }
 
 /* A copy of one; wipe it. Waits for others only when it @may. */
@@ -354,10 +420,11 @@ static int find(struct store *store, const char *name, uint32_t number,
     } else if (!master_keys_has_root(store)) {
         rc = no_root(err);
     } else if (!out->good) {
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "the key %s was encrypted with a root key that this "
-                     "server does not have",
-                     name);
+        rc = err_set(
+            err, ERR_UNAVAILABLE,
+            "version %u of the key %s was encrypted with a root key that this "
+            "server does not have",
+            out->number, name);
     }
     if (rc != 0) {
         mem_wipe(out, sizeof *out);
@@ -447,60 +514,43 @@ int master_keys_derive(struct store *store, const char *name, uint32_t *number,
 
 /* ---- administration ---- */
 
-/* The number that comes next, when all that is there can be opened: with a
- * wrong root key nothing is added. */
+/* Gets the number that comes next. With a wrong root key nothing is added. */
 static int next_number(struct store *store, const char *name, bool rotate,
                        uint32_t *number, struct err *err)
 {
-    struct master_keys *k = store->master;
     const struct opened *o;
     struct rows rows;
-    int rc;
+    int rc = lock_newest(store, &rows, err);
 
-    rc = fetch(store, false, &rows, err);
     if (rc != 0) {
         return rc;
     }
-    pthread_mutex_lock(&k->mutex);
-    install(k, &rows);
-    o = search(k, name, 0);
+    o = search(store->master, name, 0);
     *number = o != NULL ? o->number + 1 : 1;
-    for (size_t i = 0; i < k->count && rc == 0; i++) {
-        if (!k->list[i].good) {
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "this server's root key cannot decrypt the key %s",
-                         k->list[i].name);
-        }
-    }
-    if (rc == 0 && rotate == (o == NULL)) {
+    if (store->master->lost) {
+        rc = no_root(err);
+    } else if (rotate == (o == NULL)) {
         rc = err_set(
             err, rotate ? ERR_NOT_FOUND : ERR_EXISTS,
             rotate ? "there is no key %s" : "the key %s already exists", name);
-    } else if (rc == 0 && o != NULL && o->disabled) {
+    } else if (o != NULL && o->disabled) {
         rc = err_set(err, ERR_DENIED, "the key %s is disabled", name);
     }
-    pthread_mutex_unlock(&k->mutex);
+    unlock(store, &rows);
     return rc;
 }
 
-int master_keys_add(struct store *store, const char *name, bool rotate,
-                    uint32_t *number, struct err *err)
+static int add_version(struct store *store, const uint8_t root[ROOT_KEY],
+                       const char *name, uint32_t number, struct err *err)
 {
-    uint8_t root[ROOT_KEY], key[MASTER_KEY], wrapped[ROW_WRAPPED];
+    uint8_t key[MASTER_KEY], wrapped[ROW_WRAPPED];
     struct buf command = {0};
-    int rc = next_number(store, name, rotate, number, err);
+    int rc;
 
-    if (rc != 0) {
-        return rc;
-    }
-    if (!master_keys_root(store, root)) {
-        return no_root(err);
-    }
     rng_bytes(key, sizeof key);
-    seal_row(root, name, *number, key, wrapped);
-    mem_wipe(root, sizeof root);
+    seal_row(root, name, number, key, wrapped);
     mem_wipe(key, sizeof key);
-    command_master_key_put(&command, name, *number, wrapped, sizeof wrapped,
+    command_master_key_put(&command, name, number, wrapped, sizeof wrapped,
                            clock_real_ms());
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
@@ -513,54 +563,83 @@ int master_keys_add(struct store *store, const char *name, bool rotate,
                : rc;
 }
 
-/* The list, sealed by @root, as rows; free(). NULL: a key cannot be opened. */
-static struct meta_master_key *seal_all(const struct master_keys *k,
-                                        const uint8_t root[ROOT_KEY],
-                                        struct err *err)
+int master_keys_add(struct store *store, const char *name, bool rotate,
+                    uint32_t *number, struct err *err)
 {
-    struct meta_master_key *rows = mem_calloc(k->count + 1, sizeof *rows);
+    uint8_t root[ROOT_KEY];
+    int rc = next_number(store, name, rotate, number, err);
 
-    for (size_t i = 0; i < k->count; i++) {
-        const struct opened *o = &k->list[i];
-        if (!o->good) {
-            err_set(err, ERR_UNAVAILABLE,
-                    "this server's root key cannot decrypt the key %s",
-                    o->name);
-            free(rows);
-            return NULL;
-        }
-        memcpy(rows[i].name, o->name, sizeof o->name);
-        rows[i].number = o->number;
-        rows[i].wrapped_len = ROW_WRAPPED;
-        seal_row(root, o->name, o->number, o->key, rows[i].wrapped);
+    if (rc != 0) {
+        return rc;
     }
-    return rows;
+    if (!master_keys_root(store, root)) {
+        return no_root(err);
+    }
+    rc = add_version(store, root, name, *number, err);
+    mem_wipe(root, sizeof root);
+    return rc;
+}
+
+/* "s3" comes first, so that nothing else depends on a root key that has not
+ * become the current one. */
+int master_keys_renew(struct store *store, const uint8_t root[ROOT_KEY],
+                      struct err *err)
+{
+    const struct opened *s3;
+    uint32_t number;
+    struct rows rows;
+    int rc = lock_newest(store, &rows, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    s3 = search(store->master, MASTER_S3, 0);
+    number = s3 != NULL ? s3->number + 1 : 1;
+    pthread_mutex_unlock(&store->master->mutex);
+    rc = add_version(store, root, MASTER_S3, number, err);
+    for (size_t i = 0; i < rows.count && rc == 0; i++) {
+        const struct meta_master_key *row = &rows.items[i];
+        bool newest =
+            i + 1 == rows.count || strcmp(row->name, row[1].name) != 0;
+        if (newest && !row->disabled &&
+            !master_keys_is_readable(store, row->name, 0)) {
+            rc = add_version(store, root, row->name, row->number + 1, err);
+        }
+    }
+    free(rows.items);
+    return rc;
 }
 
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err)
 {
     struct master_keys *k = store->master;
-    uint8_t from[ROOT_MARK], to[ROOT_MARK];
-    struct meta_master_key *sealed;
+    struct meta_root_key last = {.entry = 0};
+    uint8_t to[ROOT_MARK];
     struct rows rows;
-    int rc = fetch(store, false, &rows, err);
+    int rc = meta_root_key(store->meta, &last, err);
 
+    if (rc == 0 || rc == ERR_NOT_FOUND) {
+        rc = lock_newest(store, &rows, err);
+    }
     if (rc != 0) {
         return rc;
     }
-    pthread_mutex_lock(&k->mutex);
-    install(k, &rows);
-    sealed = seal_all(k, root, err);
-    if (sealed != NULL) {
-        root_key_mark(k->roots.key[k->wraps], from);
-        root_key_mark(root, to);
-        command_root_key(command, from, to, revision, sealed, k->count,
-                         clock_real_ms());
+    for (size_t i = 0; i < k->count; i++) {
+        const struct opened *o = &k->list[i];
+        if (o->good) {
+            rows.items[i].wrapped_len = ROW_WRAPPED;
+            seal_row(root, o->name, o->number, o->key, rows.items[i].wrapped);
+        }
     }
-    pthread_mutex_unlock(&k->mutex);
-    free(sealed);
-    return sealed != NULL ? 0 : ERR_UNAVAILABLE;
+    if (!k->lost) { /* so that a rotation beside this one is noticed */
+        root_key_mark(k->roots.key[k->wraps], last.mark);
+    }
+    root_key_mark(root, to);
+    command_root_key(command, last.mark, to, revision, rows.items, rows.count,
+                     clock_real_ms());
+    unlock(store, &rows);
+    return 0;
 }
 
 int master_keys_disable(struct store *store, const char *name, bool disabled,
@@ -575,65 +654,131 @@ int master_keys_disable(struct store *store, const char *name, bool disabled,
     return rc;
 }
 
-/* Do the root keys open all that is there? */
-static int judge_roots(const struct store *store, size_t roots, size_t keys,
-                       const char *shut, struct err *err)
+/* ---- at the start ---- */
+
+/* Returns true if @row says that the current root key wraps it. The mutex is
+ * held. */
+static bool has_current_mark(const struct master_keys *k,
+                             const struct meta_master_key *row)
 {
-    char *source = root_source_text(store);
+    uint8_t mark[ROOT_MARK];
+
+    root_key_mark(k->roots.key[k->wraps], mark);
+    return row->wrapped_len == ROW_WRAPPED &&
+           memcmp(row->wrapped, mark, ROOT_MARK) == 0;
+}
+
+/* Do the root keys open all that they should? The mutex is held. */
+static int judge_roots(const struct store *store, const struct rows *rows,
+                       struct err *err)
+{
+    static const char if_lost[] =
+        "If it is lost, start with --master-key none and run `godwit kms root "
+        "rotate`";
+    const struct master_keys *k = store->master;
+    char *source = root_source_text(store), *own = root_source_own(store);
     int rc = 0;
 
-    if (keys > 0 && roots == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "%s: the root key is missing, but the master keys are "
-                     "encrypted with it. Restore it, or serve only unencrypted "
-                     "objects with --master-key none",
-                     source);
-    } else if (shut[0] != '\0') {
-        rc = err_set(
-            err, ERR_MISMATCH,
-            "%s: this root key cannot decrypt the master key %s, so the root "
-            "key is outdated or belongs to another store. Provide the right "
-            "root key, or serve only unencrypted objects with --master-key "
-            "none",
-            source, shut);
+    for (size_t i = 0; i < k->count && rc == 0; i++) {
+        if (k->roots.count == 0) {
+            rc =
+                err_set(err, ERR_NOT_FOUND,
+                        "%s: the root key is missing. Restore it%s. %s", source,
+                        store->cluster != NULL
+                            ? ", or first start a server that has this file"
+                            : "",
+                        if_lost);
+        } else if (!k->list[i].good &&
+                   (k->lost || has_current_mark(k, &rows->items[i]))) {
+            rc = err_set(err, ERR_MISMATCH,
+                         "%s: this root key cannot decrypt the master key %s. "
+                         "%s. %s",
+                         source, k->list[i].name,
+                         store->cluster != NULL && own != NULL
+                             ? "Move it away to get the other servers' key"
+                             : "Provide the right one",
+                         if_lost);
+        }
     }
     free(source);
+    free(own);
     return rc;
 }
 
-int master_keys_begin(struct store *store, struct err *err)
+static int judge_start(struct store *store, struct err *err)
 {
-    struct master_keys *k = store->master;
-    char shut[META_MASTER_NAME_MAX + 1] = "";
+    struct rows rows;
+    struct err why = {{0}};
+    int rc = lock_newest(store, &rows, &why);
+
+    if (rc != 0) {
+        log_errf(LOG_WARN, "could not read the master keys", "%s", why.text);
+        return 0;
+    }
+    rc = judge_roots(store, &rows, err);
+    unlock(store, &rows);
+    return rc;
+}
+
+/* The other servers may be starting, too. */
+static void fetch_roots(struct store *store, struct root_keys *out)
+{
+    struct buf keys = {0};
+    struct err why = {{0}};
+    int rc;
+
+    while ((rc = cluster_fetch_root_keys(store->cluster, &keys, &why)) != 0 &&
+           rc != ERR_PRECONDITION && cluster_is_starting(store->cluster)) {
+        clock_sleep_ms(FETCH_AGAIN_MS);
+    }
+    if (rc != 0) {
+        log_errf(LOG_WARN, "no other server gave the root key", "%s", why.text);
+    }
+    for (size_t at = 0; at + ROOT_KEY <= keys.len; at += ROOT_KEY) {
+        root_keys_add(out, keys.data + at);
+    }
+    buf_wipe(&keys);
+}
+
+/* The keys are stored only if they open the master keys. */
+static int get_from_others(struct store *store, const char *path,
+                           struct err *err)
+{
+    struct root_keys roots = {.count = 0};
+    int rc;
+
+    fetch_roots(store, &roots);
+    master_keys_use(store, &roots);
+    rc = judge_start(store, err);
+    if (rc == 0 && roots.count > 0 && access(path, F_OK) != 0) {
+        rc = root_keys_save(path, &roots, err);
+        log_line(LOG_WARN, "the root key was missing; another server gave it",
+                 "path", path, NULL);
+    }
+    mem_wipe(&roots, sizeof roots);
+    return rc;
+}
+
+/* Does nothing unless the catalogue certainly has no master key. */
+static void make_first_keys(struct store *store)
+{
+    size_t others = 0, silent;
     struct err why = {{0}};
     struct rows rows;
     uint32_t number;
-    size_t roots, keys;
-    int rc;
+    int rc = lock_newest(store, &rows, &why);
 
-    if (root_source_is_none(store) ||
-        (store->roles & (CLUSTER_ROLE_GATEWAY | CLUSTER_ROLE_META)) == 0) {
-        return 0;
-    }
-    rc = fetch(store, false, &rows, &why);
     if (rc == 0) {
-        pthread_mutex_lock(&k->mutex);
-        install(k, &rows);
-        roots = k->roots.count;
-        keys = k->count;
-        for (size_t i = 0; i < keys && shut[0] == '\0'; i++) {
-            if (!k->list[i].good) {
-                memcpy(shut, k->list[i].name, sizeof shut);
-            }
-        }
-        pthread_mutex_unlock(&k->mutex);
-        rc = judge_roots(store, roots, keys, shut, err);
-        if (rc != 0 || keys > 0) {
-            return rc;
-        }
-        if (roots == 0 && store->cluster == NULL) {
-            rc = master_keys_load(store, true, &why);
-        }
+        unlock(store, &rows);
+    }
+    if (rc != 0 || rows.count > 0) {
+        return;
+    }
+    if (store->cluster != NULL) {
+        cluster_count(store->cluster, &others, &silent);
+    }
+    if (!master_keys_has_root(store) && others == 0) {
+        rc = load(store, true, &why);
     }
     if (rc == 0) {
         rc = master_keys_add(store, MASTER_S3, false, &number, &why);
@@ -642,5 +787,25 @@ int master_keys_begin(struct store *store, struct err *err)
         log_errf(LOG_WARN, "could not create the default master key", "%s",
                  why.text);
     }
-    return 0;
+}
+
+int master_keys_begin(struct store *store, struct err *err)
+{
+    char *own;
+    int rc;
+
+    if (root_source_is_none(store) ||
+        (store->roles & (CLUSTER_ROLE_GATEWAY | CLUSTER_ROLE_META)) == 0) {
+        return 0;
+    }
+    own = root_source_own(store);
+    rc = judge_start(store, err);
+    if (rc == ERR_NOT_FOUND && store->cluster != NULL && own != NULL) {
+        rc = get_from_others(store, own, err);
+    }
+    if (rc == 0) {
+        make_first_keys(store);
+    }
+    free(own);
+    return rc;
 }

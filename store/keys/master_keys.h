@@ -22,6 +22,10 @@
  * The object id is random, and new whenever a key is wrapped. So each derived
  * key is used only once, and a master key can wrap any number of data keys.
  *
+ * The current root key is the one that wraps the newest version of "s3". If a
+ * lost root key was replaced (root_change.h), older versions are still wrapped
+ * by the lost key. They are kept, and can be used again if that key is found.
+ *
  * Master keys are read from the local copy of the catalogue, and cached in
  * decrypted form until meta_access_revision changes.
  * Threads: any; functions that block say so.
@@ -50,32 +54,46 @@ struct master_keys *master_keys_new(void);
 void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 
 /* Loads the root keys. If their source is the default file DATA/master.key and
- * that file is missing, @make decides what happens. If @make is true, the file
- * is created with a new key. If @make is false, the call succeeds, but nothing
- * can be encrypted or decrypted. */
+ * that file is missing, the call succeeds. It then creates the file with a new
+ * key if @make is true and the server has no catalogue yet. */
 int master_keys_load(struct store *store, bool make, struct err *err);
 /* Creates the master key "s3" if needed, and checks that the root keys can
- * decrypt the stored master keys. Call it once the catalogue is readable. It
- * blocks. Returns ERR_NOT_FOUND if root keys are needed but missing, and
- * ERR_MISMATCH if the root keys are wrong. */
+ * decrypt the stored master keys. Call it once the catalogue is readable. A
+ * member of a cluster that has no key file asks the other servers for the keys.
+ * The call blocks. Returns ERR_NOT_FOUND if root keys are needed but missing,
+ * and ERR_MISMATCH if the root keys are wrong. */
 int master_keys_begin(struct store *store, struct err *err);
 
 /* Copies the current root key to @out, which the caller must wipe. Returns
- * false if this server has no root key. The keys that sign receipts, audit
+ * false if this server does not have it. The keys that sign receipts, audit
  * checkpoints and sessions are derived from this key. */
 bool master_keys_root(const struct store *store, uint8_t out[ROOT_KEY]);
 bool master_keys_has_root(const struct store *store);
-/* Copies all root keys to @out, the newest first. The caller must wipe them.
- * *@wraps is set to the index of the current key, which is the one that wraps
- * the master keys. */
-void master_keys_roots(const struct store *store, struct root_keys *out,
-                       size_t *wraps);
+
+struct master_roots {
+    struct root_keys keys; /* the newest first */
+    bool is_needed;        /* there are master keys */
+    bool has_current;
+    size_t current;  /* the index of the current key, if @has_current */
+    unsigned in_use; /* a bit for each key that is current or wraps anything */
+};
+/* Copies all root keys to @out, which the caller must wipe. */
+void master_keys_roots(const struct store *store, struct master_roots *out);
 void master_keys_use(struct store *store, const struct root_keys *roots);
-/* Builds the catalogue command that wraps all master keys again, with the new
- * root key @root. Returns ERR_UNAVAILABLE if the master keys cannot be
- * decrypted. The call blocks. */
+/* Builds the catalogue command that makes @root the root key. It wraps every
+ * master key that this server can decrypt again, and leaves the others as they
+ * are. The call blocks. */
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err);
+
+/* Adds a version, wrapped by @root, to "s3" and to every other enabled master
+ * key whose newest version cannot be decrypted. That makes @root the current
+ * root key. The call blocks. */
+int master_keys_renew(struct store *store, const uint8_t root[ROOT_KEY],
+                      struct err *err);
+/* Returns true if this server can decrypt that version of a master key. */
+bool master_keys_is_readable(struct store *store, const char *name,
+                             uint32_t number);
 
 /* Returns true if @name has 1 to META_MASTER_NAME_MAX letters, digits or
  * characters of "-_./". */

@@ -15,6 +15,7 @@
 #include "crypto/root_key.h"
 #include "meta/meta.h"
 #include "store/keys/master_keys.h"
+#include "store/keys/root_file.h"
 #include "store/keys/root_source.h"
 #include "store/store.h"
 
@@ -25,38 +26,96 @@
 static pthread_mutex_t keys_mutex = PTHREAD_MUTEX_INITIALIZER;
 static atomic_uint changing;
 
-static bool has(const struct root_keys *keys, const uint8_t *key)
+/* Returns true if the operator provides the keys, so they must not be stored.
+ */
+static bool is_provided(const struct store *store)
 {
-    for (size_t i = 0; i < keys->count; i++) {
-        if (mem_diff(keys->key[i], key, ROOT_KEY) == 0) {
-            return true;
-        }
-    }
-    return false;
+    char *own = root_source_own(store);
+    bool provided = own == NULL && !root_source_is_none(store);
+
+    free(own);
+    return provided;
+}
+
+static int not_stored(const struct store *store, struct err *err)
+{
+    char *source = root_source_text(store);
+
+    err_set(err, ERR_PRECONDITION,
+            "the root key comes from %s, so Godwit does not store it; if it is "
+            "lost, put a new key there and run `godwit kms root rotate`",
+            source);
+    free(source);
+    return ERR_PRECONDITION;
 }
 
 /* ---- at each server ---- */
 
-void root_change_give(void *arg, struct buf *out)
+static bool has(void *arg)
 {
-    struct root_keys keys;
-    size_t wraps;
+    uint8_t root[ROOT_KEY];
+    bool there = master_keys_root(arg, root);
 
-    master_keys_roots(arg, &keys, &wraps);
-    buf_append(out, keys.key, keys.count * ROOT_KEY);
-    mem_wipe(&keys, sizeof keys);
+    mem_wipe(root, sizeof root);
+    return there;
 }
 
-/* What the operator says, read again. */
-static int take_theirs(struct store *store, const uint8_t *keys,
-                       struct err *err)
+static void give(void *arg, struct buf *out)
+{
+    struct master_roots own;
+
+    master_keys_roots(arg, &own);
+    buf_append(out, own.keys.key, own.keys.count * ROOT_KEY);
+    mem_wipe(&own, sizeof own);
+}
+
+static int give_stored(void *arg, struct buf *out, struct err *err)
+{
+    if (is_provided(arg)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the operator provides its root key, so provide it here "
+                       "in the same way");
+    }
+    if (has(arg)) {
+        give(arg, out);
+    }
+    return 0;
+}
+
+/* Does nothing on a server that has no key to store, or has stored it. */
+static int save(void *arg, struct err *err)
+{
+    struct master_roots own;
+    int rc = 0;
+
+    pthread_mutex_lock(&keys_mutex);
+    master_keys_roots(arg, &own);
+    if (own.has_current && !is_provided(arg) && !root_file_watch(arg)) {
+        rc = root_file_write(arg, &own.keys, err);
+        root_file_watch(arg);
+    }
+    pthread_mutex_unlock(&keys_mutex);
+    mem_wipe(&own, sizeof own);
+    return rc;
+}
+
+/* Reads the operator's source again. It may have lost the current key, and then
+ * the rotation is the only way to keep the master keys. */
+static int take_theirs(struct store *store, const struct master_roots *old,
+                       const uint8_t *keys, struct err *err)
 {
     struct root_keys theirs = {.count = 0};
     char *source = root_source_text(store);
-    int rc =
-        root_source_is_none(store) ? 0 : root_source_read(store, &theirs, err);
+    int rc = root_source_read(store, &theirs, err);
 
-    if (rc == 0 && (!has(&theirs, keys) || !has(&theirs, keys + ROOT_KEY))) {
+    for (size_t i = 0; i < old->keys.count; i++) {
+        if (old->in_use >> i & 1) {
+            root_keys_add(&theirs, old->keys.key[i]);
+        }
+    }
+    if (rc == ERR_NOT_FOUND ||
+        (rc == 0 && (!root_keys_has(&theirs, keys) ||
+                     !root_keys_has(&theirs, keys + ROOT_KEY)))) {
         rc = err_set(err, ERR_PRECONDITION,
                      "%s: must have the new key on its first line and the "
                      "current key on the second",
@@ -70,110 +129,154 @@ static int take_theirs(struct store *store, const uint8_t *keys,
     return rc;
 }
 
-/* Others that stand in the file may be of a change that goes on beside this. */
-static int take_ours(struct store *store, const char *path, const uint8_t *keys,
-                     struct err *err)
+/* Others that stand in the file may be of a change that goes on beside this. In
+ * place of a lost current key, @keys has the new key a second time. */
+static int take_ours(struct store *store, const struct master_roots *old,
+                     const uint8_t *keys, struct err *err)
 {
-    struct root_keys old, all = {.count = 0};
-    size_t wraps;
+    bool replaces_lost = mem_diff(keys, keys + ROOT_KEY, ROOT_KEY) == 0;
+    struct root_keys all = {.count = 0};
     int rc;
 
-    master_keys_roots(store, &old, &wraps);
-    if (old.count > 0 && !has(&old, keys + ROOT_KEY)) {
-        mem_wipe(&old, sizeof old);
+    if (old->has_current && !root_keys_has(&old->keys, keys + ROOT_KEY)) {
         return err_set(
             err, ERR_DENIED,
             "a new root key must be sent together with the current one");
     }
+    if (!old->has_current && root_source_is_none(store) && !replaces_lost) {
+        return err_set(err, ERR_PRECONDITION,
+                       "restart this server without --master-key none first");
+    }
     root_keys_add(&all, keys);
     root_keys_add(&all, keys + ROOT_KEY);
-    if (old.count > 0) {
-        root_keys_add(&all, old.key[wraps]);
+    for (size_t i = 0; i < old->keys.count; i++) {
+        if (old->in_use >> i & 1) {
+            root_keys_add(&all, old->keys.key[i]);
+        }
     }
-    for (size_t i = 0; i < old.count; i++) {
-        root_keys_add(&all, old.key[i]);
+    for (size_t i = 0; i < old->keys.count; i++) {
+        root_keys_add(&all, old->keys.key[i]);
     }
-    rc = root_keys_save(path, &all, err);
-    if (rc == 0) {
-        master_keys_use(store, &all);
-    }
-    mem_wipe(&old, sizeof old);
+    rc = root_file_write(store, &all, err);
     mem_wipe(&all, sizeof all);
     return rc;
 }
 
-int root_change_take(void *arg, const uint8_t *keys, struct err *err)
+/* Step 1. @keys holds the new key, followed by the current one. */
+static int take(void *arg, const uint8_t *keys, struct err *err)
 {
-    struct store *store = arg;
-    char *own = root_source_own(store);
+    struct master_roots old;
     int rc;
 
     pthread_mutex_lock(&keys_mutex);
-    rc = own != NULL ? take_ours(store, own, keys, err)
-                     : take_theirs(store, keys, err);
+    master_keys_roots(arg, &old);
+    rc = is_provided(arg) ? take_theirs(arg, &old, keys, err)
+                          : take_ours(arg, &old, keys, err);
     pthread_mutex_unlock(&keys_mutex);
-    free(own);
+    mem_wipe(&old, sizeof old);
     return rc;
 }
 
+void root_change_serve(struct store *store)
+{
+    cluster_use_root_keys(
+        store->cluster, &(struct cluster_root_keys){.arg = store,
+                                                    .give = give,
+                                                    .take = take,
+                                                    .has = has,
+                                                    .give_stored = give_stored,
+                                                    .save = save});
+}
+
+/* A file that cannot be replaced has an alarm, or holds the operator's keys. */
 void root_change_end(struct store *store)
 {
-    char *own = root_source_own(store);
-    struct root_keys keys;
+    struct master_roots own;
     struct err err = {{0}};
-    size_t wraps;
+    size_t count;
 
     pthread_mutex_lock(&keys_mutex);
-    master_keys_roots(store, &keys, &wraps);
-    if (own != NULL && wraps + 1 < keys.count && atomic_load(&changing) == 0) {
-        keys.count = wraps + 1;
-        if (root_keys_save(own, &keys, &err) == 0) {
-            master_keys_use(store, &keys);
-            log_errf(LOG_INFO, "the old root key was removed", "%s", own);
+    master_keys_roots(store, &own);
+    count = own.keys.count;
+    while (own.has_current && !(own.in_use >> (own.keys.count - 1) & 1)) {
+        own.keys.count--;
+    }
+    if (own.keys.count < count && !is_provided(store) &&
+        atomic_load(&changing) == 0 && root_file_may_write(store, NULL) == 0) {
+        if (root_file_write(store, &own.keys, &err) == 0) {
+            log_line(LOG_INFO, "the old root key was removed", NULL);
         } else {
             log_errf(LOG_WARN, "could not remove the old root key", "%s",
                      err.text);
         }
     }
     pthread_mutex_unlock(&keys_mutex);
-    mem_wipe(&keys, sizeof keys);
-    free(own);
+    mem_wipe(&own, sizeof own);
 }
 
 /* ---- where it is asked for ---- */
+
+int root_save(struct store *store, struct err *err)
+{
+    int rc;
+
+    if (is_provided(store)) {
+        return not_stored(store, err);
+    }
+    if (!has(store)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this server has no root key to save; if no server has "
+                       "it, run `godwit kms root rotate`");
+    }
+    rc = save(store, err);
+    if (rc == 0 && store->cluster != NULL) {
+        rc = cluster_save_root_keys(store->cluster, err);
+        rc = rc == 0 ? 0
+                     : err_wrap(err, ERR_PRECONDITION,
+                                "the key was saved here, but not everywhere");
+    }
+    return rc;
+}
+
+/* Gets a new key, or the one that is left from a change that was cut off. */
+static void draw(const struct master_roots *own, uint8_t out[ROOT_KEY])
+{
+    if (own->keys.count > 0 && !(own->in_use & 1)) {
+        memcpy(out, own->keys.key[0], ROOT_KEY);
+    } else {
+        rng_bytes(out, ROOT_KEY);
+    }
+}
 
 /* The new key and the present one. */
 static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
                   struct err *err)
 {
-    char *own = root_source_own(store), *source = root_source_text(store);
-    struct root_keys have, first;
-    size_t wraps;
+    char *source = root_source_text(store);
+    struct root_keys theirs = {.count = 0};
+    struct master_roots own;
     int rc = 0;
 
-    master_keys_roots(store, &have, &wraps);
-    first = have;
-    if (have.count == 0) {
+    master_keys_roots(store, &own);
+    memcpy(keys + ROOT_KEY, own.keys.key[own.current], ROOT_KEY);
+    if (!own.has_current) {
         rc = err_set(err, ERR_PRECONDITION, "this server has no root key");
-    } else if (own == NULL) {
-        rc = root_source_read(store, &first, err);
-    } else if (wraps == 0) {
-        rng_bytes(first.key[0], ROOT_KEY);
-    } /* else it is left from a change that was cut off */
-    if (rc == 0) {
-        memcpy(keys, first.key[0], ROOT_KEY);
-        memcpy(keys + ROOT_KEY, have.key[wraps], ROOT_KEY);
-        if (mem_diff(keys, keys + ROOT_KEY, ROOT_KEY) == 0) {
-            rc = err_set(err, ERR_PRECONDITION,
-                         "%s: the first line still holds the current key; on "
-                         "every server, put the new key on a line above it",
-                         source);
-        }
+    } else if (!is_provided(store)) {
+        draw(&own, keys);
+    } else if ((rc = root_source_read(store, &theirs, err)) == 0) {
+        memcpy(keys, theirs.key[0], ROOT_KEY);
+    } else {
+        rc = err_wrap(err, ERR_PRECONDITION, "cannot read the new root key");
     }
-    mem_wipe(&have, sizeof have);
-    mem_wipe(&first, sizeof first);
+    if (rc == 0 && mem_diff(keys, keys + ROOT_KEY, ROOT_KEY) == 0) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "%s: the first line still holds the current key; on "
+                     "every server, put the new key on a line above it",
+                     source);
+    }
+    mem_wipe(&own, sizeof own);
+    mem_wipe(&theirs, sizeof theirs);
     free(source);
-    free(own);
     return rc;
 }
 
@@ -198,25 +301,87 @@ static int wrap_anew(struct store *store, const uint8_t keys[2 * ROOT_KEY],
     return rc;
 }
 
+/* Steps 1 and 2. */
+static int change_to(struct store *store, const uint8_t keys[2 * ROOT_KEY],
+                     struct err *err)
+{
+    bool moved = true;
+    int rc = take(store, keys, err);
+
+    for (int i = 0; i < TRIES && moved && (rc == 0 || i > 0); i++) {
+        moved = false;
+        rc = wrap_anew(store, keys, &moved, err);
+    }
+    return rc;
+}
+
 int root_change(struct store *store, struct err *err)
 {
     uint8_t keys[2 * ROOT_KEY];
-    bool moved = true;
     int rc;
 
     atomic_fetch_add(&changing, 1);
     rc = choose(store, keys, err);
     if (rc == 0) {
-        rc = root_change_take(store, keys, err);
-    }
-    for (int i = 0; i < TRIES && moved && (rc == 0 || i > 0); i++) {
-        moved = false;
-        rc = wrap_anew(store, keys, &moved, err);
+        rc = change_to(store, keys, err);
     }
     mem_wipe(keys, sizeof keys);
     atomic_fetch_sub(&changing, 1);
     if (rc == 0) {
         root_change_end(store);
+        root_file_watch(store);
     }
+    return rc;
+}
+
+int root_may_replace_lost(struct store *store, struct err *err)
+{
+    uint32_t holder = 0;
+    int rc = 0;
+
+    if (store->cluster != NULL) {
+        rc = cluster_find_root_key(store->cluster, &holder, err);
+    }
+    if (rc != 0) {
+        return err_wrap(err, ERR_PRECONDITION,
+                        "another server may still have the root key");
+    }
+    if (holder != 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this server has no root key, but server %u has it; "
+                       "start this server without --master-key none, or with "
+                       "that server's option",
+                       holder);
+    }
+    if (is_provided(store) ||
+        (store->roles & (CLUSTER_ROLE_GATEWAY | CLUSTER_ROLE_META)) == 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this server cannot store a root key; ask another one");
+    }
+    if (master_keys_check(store, MASTER_S3, true, NULL) == ERR_DENIED) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the master key s3 is disabled; enable it first");
+    }
+    return root_file_may_write(store, err);
+}
+
+int root_replace_lost(struct store *store, struct err *err)
+{
+    uint8_t keys[2 * ROOT_KEY];
+    struct master_roots own;
+    int rc;
+
+    atomic_fetch_add(&changing, 1);
+    master_keys_roots(store, &own);
+    draw(&own, keys);
+    memcpy(keys + ROOT_KEY, keys, ROOT_KEY);
+    rc = change_to(store, keys, err);
+    if (rc == 0) {
+        rc = master_keys_renew(store, keys, err);
+    }
+    mem_wipe(keys, sizeof keys);
+    mem_wipe(&own, sizeof own);
+    atomic_fetch_sub(&changing, 1);
+    root_file_watch(store);
     return rc;
 }

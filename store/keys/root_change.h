@@ -24,14 +24,15 @@
  * the old root key can then no longer sign. Encrypting DATA/master.key with an
  * outer key and rotating only the outer key would not achieve this.
  *
+ * If no server has the root key any more, root_replace_lost takes the same
+ * steps, but cannot wrap the master keys again. It keeps them as they are, and
+ * adds new versions for new objects.
+ *
  * Threads: any; functions that block say so.
  */
 #ifndef GODWIT_STORE_ROOT_CHANGE_H
 #define GODWIT_STORE_ROOT_CHANGE_H
 
-#include <stdint.h>
-
-struct buf;
 struct err;
 struct store;
 
@@ -40,12 +41,19 @@ struct store;
  * the new key is missing from the key source of some server, and
  * ERR_UNAVAILABLE if a server does not answer. */
 int root_change(struct store *store, struct err *err);
-/* Accepts a new root key on this server (step 1 above). @keys holds the new
- * key, followed by the current one. @arg is the struct store. */
-int root_change_take(void *arg, const uint8_t *keys, struct err *err);
-/* Appends all root keys to @out, the newest first, for a server that is joining
- * the cluster. @arg is the struct store. */
-void root_change_give(void *arg, struct buf *out);
+/* Returns ERR_PRECONDITION, or another error, unless root_replace_lost may be
+ * called: all servers must answer, and none may have the root key. It blocks.
+ */
+int root_may_replace_lost(struct store *store, struct err *err);
+/* Makes a new root key in place of a lost one, and stores it in DATA/master.key
+ * of every server. What the lost key protects stays unreadable. It blocks. */
+int root_replace_lost(struct store *store, struct err *err);
+/* Writes the root keys to DATA/master.key again, on every server that keeps
+ * them there. Returns ERR_PRECONDITION if this server does not, or if a file
+ * holds another key. It blocks. */
+int root_save(struct store *store, struct err *err);
+/* Lets the other servers of the cluster ask this one about root keys. */
+void root_change_serve(struct store *store);
 /* Removes the old root key from DATA/master.key if a rotation has made it
  * unnecessary (step 3 above). */
 void root_change_end(struct store *store);

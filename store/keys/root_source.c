@@ -29,7 +29,12 @@ char *root_source_own(const struct store *store)
     return o->master_key != NULL || o->master_key_passphrase != NULL ||
                    o->master_key_command != NULL
                ? NULL
-               : mem_printf("%s/master.key", o->data);
+               : root_source_file(store);
+}
+
+char *root_source_file(const struct store *store)
+{
+    return mem_printf("%s/master.key", store->options->data);
 }
 
 bool root_source_is_none(const struct store *store)

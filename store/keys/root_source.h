@@ -25,6 +25,9 @@ int root_source_check(const struct server_options *o, struct err *err);
 /* Returns the path of DATA/master.key if that is the source, and NULL
  * otherwise. The caller frees it. */
 char *root_source_own(const struct store *store);
+/* Returns the path of DATA/master.key, whatever the source. The caller frees
+ * it. */
+char *root_source_file(const struct store *store);
 bool root_source_is_none(const struct store *store);
 /* Returns a description of where the root keys come from, for use in error
  * messages. The caller frees it. */

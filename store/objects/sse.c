@@ -10,9 +10,11 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "meta/meta.h"
+#include "meta/read/meta_attrs.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
@@ -134,6 +136,17 @@ void sse_how_of(const void *attrs, size_t len, struct sse_how *how)
 
     read_envelope(attrs, len, &e);
     *how = e.how;
+}
+
+int sse_count_wrapped(struct store *store, uint64_t *count, struct err *err)
+{
+    struct buf name = {0};
+    int rc;
+
+    put_text(&name, WRAPPED_KEY);
+    rc = meta_attrs_count(store->meta, name.data, name.len, count, err);
+    buf_free(&name);
+    return rc;
 }
 
 void sse_attrs(const struct sse *s, struct buf *attrs)

@@ -636,9 +636,7 @@ int store_open_member(struct store *store, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    cluster_use_root_keys(
-        store->cluster,
-        &(struct cluster_root_keys){store, root_change_give, root_change_take});
+    root_change_serve(store);
     found = look_at_drives(store);
     drives_serve(store->drives, cluster_net(store->cluster));
     cluster_use_drives(store->cluster, store->drives);

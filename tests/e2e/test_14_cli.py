@@ -390,7 +390,7 @@ def test_bash_completes_commands_options_and_buckets(server):
     ("node dr", "drain"),
     ("event ", "ls target"),
     ("event target ", "add rm"),
-    ("kms root ", "rotate"),
+    ("kms root ", "rotate save"),
     ("audit level ", "all denied none writes"),
     ("policy d", "diff dry-run"),
     ("policy template e", "encrypted expiring"),

@@ -1,0 +1,31 @@
+/* root_file.h: keeps the root key available for the server's next start.
+ *
+ * A running server has its root key in memory, so it is the last chance to save
+ * a key whose file was lost. Two rules hold for DATA/master.key:
+ * - it is never replaced if it holds a key that the server does not have;
+ * - it never gets a key that this server read from another source.
+ *
+ * Threads: any; the functions block.
+ */
+#ifndef GODWIT_STORE_ROOT_FILE_H
+#define GODWIT_STORE_ROOT_FILE_H
+
+#include <stdbool.h>
+
+struct err;
+struct root_keys;
+struct store;
+
+/* Writes @keys to DATA/master.key, and uses them from now on. Returns
+ * ERR_PRECONDITION if the file holds anything but the keys that are in use. */
+int root_file_write(struct store *store, const struct root_keys *keys,
+                    struct err *err);
+/* Returns the error that root_file_write would return for the file's content.
+ */
+int root_file_may_write(struct store *store, struct err *err);
+/* Raises or clears the alarms "root-key-file" and "root-key-none". Returns
+ * false if the root key is not in its file. It does not run the command of
+ * --master-key-command. */
+bool root_file_watch(struct store *store);
+
+#endif

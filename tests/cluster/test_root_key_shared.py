@@ -1,0 +1,66 @@
+"""The servers of a cluster help each other after the loss of root key files."""
+import pathlib
+
+from cluster import Cluster, persist
+from util import eventually
+
+S3 = [("x-amz-server-side-encryption", "AES256")]
+NONE = ["--master-key", "none"]
+
+
+def key_file(member):
+    return pathlib.Path(member.data, "master.key")
+
+
+def restart(member, flags):
+    member.stop()
+    member.more = flags
+    member.start()
+
+
+def alarms(member):
+    return {(a["name"], a["server"]) for a in member.status()["alarms"]}
+
+
+def test_lost_files_come_back_and_a_lost_key_is_replaced(tmp_path):
+    with Cluster(2, flags=["--drives", "3"]) as c:
+        one, two = c.members
+        key = key_file(one).read_text()
+        persist(lambda: one.raw().request("PUT", "bkt"))
+        persist(lambda: one.raw().put("bkt", "k", b"secret", S3))
+
+        # While it runs, and at its start.
+        key_file(two).unlink()
+        eventually(lambda: alarms(one) == {("root-key-file", 2)})
+        assert one.cli("kms", "root", "save").returncode == 0
+        assert key_file(two).read_text() == key
+        key_file(two).unlink()
+        restart(two, [])
+        assert key_file(two).read_text() == key
+        assert persist(lambda: two.raw().get("bkt", "k")).body == b"secret"
+
+        # A key that the operator provides is not handed out to be stored.
+        key_file(one).rename(tmp_path / "key")
+        restart(one, ["--master-key", str(tmp_path / "key")])
+        two.stop()
+        key_file(two).unlink()
+        two.may_end = True
+        assert two.spawn().ended() == 1
+        assert "the root key is missing" in two.log() and not key_file(two).exists()
+
+        # No key is replaced that another server has, or may have.
+        two.more = NONE
+        two.start()
+        eventually(lambda: "server 1 has it" in two.cli(
+            "kms", "root", "rotate", "--accept-loss").stderr)
+        two.stop()
+        restart(one, NONE)
+        assert "another server may still have" in one.cli(
+            "kms", "root", "rotate", "--accept-loss").stderr
+        two.start()
+        eventually(lambda: "encrypted objects: 1" in one.cli("kms", "root", "rotate").stderr)
+        assert one.cli("kms", "root", "rotate", "--accept-loss").returncode == 0
+        assert key_file(one).read_text() == key_file(two).read_text() != key
+        restart(two, [])
+        persist(lambda: two.raw().put("bkt", "new", b"new", S3))
+        assert persist(lambda: one.raw().get("bkt", "new")).body == b"new"
