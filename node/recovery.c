@@ -237,12 +237,14 @@ static int read_header(struct recovery *r, struct segment *g,
         g->state = SEGMENT_BAD; /* was put here by hand; leave it alone */
     } else if (status == 0) {
         g->state = g->header.in_use ? SEGMENT_SEALED : SEGMENT_FREE;
-    } else if (status == ERR_NOT_FOUND) {
-        g->state = SEGMENT_FREE;
-        status = 0;
-    } else if (status == ERR_CORRUPT) {
-        g->state = guess_header(&w, g->file_bytes, &g->header) ? SEGMENT_SEALED
-                                                               : SEGMENT_BAD;
+    } else if (status == ERR_NOT_FOUND || status == ERR_CORRUPT) {
+        /* Zeros mean an unused segment only if no record or footer follows. */
+        struct segment_header guess = {0};
+        bool used = guess_header(&w, g->file_bytes, &guess);
+        g->header = used ? guess : g->header;
+        g->state = used                    ? SEGMENT_SEALED
+                   : status == ERR_CORRUPT ? SEGMENT_BAD
+                                           : SEGMENT_FREE;
         status = w.errors > 0 && !r->tolerate
                      ? err_set(err, ERR_IO, "cannot read the segment")
                      : 0;

@@ -203,6 +203,15 @@ def test_deletions_that_a_drive_missed_explain_its_orphans(store, tmp, drives):
     assert alarms(store) == set()
 
 
+def test_a_segment_whose_header_was_zeroed_is_not_taken_for_free(store, drives):
+    bodies = fill(store, "k")
+    store.stop()
+    for path in glob.glob(os.path.dirname(drives[0]) + "/drive*/*.seg"):
+        with open(path, "r+b") as segment:
+            segment.write(bytes(4096))
+    assert_has(store.start(), bodies | fill(store, "more"))
+
+
 @pytest.mark.parametrize("cluster", (False, True))
 def test_a_start_without_the_catalogue_fails_and_leaves_nothing(
         make_server, tmp, drives, cluster):
