@@ -1,0 +1,463 @@
+"""An operator who makes random mistakes, and then puts back what was taken away.
+
+    with World(servers=3, seed=7) as world:
+        world.sequence()
+
+A sequence has one to three mistakes. The servers run with each of them, with
+flags that make them delete at once what they think they may, and clients go on
+writing. Then every acknowledged object must be there, with the right bytes.
+
+A write is not counted if its loss is what the operator asked for: while a restore
+is in place that will be undone, or after all folders of all servers were rolled
+back. A mistake never takes the content of more drives than 4+2 can rebuild.
+"""
+import http.client
+import itertools
+import os
+import random
+import shutil
+import signal
+import time
+
+from mistakes import (HASTY, asides, copy_folder, let_jobs_run, replace_folder,
+                      status)
+from server import Server, free_port, run_godwit, scratch
+from util import blob, eventually
+
+SIZES = (0, 900, 4096, 20_000, 300_000)
+SSE = {"x-amz-server-side-encryption": "AES256"}
+DOUBTS = {"catalogue-restored", "catalogue-behind", "shards-kept"}
+# How long servers get to show what they make of a mistake. If that is too short,
+# the sequence tests less, but does not fail.
+REACTION_S = 3
+UNANSWERED = (OSError, http.client.HTTPException)
+
+
+class Machine(Server):
+    def __init__(self, folder, drives, flags):
+        self.drives = [f"{folder}/drive{i}" for i in range(drives)]
+        self.usual = [*flags, *(x for d in self.drives for x in ("--drive", d))]
+        super().__init__(data=f"{folder}/data", flags=self.usual, start=False)
+        self.folder = folder
+        self.meta = f"{self.data}/meta"
+
+    def is_ready(self):
+        return self.alive() and self.health("ready") == 200
+
+    def spawn(self):
+        if not self.alive():
+            self.process = None
+            self.start(wait=False)
+
+    def end(self, kill):
+        if self.alive() and not kill:
+            self.stop()
+        self.kill9()
+
+
+class World:
+    def __init__(self, servers, seed):
+        self.rng = random.Random(f"{servers}/{seed}")
+        self.top = scratch()
+        self.machines, self.clones, self.story = [], [], []
+        self.objects, self.tried = {}, {}
+        self.names = 0
+        flags = [*HASTY, "--partitions", self.rng.choice("112")]
+        self.clustered = servers > 1 or self.rng.random() < 0.3
+        try:
+            for i in range(servers):
+                self.add_machine(i, 6 // servers, flags)
+            self.wait_well()
+            assert self.machines[0].raw().request("PUT", "bkt").status == 200
+        except BaseException:
+            self.close()
+            raise
+
+    def add_machine(self, i, drives, flags):
+        if self.clustered:
+            flags = [*flags, "--cluster", f"127.0.0.1:{free_port()}",
+                     "--zone", f"z{i}"]
+        m = Machine(f"{self.top}/s{i}", drives, flags)
+        self.machines.append(m)
+        if i > 0:
+            first = self.machines[0]
+            token = run_godwit("token", "create", "--data", first.data)
+            m.flags += ["--token", token.stdout.split()[-1], "--join",
+                        first.usual[first.usual.index("--cluster") + 1]]
+        m.start()
+        m.flags = list(m.usual)
+
+    def close(self):
+        for m in self.machines + self.clones:
+            m.kill9()
+            m.remove()
+        shutil.rmtree(self.top, ignore_errors=True)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, error, _):
+        if kind is not None:
+            error.add_note("\n".join(
+                [*self.story, *(f"--- {m.folder}\n{m.log(25)}"
+                                for m in self.machines)]))
+        self.close()
+
+    def spare(self):
+        """Returns an unused path."""
+        self.names += 1
+        return f"{self.top}/spare/{self.names}"
+
+    def tell(self, what, *machines):
+        self.story.append(f"{what} {[os.path.basename(m.folder) for m in machines]}")
+
+    # Clients.
+    def request(self, m, method, key, body=b"", headers=()):
+        """Returns None if there is no answer."""
+        raw = m.raw()
+        try:
+            connection = raw.connect(timeout=20)
+            reply = raw.request(method, "bkt", key, body=body, headers=headers,
+                                connection=connection)
+            connection.close()
+            return reply
+        except UNANSWERED:
+            return None
+
+    def write(self, machines, count, counted=True):
+        for _ in range(count):
+            m = self.rng.choice(machines)
+            if self.objects and self.rng.random() < 0.25:
+                key = self.rng.choice(sorted(self.objects))
+                reply = self.request(m, "DELETE", key)
+                refused = reply is not None and b"read-only" in reply.body
+                if counted and not refused:  # it may have taken effect
+                    del self.objects[key]
+                continue
+            key = f"k{len(self.tried)}"
+            body = self.tried[key] = blob(self.rng.choice(SIZES), key)
+            reply = self.request(m, "PUT", key, body,
+                                 self.rng.choice(({}, {}, SSE)))
+            if counted and reply is not None and reply.status == 200:
+                self.objects[key] = body
+
+    def read_some(self, machines):
+        """Errors are allowed, wrong bytes never."""
+        for key in self.rng.sample(sorted(self.tried), min(4, len(self.tried))):
+            reply = self.request(self.rng.choice(machines), "GET", key)
+            if reply is not None and reply.status == 200:
+                assert reply.body == self.tried[key], f"{key} has wrong bytes"
+
+    def check(self):
+        for key, body in self.objects.items():
+            reply = self.request(self.rng.choice(self.machines), "GET", key)
+            assert reply is not None and reply.status == 200, (key, reply)
+            assert reply.body == body, f"{key} has wrong bytes"
+
+    # Servers.
+    def stop(self, *machines):
+        """Stops at least @machines."""
+        everyone = self.rng.random() < 0.3
+        for m in self.machines:
+            if m.is_ready():  # so that it has all that was acknowledged
+                self.request(m, "HEAD", "none")
+        for m in self.machines if everyone else machines:
+            m.end(kill=self.rng.random() < 0.5)
+
+    def wait_ready(self):
+        for m in self.machines:
+            m.spawn()
+        for m in self.machines:
+            m.wait_ready()
+
+    def wait_well(self):
+        def well(m):
+            if DOUBTS & {alarm["name"] for alarm in status(m)["alarms"]}:
+                m.cli("catalogue", "resume", "--yes", check=False)
+            self.said = m.cli("status", check=False)
+            return self.said.returncode == 0
+
+        self.wait_ready()
+        try:
+            eventually(lambda: all(map(well, self.machines)), timeout=90)
+        except AssertionError:
+            raise AssertionError(self.said.stdout.decode()) from None
+
+    def run_with_mistakes(self):
+        everyone = self.machines + self.clones
+        for m in everyone:
+            m.spawn()
+        end = time.monotonic() + REACTION_S
+        while time.monotonic() < end and any(
+                m.alive() and not m.is_ready() for m in everyone):
+            time.sleep(0.02)
+        ready = [m for m in everyone if m.is_ready()]
+        self.tell("ready:", *ready)
+        self.healed |= set(ready)
+        # With a server down, a drive can get two shards of a chunk.
+        if ready and (set(self.machines) <= set(ready) or not self.emptied):
+            self.write(ready, 5, counted=not self.doomed)
+            self.read_some(ready)
+        for m in ready:
+            try:
+                let_jobs_run(m, timeout=REACTION_S)
+            except (AssertionError, *UNANSWERED):
+                pass
+
+    # Mistakes. Each is made on stopped servers, and returns how to put it right.
+    def replace(self, folder, copy=None):
+        """Takes @folder away, and leaves a copy of @copy or nothing."""
+        kept = self.spare()
+        shutil.move(folder, kept)
+        if copy:
+            copy_folder(copy, folder)
+        return lambda: replace_folder(kept, folder)
+
+    def wipe_catalogue(self, m):
+        return self.replace(m.meta)
+
+    def wipe_data(self, m):
+        keys = self.spare()
+        shutil.copy(m.credentials_path, keys)
+        undo = self.replace(m.data)
+        os.mkdir(m.data)
+        shutil.copy(keys, m.credentials_path)  # for the clients of this test
+        return undo
+
+    def roll_back_catalogue(self, m):
+        return self.replace(m.meta, f"{m.snapshot}/data/meta")
+
+    def roll_back_data(self, m):
+        return self.replace(m.data, f"{m.snapshot}/data")
+
+    def roll_back_machine(self, m):
+        return self.replace(m.folder, m.snapshot)
+
+    def rejoin(self, m):
+        before = asides(m.data)
+        run_godwit("catalogue", "rejoin", "--data", m.data, "--yes")
+        return self.undo_setting_aside(m, before)
+
+    def undo_setting_aside(self, m, before):
+        new = [aside for aside in asides(m.data) if aside not in before]
+        return lambda: new and replace_folder(new[-1], m.meta)
+
+    def flip_catalogue(self, m):
+        """A page that the server has rewritten meanwhile needs no repair."""
+        if len(self.machines) == 1:
+            m.start().stop()  # which leaves no WAL
+        path = f"{m.meta}/catalogue.db"
+        at = self.rng.randrange(os.path.getsize(path))
+        damaged = flip(path, at)
+        return lambda: (len(self.machines) == 1 and page_at(path, at) == damaged
+                        and flip(path, at))
+
+    def forget_drives(self, m):
+        keep = self.rng.choice((0, len(m.drives) - 1))
+        m.flags = m.usual[:len(m.usual) - 2 * (len(m.drives) - keep)]
+        return lambda: setattr(m, "flags", list(m.usual))
+
+    def forget_cluster(self, m):
+        if "--cluster" in m.flags:
+            at = m.flags.index("--cluster")
+            m.flags = m.flags[:at] + m.flags[at + 2:]
+        return lambda: setattr(m, "flags", list(m.usual))
+
+    def swap_drives(self, m):
+        other = self.rng.choice(self.machines)
+        other.end(kill=False)
+        a, b = m.drives[0], other.drives[-1]
+
+        def swap():
+            other.end(kill=False)
+            between = self.spare()
+            for source, target in (a, between), (b, a), (between, b):
+                shutil.move(source, target)
+
+        swap()
+        return swap
+
+    def wipe_drives(self, m):
+        undos = [self.replace(drive) for drive in self.some_drives(m)]
+        return lambda: [undo() for undo in undos]
+
+    def roll_back_drives(self, m):
+        undos = [self.replace(d, f"{m.snapshot}/{os.path.basename(d)}")
+                 for d in self.some_drives(m)]
+        return lambda: [undo() for undo in undos]
+
+    def flip_drives(self, m):
+        for drive in self.some_drives(m):
+            path = os.path.join(drive, self.rng.choice(sorted(
+                set(os.listdir(drive)) - {"drive"})))
+            if size := os.path.getsize(path):
+                flip(path, self.rng.randrange(min(size, 1 << 20)))
+        return lambda: None
+
+    def some_drives(self, m):
+        return self.rng.sample(m.drives, self.rng.randint(1, 2))
+
+    def clone(self, m):
+        """The copy starts beside the original, on a copy of the drives or not."""
+        flags = m.usual[:-2 * len(m.drives)]
+        if self.clustered:
+            flags[flags.index("--cluster") + 1] = f"127.0.0.1:{free_port()}"
+        clone = Machine(self.spare(), len(m.drives), flags)
+        copy_folder(m.folder, clone.folder)
+        if len(self.machines) == 1 or self.rng.random() < 0.5:
+            clone.flags = flags + m.usual[-2 * len(m.drives):]
+        self.wait_ready()
+        self.clones.append(clone)
+
+        def undo():
+            self.clones.remove(clone)
+            clone.kill9()
+            clone.remove()
+
+        return undo
+
+    def restore(self, m):
+        before = {each: asides(each.data) for each in self.machines}
+        said = run_godwit("catalogue", "restore", "--data", m.data, "--from",
+                          self.backup, "--force")
+        assert said.returncode == 0, said
+        for other in self.machines:
+            if other is not m and self.rng.random() < 0.8:
+                run_godwit("catalogue", "rejoin", "--data", other.data, "--yes")
+        undos = [self.undo_setting_aside(*each) for each in before.items()]
+        return lambda: [undo() for undo in undos]
+
+    def roll_back_everything(self, _):
+        undos = [self.roll_back_machine(m) for m in self.machines]
+        return lambda: [undo() for undo in undos]
+
+    def roll_back_catalogues(self, _):
+        undos = [self.roll_back_catalogue(m) for m in self.machines]
+        return lambda: [undo() for undo in undos]
+
+    def wipe_catalogues(self, _):
+        undos = [self.wipe_catalogue(m) for m in self.machines]
+        return lambda: [undo() for undo in undos]
+
+    # A sequence.
+    def take_snapshots(self):
+        """Of running or stopped servers. Each misses some writes."""
+        self.backup = self.spare()
+        self.machines[0].cli("catalogue", "backup", "--output", self.backup)
+        for m in self.machines:
+            m.snapshot = self.spare()
+            if self.rng.random() < 0.7:
+                m.process.send_signal(signal.SIGSTOP)
+                copy_folder(m.folder, m.snapshot)
+                m.process.send_signal(signal.SIGCONT)
+            else:
+                m.end(kill=self.rng.random() < 0.5)
+                copy_folder(m.folder, m.snapshot)
+                self.wait_well()
+        self.wait_well()
+        self.write(self.machines, 5)
+        assert self.request(self.machines[0], "PUT", "last").status == 200
+
+    def choose(self, taken):
+        """Returns a mistake, its server, whether it is made on all servers, and what
+        it uses up; or None if earlier mistakes have @taken everything."""
+        choices = []
+        for (name, uses, everyone), m in itertools.product(MISTAKES, self.machines):
+            if name == "roll_back_machine" and len(self.machines) == 1:
+                continue
+            if name in ("clone", "flip_catalogue") and taken:
+                continue  # these begin with a start
+            needs = {use if use == DRIVES else (use, each) for use in uses
+                     for each in (self.machines if everyone else [m])}
+            if not needs & taken:
+                choices.append((name, m, everyone, needs))
+        return self.rng.choice(choices) if choices else None
+
+    def sequence(self):
+        self.story = []
+        shutil.rmtree(f"{self.top}/spare", ignore_errors=True)
+        os.mkdir(f"{self.top}/spare")
+        self.write(self.machines, 5)
+        self.take_snapshots()
+        self.doomed = self.emptied = False
+        taken, made = set(), []
+        choice = self.choose(taken)
+        while choice:
+            name, m, everyone, needs = choice
+            taken |= needs
+            self.tell(name, m)
+            self.stop(*(self.machines if everyone else [m]))
+            made.append([name, m, everyone, getattr(self, name)(m), False])
+            self.doomed |= name in ("restore", "roll_back_everything")
+            self.emptied = DRIVES in taken
+            self.healed = set()
+            choice = len(made) < 3 and self.rng.random() < 0.6 and self.choose(taken)
+            if not choice or name == "clone" or self.rng.random() < 0.5:
+                self.run_with_mistakes()
+            for mistake in made:
+                mistake[4] |= mistake[1] in self.healed
+        self.put_back(made)
+        self.wait_well()
+        for m in self.machines:
+            let_jobs_run(m)
+        self.check()
+
+    def put_back(self, made):
+        """A cluster member that has caught up by itself forgets something when its
+        old folder returns. So such members get their folders one at a time."""
+        later = []
+        if len(self.machines) > 1 and not any(each[2] for each in made):
+            later = [each for each in made if each[4] and each[0] in FORGETFUL]
+        self.tell("put back")
+        for name, m, everyone, undo, _ in reversed(made):
+            if not any(undo is each[3] for each in later):
+                self.stop(*(self.machines if everyone else [m]))
+                undo()
+        for _, m, _, undo, _ in later:
+            self.wait_well()
+            self.tell("put back", m)
+            self.stop(m)
+            undo()
+
+
+def page_at(path, at):
+    with open(path, "rb") as file:
+        file.seek(at - at % 4096)
+        return file.read(4096)
+
+
+def flip(path, at):
+    """Returns the page with the flipped bit."""
+    with open(path, "r+b") as file:
+        file.seek(at)
+        byte = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([byte ^ 0x10]))
+    return page_at(path, at)
+
+
+# A sequence touches the catalogue and the options of each server once at most, and
+# the content of drives once in all. Rows: name, what it touches, on all servers?
+CATALOGUE, OPTIONS, DRIVES = "catalogue", "options", "drives"
+MISTAKES = (
+    ("wipe_catalogue", [CATALOGUE], False),
+    ("wipe_data", [CATALOGUE], False),
+    ("roll_back_catalogue", [CATALOGUE], False),
+    ("roll_back_data", [CATALOGUE], False),
+    ("roll_back_machine", [CATALOGUE, DRIVES], False),
+    ("rejoin", [CATALOGUE], False),
+    ("flip_catalogue", [CATALOGUE], False),
+    ("forget_drives", [OPTIONS], False),
+    ("forget_cluster", [OPTIONS], False),
+    ("swap_drives", [DRIVES], False),
+    ("wipe_drives", [DRIVES], False),
+    ("roll_back_drives", [DRIVES], False),
+    ("flip_drives", [DRIVES], False),
+    ("clone", [CATALOGUE, OPTIONS, DRIVES], False),
+    ("restore", [CATALOGUE], True),
+    ("restore", [CATALOGUE], True),
+    ("roll_back_catalogues", [CATALOGUE], True),
+    ("wipe_catalogues", [CATALOGUE], True),
+    ("roll_back_everything", [CATALOGUE, DRIVES], True),
+)
+FORGETFUL = {name for name, uses, _ in MISTAKES if CATALOGUE in uses} - {"clone"}

@@ -1,0 +1,51 @@
+#!/usr/bin/python3
+"""Runs many sequences of an operator's mistakes (tests/cluster/mistaken_operator.py).
+
+usage: operator_mistakes.py [--first SEED] [--sequences N] [--jobs N]
+
+Each seed makes a store and runs ten sequences on it. Odd seeds have one server, and
+even seeds three. GODWIT names the program."""
+import argparse
+import concurrent.futures
+import os
+import sys
+import traceback
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [f"{HERE}/../e2e", f"{HERE}/../cluster"]
+
+from mistaken_operator import World  # noqa: E402
+
+EACH = 10
+
+
+def run(seed: int) -> int:
+    """Returns how many sequences passed."""
+    passed = 0
+    try:
+        with World(1 if seed % 2 else 3, seed) as world:
+            while passed < EACH:
+                world.sequence()
+                passed += 1
+    except Exception:
+        print(f"seed {seed} FAILED in sequence {passed + 1}:\n"
+              f"{traceback.format_exc()}", flush=True)
+    return passed
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--first", type=int, default=1)
+    parser.add_argument("--sequences", type=int, default=1000)
+    parser.add_argument("--jobs", type=int, default=4)
+    o = parser.parse_args()
+    seeds = range(o.first, o.first + -(-o.sequences // EACH))
+    with concurrent.futures.ProcessPoolExecutor(o.jobs) as pool:
+        results = list(pool.map(run, seeds))
+    failed = sum(passed < EACH for passed in results)
+    print(f"{sum(results)} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
