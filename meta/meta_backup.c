@@ -25,6 +25,7 @@
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
 #include "meta/meta_core.h"
+#include "meta/meta_last_backup.h"
 #include "meta/read/meta_internal.h"
 
 #define HEAD_MAGIC "GWCATBAK"
@@ -413,6 +414,14 @@ uint64_t meta_backup_bytes(const struct meta_backup *b)
 const struct meta_backup_info *meta_backup_info(const struct meta_backup *b)
 {
     return &b->info;
+}
+
+void meta_backup_mark(const struct meta_backup *b, struct meta_backup_mark *out)
+{
+    *out = (struct meta_backup_mark){.made_ms = b->info.made_ms};
+    for (unsigned i = 0; b != NULL; b = b->next) {
+        out->entries[i++] = b->info.applied;
+    }
 }
 
 static int read_one(struct meta_backup *b, void *p, size_t size, size_t *n,

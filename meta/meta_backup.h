@@ -51,6 +51,7 @@
 struct err;
 struct meta;
 struct meta_backup;
+struct meta_backup_mark;
 struct meta_db;
 struct meta_readers;
 
@@ -111,6 +112,9 @@ int meta_backup_now(struct meta *m, const uint8_t cluster[16],
 void meta_backup_add(struct meta_backup *b, struct meta_backup *more);
 uint64_t meta_backup_bytes(const struct meta_backup *b); /* of the whole file */
 const struct meta_backup_info *meta_backup_info(const struct meta_backup *b);
+/* Says how far all partitions of @b reach (meta_last_backup.h). */
+void meta_backup_mark(const struct meta_backup *b,
+                      struct meta_backup_mark *out);
 /* Reads up to @size bytes; *@n is 0 at the end. May return ERR_IO. */
 int meta_backup_read(struct meta_backup *b, void *p, size_t size, size_t *n,
                      struct err *err);

@@ -24,6 +24,7 @@
 #include "meta/db/meta_db.h"
 #include "meta/db/query.h"
 #include "meta/meta_groups.h"
+#include "meta/meta_last_backup.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_timeline.h"
@@ -211,6 +212,9 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         rc = rc == 0 && partition > 0 ? forget_revision(&db, err) : rc;
         rc = rc == 0 ? meta_apply_commit(&apply, err) : rc;
         *index = apply.state.applied;
+    }
+    if (rc == 0 && r->from != NULL) {
+        rc = meta_last_backup_restored(&db, start.as_of_ms, err);
     }
     return finish(&db, rc, err); /* the WAL goes into the file */
 }

@@ -10,27 +10,42 @@
 #include "meta/meta_backup.h"
 #include "meta/read/meta_user.h"
 #include "object/object_bytes.h"
+#include "store/jobs/backups.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
-static void free_backup(void *state)
+struct sending {
+    struct meta_backup *backup;
+    uint64_t left; /* bytes */
+};
+
+static void free_sending(void *state)
 {
-    meta_backup_free(state);
+    struct sending *s = state;
+
+    meta_backup_free(s->backup);
+    free(s);
 }
 
 static int next_bytes(struct request *r, size_t max, struct object_bytes *out,
                       struct err *err)
 {
+    struct sending *s = r->state;
     int rc;
 
     if (!object_bytes_new(r->store->objects, max, false, out)) {
         return err_set(err, ERR_NOMEM, "no memory for a send buffer");
     }
-    rc = meta_backup_read(r->state, out->p, max, &out->len, err);
+    rc = meta_backup_read(s->backup, out->p, max, &out->len, err);
     if (rc != 0) {
         object_bytes_free(r->store->objects, out);
+        return rc;
     }
-    return rc;
+    s->left -= out->len;
+    if (s->left == 0 && out->len > 0) {
+        backups_record(r->store, s->backup);
+    }
+    return 0;
 }
 
 static const struct reply_source backup = {.next = next_bytes};
@@ -78,9 +93,10 @@ void admin_catalogue(struct request *r)
     }
     rc = begin(store, &b, &err);
     if (rc == 0) {
-        r->state = b;
-        r->state_free = free_backup;
-        rc = reply_stream(r, 200, meta_backup_bytes(b), &backup, &err);
+        const struct sending s = {b, meta_backup_bytes(b)};
+        r->state = mem_dup(&s, sizeof s);
+        r->state_free = free_sending;
+        rc = reply_stream(r, 200, s.left, &backup, &err);
     }
     if (rc != 0) {
         reply_err(r, rc, &err);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/apply/apply_away.h"
+#include "meta/apply/apply_backup.h"
 
 /* ---- runs and garbage ---- */
 
@@ -374,7 +375,8 @@ int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
     if (rc != 0 || old == NULL) {
         return rc;
     }
-    rc = apply_manifest_release(s, old, old_len);
+    rc = backup_see_replaced(s, old, old_len);
+    rc = rc == 0 ? apply_manifest_release(s, old, old_len) : rc;
     return rc == 0 && leaves && !part ? bundle_leave(s, body, old, old_len)
                                       : rc;
 }

@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_backup.h"
 #include "meta/command/command_bundle.h"
 
 static bool is_slice(const uint8_t *manifest, size_t len)
@@ -254,6 +254,9 @@ int bundle_forget(struct step *s, const uint8_t *manifest, size_t len)
     q = meta_db_stmt(s->db, STMT_FORGOTTEN_SET);
     bind_u64(q, 1, load_u64(manifest + 8));
     rc = step_run(s, STMT_FORGOTTEN_SET, q);
+    if (rc == 0) {
+        rc = backup_see_deleted(s, run_of(manifest).hi, run_of(manifest).lo);
+    }
     if (rc != 0) {
         return rc;
     }

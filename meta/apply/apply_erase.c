@@ -15,7 +15,6 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/partition.h"
 #include "meta/command/values.h"
 
 struct row {
@@ -26,12 +25,6 @@ struct row {
     char bucket[META_BUCKET_MAX];
     size_t bucket_len;
 };
-
-/* The index of the log. */
-static uint64_t entry_of(const struct step *s)
-{
-    return partition_unmark(s->id) / META_IDS_PER_ENTRY;
-}
 
 /* ---- rows ---- */
 
@@ -306,7 +299,7 @@ static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
     r->versions++;
     r->keys += item->how == META_ERASED_KEY;
     r->bytes += v.size_bytes;
-    r->entry = entry_of(s);
+    r->entry = step_entry(s);
     return rc;
 }
 
@@ -357,7 +350,7 @@ int apply_erase_some(struct step *s)
     }
     if (s->c->end) { /* uploads were aborted before, by commands of their own,
                         and other partitions had their share */
-        r.entry = s->a->erased = entry_of(s);
+        r.entry = s->a->erased = step_entry(s);
     }
     return set_row(s, &r);
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/apply/apply_backup.h"
 #include "meta/apply/apply_registry.h"
 #include "meta/apply/apply_step.h"
 
@@ -165,6 +166,7 @@ int apply_root_key(struct step *s)
         bind_bytes(q, 3, item.etag.p, item.etag.len);
         rc = step_run(s, STMT_MASTER_KEY_REWRAP, q);
     }
+    rc = rc == 0 ? backup_spoil(s, META_SPOILED_ROOT_KEY) : rc;
     if (rc != 0) {
         return rc;
     }

@@ -3,6 +3,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/command/partition.h"
+
+uint64_t step_entry(const struct step *s)
+{
+    return partition_unmark(s->id) / META_IDS_PER_ENTRY;
+}
 
 int step_run(struct step *s, enum meta_statement name, sqlite3_stmt *stmt)
 {

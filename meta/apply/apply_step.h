@@ -64,6 +64,8 @@ struct step {
 
 /* ---- apply_step.c: statements and names ---- */
 
+/* Returns the index of the log entry that is being applied. */
+uint64_t step_entry(const struct step *s);
 /* Step a statement that gives no row, or is done with one. */
 int step_run(struct step *s, enum meta_statement name, sqlite3_stmt *stmt);
 /* Step a SELECT; *@found tells whether there is a row, which stays readable

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/wire.h"
-#include "meta/apply/apply_step.h"
+#include "meta/apply/apply_backup.h"
 #include "meta/command/command.h"
 #include "meta/command/partition.h"
 
@@ -91,6 +91,7 @@ int apply_layout_set(struct step *s)
     s->a->layouts++;
     q = meta_db_stmt(s->db, STMT_LAYOUT_CLEAR);
     rc = step_run(s, STMT_LAYOUT_CLEAR, q);
+    rc = rc == 0 ? backup_spoil(s, META_SPOILED_LAYOUT) : rc;
     if (rc != 0) {
         return rc;
     }

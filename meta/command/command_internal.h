@@ -64,6 +64,10 @@ void decode_away(struct decoder *d, struct command *c);
 /* Returns false for a manifest of version 4 that a body must not have. */
 bool command_away_is_sound(const struct command_bytes *manifest);
 
+/* ---- command_backup.c ---- */
+
+void decode_backup(struct decoder *d, struct command *c);
+
 /* ---- command_bundle.c ---- */
 
 void decode_bundle(struct decoder *d, struct command *c);

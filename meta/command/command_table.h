@@ -105,6 +105,7 @@
     X(DELETION_RESUME, 152, 9, doubt, deletion_resume)        \
     X(DOUBT_FORGET, 153, 9, doubt, doubt_forget)              \
     X(ERASE_AGAIN, 154, 9, erase, erase_again)                \
+    X(BACKUP_MADE, 163, 9, backup, backup_made)               \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

@@ -429,6 +429,15 @@ static const char *const timelines =
     " one INTEGER PRIMARY KEY CHECK (one = 1), as_of INTEGER NOT NULL,"
     " place INTEGER NOT NULL, erasures INTEGER NOT NULL) STRICT;";
 
+/* Format 13. The newest backup, and the last log entry that spoiled backups for
+ * each cause (meta/command/command_backup.h). */
+static const char *const backups =
+    "CREATE TABLE backup ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL,"
+    " made INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE spoiled ("
+    " cause INTEGER PRIMARY KEY, entry INTEGER NOT NULL) STRICT;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -443,7 +452,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines}};
+    {&timelines, &backups}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -281,6 +281,8 @@ static const char *const dumps[] = {
     "SELECT 'hollow', * FROM hollow ORDER BY hi, lo",
     "SELECT 'bundle_left', * FROM bundle_left ORDER BY hi, lo, body",
     "SELECT 'bundle_forgotten', * FROM bundle_forgotten",
+    "SELECT 'backup', * FROM backup",
+    "SELECT 'spoiled', * FROM spoiled ORDER BY cause",
     "SELECT 'garbage', * FROM garbage ORDER BY id",
     "SELECT 'class', * FROM class ORDER BY name",
     "SELECT 'away', * FROM away ORDER BY place, id",

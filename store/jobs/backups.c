@@ -1,18 +1,25 @@
-/* The job that keeps backups of the catalogue usable.
- *
- * After each start, it searches this server's drives for small objects that the
- * catalogue has lost track of (bundle_rescue.h).
- */
+#include "store/jobs/backups.h"
+
 #include <stdlib.h>
 
 #include "base/alarm.h"
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "meta/command/command.h"
+#include "meta/command/command_backup.h"
+#include "meta/format.h"
+#include "meta/meta.h"
+#include "meta/meta_backup.h"
+#include "meta/meta_last_backup.h"
 #include "object/drives.h"
 #include "store/jobs/bundle_rescue.h"
 #include "store/jobs/bundle_writer.h"
 #include "store/jobs/jobs.h"
+#include "store/objects/bundle_fill.h"
+#include "store/open/stopped_backup.h"
 #include "store/store.h"
 
 #define ROUND_MS 1000
@@ -31,11 +38,87 @@ static const struct alarm_kind rescue_unfinished = {
         "Start all servers and drives, and wait. Do not resume deletion "
         "until this alarm has ended."};
 
+static const struct alarm_kind backup_needed = {
+    .name = "backup-needed",
+    .title = "A new backup of the catalogue is needed.",
+    .todo = "Run `godwit catalogue backup`."};
+
+static const char *const causes[META_SPOILED_CAUSES] = {
+    [META_SPOILED_CHUNK] = "shared chunks that it names were deleted",
+    [META_SPOILED_RECODE] = "objects were recoded",
+    [META_SPOILED_CLASS] = "objects were moved to a storage class",
+    [META_SPOILED_LAYOUT] = "the layout of the drives has changed",
+    [META_SPOILED_ROOT_KEY] = "the root key was replaced",
+};
+
 struct backups {
     struct bundle_work work;
+    bool begun; /* the catalogue records backups, and knows of this server's */
     bool searched[DRIVES_MAX];
     uint64_t search_at_ms, again_ms;
 };
+
+/* ---- the newest backup ---- */
+
+static bool can_record(struct store *store)
+{
+    return meta_format(store->meta) >= format_of_command(COMMAND_BACKUP_MADE);
+}
+
+/* An upgraded store's backup may be as old as chunks were kept for it. */
+static void begin_record(struct backups *b)
+{
+    struct store *store = b->work.store;
+    uint64_t now = clock_real_ms();
+
+    b->begun = b->begun || (can_record(store) &&
+                            meta_last_backup_begin(
+                                store->meta,
+                                now > BUNDLE_KEEP_MS ? now - BUNDLE_KEEP_MS : 1,
+                                NULL) == 0 &&
+                            stopped_backup_record(store, NULL) == 0);
+}
+
+/* The alarm stays as it is while the catalogue cannot be read. */
+static void judge_backup(struct store *store)
+{
+    struct buf why = {0};
+    unsigned spoiled = 0;
+
+    if (store_leads(store) &&
+        meta_last_backup_spoiled(store->meta, &spoiled, NULL) != 0) {
+        return;
+    }
+    for (unsigned i = 0; i < META_SPOILED_CAUSES; i++) {
+        if (spoiled >> i & 1) {
+            buf_printf(&why, "%s%s", why.len > 0 ? ", and " : "", causes[i]);
+        }
+    }
+    if (why.len > 0) {
+        alarm_raise(&backup_needed, 0,
+                    "Since the last backup, %s. A restore from that backup "
+                    "could lose objects that have not changed.",
+                    (const char *)why.data);
+    } else {
+        alarm_clear(&backup_needed, 0);
+    }
+    buf_free(&why);
+}
+
+void backups_record(struct store *store, const struct meta_backup *b)
+{
+    struct meta_backup_mark mark;
+    struct err err = {{0}};
+
+    meta_backup_mark(b, &mark);
+    if (can_record(store) &&
+        meta_last_backup_set(store->meta, &mark, &err) != 0) {
+        log_errf(LOG_WARN, "a backup could not be recorded", "%s", err.text);
+    }
+    judge_backup(store);
+}
+
+/* ---- the job ---- */
 
 static void search(struct backups *b, uint64_t until_ms)
 {
@@ -64,6 +147,8 @@ static uint64_t backups_round(void *state)
 {
     struct backups *b = state;
 
+    begin_record(b);
+    judge_backup(b->work.store);
     if (clock_mono_ms() >= b->search_at_ms) {
         search(b, UINT64_MAX);
     }
@@ -76,13 +161,17 @@ static void *backups_open(void *arg, struct job *job)
     struct backups *b = mem_alloc(sizeof *b);
 
     bundle_work_begin(&b->work, arg, job);
+    begin_record(b);
+    judge_backup(arg);
     search(b, clock_mono_ms() + START_MS);
     return b;
 }
 
 const struct job_kind backups_job = {
     JOB_NAME("backups"),
-    .purpose = "keeps backups of the catalogue usable",
+    .purpose =
+        "keeps backups of the catalogue usable, and says when a new one is "
+        "needed",
     .place = JOB_EVERY_SERVER,
     .open = backups_open,
     .round = backups_round,

@@ -15,6 +15,7 @@
 #include "store/open/marks.h"
 #include "store/open/open.h"
 #include "store/open/stopped.h"
+#include "store/open/stopped_backup.h"
 #include "store/store.h"
 
 struct stopped {
@@ -159,6 +160,7 @@ int store_catalogue_backup(const struct server_options *o, const char *output,
     }
     if (rc == 0) {
         *info = *meta_backup_info(b);
+        stopped_backup_save(s.store, b);
     }
     meta_backup_free(b);
     leave(&s);

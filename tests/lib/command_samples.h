@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "meta/command/command.h"
+#include "meta/command/command_backup.h"
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
@@ -200,6 +201,9 @@ static inline void encode(int type, struct buf *out)
         case COMMAND_BUNDLE_HOLE:
         case COMMAND_BUNDLE_REWRITE:
             encode_bundle(type, out);
+            break;
+        case COMMAND_BACKUP_MADE:
+            command_backup_made(out, 1ull << 35, 1ull << 41);
             break;
         case COMMAND_REMOTE_PUT:
         case COMMAND_REMOTE_REMOVE:

@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "base/wire.h"
+#include "meta/command/command_backup.h"
 #include "meta/command/command_bundle.h"
 #include "meta/db/meta_sql.h"
 #include "meta/format.h"
@@ -290,6 +291,36 @@ static void a_chunk_is_kept_while_a_moved_body_lives(void **state)
     base_close(&b);
 }
 
+/* The chunk is left at the time 5. With @made_ms 0, backups are not recorded,
+ * as in a cluster with older servers. */
+static uint64_t spoiled_by_deleting_a_kept_chunk(uint64_t made_ms)
+{
+    struct command_bundled bodies[2];
+    struct base b;
+    uint64_t id, spoiled;
+
+    begin(&b);
+    put_and_move_two(&b, bodies);
+    if (made_ms > 0) {
+        command_backup_made(&b.command, 1, made_ms);
+        assert_int_equal(go(&b), 0);
+    }
+    id = number(&b, "SELECT id FROM garbage");
+    command_garbage_done(&b.command, &id, 1);
+    assert_int_equal(go(&b), 0);
+    spoiled = number(&b, "SELECT count(*) FROM spoiled");
+    base_close(&b);
+    return spoiled;
+}
+
+static void deleting_a_kept_chunk_spoils_the_backups_that_name_it(void **state)
+{
+    (void)state;
+    assert_int_equal(spoiled_by_deleting_a_kept_chunk(4), 1);
+    assert_int_equal(spoiled_by_deleting_a_kept_chunk(6), 0);
+    assert_int_equal(spoiled_by_deleting_a_kept_chunk(0), 0);
+}
+
 static void no_chunk_is_kept_after_a_move_with_an_index(void **state)
 {
     uint8_t manifest[RANDOM_SLICE_SIZE];
@@ -508,6 +539,7 @@ int main(void)
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(what_was_erased_comes_first),
         cmocka_unit_test(a_chunk_is_kept_while_a_moved_body_lives),
+        cmocka_unit_test(deleting_a_kept_chunk_spoils_the_backups_that_name_it),
         cmocka_unit_test(no_chunk_is_kept_after_a_move_with_an_index),
         cmocka_unit_test(a_chunk_is_kept_though_a_delete_ends_it),
         cmocka_unit_test(a_chunk_stays_kept_when_the_time_goes_back),

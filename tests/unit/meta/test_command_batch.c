@@ -24,6 +24,7 @@
 #define GOLDEN_CLOCK "tests/golden/commands-clock-v3.bin"
 #define GOLDEN_BUNDLE "tests/golden/commands-bundle-v4.bin"
 #define GOLDEN_REWRITE "tests/golden/commands-rewrite-v9.bin"
+#define GOLDEN_BACKUP "tests/golden/commands-backup-v9.bin"
 #define GOLDEN_LINK "tests/golden/commands-link-v5.bin"
 #define GOLDEN_MORE "tests/golden/commands-more-v1.bin"
 #define FIRST_CLUSTER 13
@@ -119,6 +120,7 @@ static void the_golden_files_are_written_and_read_the_same(void **state)
     assert_golden(GOLDEN_BUNDLE, COMMAND_BUNDLE_MOVE, COMMAND_BUNDLE_HOLE);
     assert_golden(GOLDEN_REWRITE, COMMAND_BUNDLE_REWRITE,
                   COMMAND_BUNDLE_REWRITE);
+    assert_golden(GOLDEN_BACKUP, COMMAND_BACKUP_MADE, COMMAND_BACKUP_MADE);
     assert_golden(GOLDEN_LINK, COMMAND_REMOTE_PUT, COMMAND_OWED_WALK);
 }
 

@@ -1,0 +1,77 @@
+#include "meta/meta_last_backup.h"
+
+#include "base/buf.h"
+#include "meta/command/command_backup.h"
+#include "meta/db/query.h"
+#include "meta/read/meta_internal.h"
+
+/* The first partition comes last, so its row shows that all have one. */
+int meta_last_backup_set(struct meta *m, const struct meta_backup_mark *mark,
+                         struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = meta_partitions(m); i-- > 0 && rc == 0;) {
+        struct buf command = {0};
+        command_backup_made(&command, mark->entries[i], mark->made_ms);
+        rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
+        buf_free(&command);
+    }
+    return rc;
+}
+
+int meta_last_backup_begin(struct meta *m, uint64_t assumed_ms, struct err *err)
+{
+    uint64_t begun = 0, buckets = 0;
+    struct meta_db *db = NULL;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc == 0) {
+        rc = query_number(db, "SELECT one FROM backup", &begun, err);
+    }
+    if (rc == 0) {
+        rc = query_number(db, "SELECT buckets FROM state", &buckets, err);
+    }
+    meta_read_end(m, db);
+    if (rc != 0 || begun != 0) {
+        return rc;
+    }
+    return meta_last_backup_set(
+        m, &(struct meta_backup_mark){.made_ms = buckets > 0 ? assumed_ms : 0},
+        err);
+}
+
+int meta_last_backup_spoiled(struct meta *m, unsigned *causes, struct err *err)
+{
+    unsigned all = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        struct meta *one = meta_partition(m, i);
+        struct meta_db *db = NULL;
+        uint64_t own = 0;
+        rc = meta_read_begin(one, &db, err);
+        if (rc == 0) {
+            rc = query_number(db,
+                              "SELECT sum(1 << cause) FROM spoiled, backup"
+                              " WHERE made > 0"
+                              " AND spoiled.entry > backup.entry",
+                              &own, err);
+        }
+        meta_read_end(one, db);
+        all |= (unsigned)own;
+    }
+    *causes = rc == 0 ? all : *causes;
+    return rc;
+}
+
+int meta_last_backup_restored(struct meta_db *db, uint64_t made_ms,
+                              struct err *err)
+{
+    struct query q = query_open(
+        db, err,
+        "UPDATE backup SET made = ?1, entry = (SELECT applied FROM state)");
+
+    bind_u64(q.row, 1, made_ms);
+    return query_run(&q);
+}

@@ -1,0 +1,19 @@
+/* backups.h: the job that keeps backups of the catalogue usable.
+ *
+ * After each start, it searches this server's drives for small objects that the
+ * catalogue has lost track of (bundle_rescue.h). On the leader, it raises an
+ * alarm while the newest backup is spoiled (meta/command/command_backup.h).
+ *
+ * Threads: any that may wait for the catalogue.
+ */
+#ifndef GODWIT_STORE_BACKUPS_H
+#define GODWIT_STORE_BACKUPS_H
+
+struct meta_backup;
+struct store;
+
+/* Records that the backup @b has been sent whole. A failure is only logged,
+ * because the backup itself is good. */
+void backups_record(struct store *store, const struct meta_backup *b);
+
+#endif
