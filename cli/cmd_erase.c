@@ -19,6 +19,7 @@
 
 #define PATH "/-/erasures"
 #define LOOK_MS 500
+#define USUAL_MS 5000
 #define SHARED "shared with a copy" /* how a version was erased */
 #define RECEIPT_MAX ((size_t)64 << 20)
 #define DIGEST 32
@@ -185,15 +186,23 @@ static void print_target(const char *e)
 
 static void print_unclean(const char *e)
 {
-    char *aside = json_text(e, "aside");
+    char *aside = json_text(e, "aside"), *waiting = json_text(e, "waiting");
+    size_t servers = json_count(e, "unclean");
 
-    printf(", but traces of the erased objects remain on server");
-    for (size_t i = 0; i < json_count(e, "unclean"); i++) {
+    if (servers > 0) {
+        printf(", but traces of the erased objects remain on server");
+    }
+    for (size_t i = 0; i < servers; i++) {
         printf(" %llu", strtoull(json_item(e, "unclean", i), NULL, 10));
     }
     if (aside[0] != '\0') {
         printf("; remove the old catalogue %s", aside);
     }
+    if (waiting[0] != '\0') {
+        printf("%s the drives are not yet wiped (%s)",
+               servers > 0 ? ";" : ", but", waiting);
+    }
+    free(waiting);
     free(aside);
 }
 
@@ -202,7 +211,10 @@ static void print_clean(const char *e)
 {
     uint64_t shared = json_u64(e, "shared");
 
-    printf(", no traces remain on any server");
+    printf(json_is(e, "drives", "wiped")
+               ? ", no traces remain on any server"
+               : ", no traces remain in any server's catalogue, but the drives "
+                 "were not wiped");
     if (shared > 0) {
         printf(
             ", but the data of %llu versions was kept, because copies of these "
@@ -276,11 +288,28 @@ static int list(const struct options *o, const char *id, struct err *err)
 
 /* ---- waiting ---- */
 
+/* Prints the reason in @e if it is another than *@shown, once the erasure has
+ * taken longer than usual. */
+static void print_waiting(const char *e, uint64_t began_ms, char **shown)
+{
+    char *waiting = json_text(e, "waiting");
+
+    if (waiting[0] != '\0' && clock_mono_ms() - began_ms >= USUAL_MS &&
+        (*shown == NULL || strcmp(*shown, waiting) != 0)) {
+        fprintf(stderr, "the drives are not yet wiped (%s)\n", waiting);
+        free(*shown);
+        *shown = waiting;
+    } else {
+        free(waiting);
+    }
+}
+
 static int await(const struct options *o, uint64_t id, struct err *err)
 {
     char text[24];
     const char *pairs[] = {"id", text, NULL};
-    uint64_t shown = UINT64_MAX;
+    uint64_t shown = UINT64_MAX, began_ms = clock_mono_ms();
+    char *waiting = NULL;
     bool ended = false;
     int rc = 0;
 
@@ -298,6 +327,7 @@ static int await(const struct options *o, uint64_t id, struct err *err)
                         (unsigned long long)versions);
                 shown = versions;
             }
+            print_waiting(e, began_ms, &waiting);
             if (strcmp(state, "blocked") == 0 ||
                 strcmp(state, "cancelled") == 0) {
                 rc = err_set(err, ERR_RETAINED,
@@ -317,6 +347,7 @@ static int await(const struct options *o, uint64_t id, struct err *err)
             clock_sleep_ms(LOOK_MS);
         }
     }
+    free(waiting);
     return rc;
 }
 
@@ -340,7 +371,11 @@ static int look_for_key(const struct options *o, struct asked *a,
         there += json_u64((char *)json.data, counts[i]);
     }
     if (rc == 0 && there == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: nothing there", target);
+        rc = err_set(
+            err, ERR_NOT_FOUND,
+            "%s: nothing there. To wipe what is left of a deleted object, "
+            "erase a prefix that has no objects, with --recursive",
+            target);
     }
     buf_free(&json);
     return rc;
@@ -427,11 +462,12 @@ const struct cli_command cli_erase = {
     "Permanently destroy object versions, delete markers and unfinished "
     "uploads that exist at the time of the request. If the server encrypted an "
     "object, its encryption key is destroyed, so its bytes become unreadable "
-    "wherever they are. If the server did not encrypt an object, erasing it "
-    "only frees its disk space. A version under legal hold or Object Lock "
+    "wherever they are. A version under legal hold or Object Lock "
     "retention is kept until the hold or retention ends, and is then erased "
     "automatically. Afterwards every server wipes the traces from its "
-    "catalogue, and `godwit receipt get ID` returns a signed receipt.\n\n"
+    "catalogue, and all deleted data from its drives. `godwit erase show ID` "
+    "says what that is waiting for. Then `godwit receipt get ID` returns a "
+    "signed receipt.\n\n"
     "Earlier backups of the catalogue still contain the encryption keys, and "
     "copies made by clients still contain the data.",
     table,
@@ -547,6 +583,9 @@ static void print_receipt(const char *json, const char *key)
     printf("\nKeys destroyed: %llu\nRequest: %llu, by %s, %s\nDone: %s\n",
            (unsigned long long)json_u64(json, "keys_destroyed"),
            (unsigned long long)json_u64(json, "id"), by, requested, done);
+    printf(json_is(json, "drives", "wiped")
+               ? "Drives: the erased bytes were wiped\n"
+               : "Drives: not wiped, so unencrypted bytes may remain\n");
     if (shared > 0) {
         printf(
             "Versions whose data and encryption key were kept, because a copy "

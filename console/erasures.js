@@ -37,7 +37,7 @@ async function begin(bucket) {
   const gone = await ask({
     title: `Erase ${some(found.versions, "version")}?`, verb: "Erase permanently", danger: true,
     body: [h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
-      "again, wherever their bytes are. Other objects are deleted. Copies of an object in ",
+      "again, wherever their bytes are. Other objects are wiped from the drives. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
       "the catalogue are not changed."),
     facts([["Size", size(found.bytes)],
@@ -78,7 +78,8 @@ const state = (e) => [badge(LEVELS[e.state], e.state),
     count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
   e.state === "done" && !e.clean &&
     h("small", {}, e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
-      : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
+      : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`
+        : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
 
 const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", "long"],
   ["State"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],

@@ -1214,7 +1214,8 @@ paths:
           description: >-
             A JWS in compact form, Ed25519; `godwit receipt verify` checks it. Its member old_store
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
-            was, and "unknown" if the bucket has been deleted since.
+            was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
+            "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
           content:
             application/jose: {}
             application/json:
@@ -2005,6 +2006,8 @@ components:
         selector: {enum: [version, key, prefix, subject, device]}
         state: {enum: [running, blocked, done, cancelled]}
         shared: {type: integer, description: "When asked by id: how many of the first 10,000 were shared with a copy, which then still had key and bytes"}
+        drives: {enum: [pending, wiped, not wiped], description: "Whether the bytes are gone from all drives. Not wiped: it was cancelled, or finished before all servers were upgraded from release 0.2.0"}
+        waiting: {type: string, description: "What keeps a finished erasure's bytes from being wiped; or empty"}
         clean: {type: boolean, description: "On every server: there is a receipt"}
         unclean: {type: array, items: {type: integer}}
         aside: {type: string, description: "What keeps the server that is asked from being clean: a catalogue from before, to be removed; or empty"}

@@ -251,6 +251,33 @@ size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
     return shard_store_list(d->places[i].store, after, out, max);
 }
 
+bool drives_holds(struct drives *d, size_t i, const struct shard_key *key)
+{
+    struct shard_info info;
+
+    CHECK(i < d->count);
+    return shard_store_stat(d->places[i].store, key, &info);
+}
+
+void drives_wipe(struct drives *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        shard_store_wipe(d->places[i].store);
+    }
+}
+
+bool drives_wipe_ended(struct drives *d, size_t i, int *status, struct err *err)
+{
+    bool ended;
+
+    CHECK(i < d->count);
+    ended = shard_store_wipe_ended(d->places[i].store, status, err);
+    if (ended && drives_removed(d, i)) {
+        *status = 0;
+    }
+    return ended;
+}
+
 int drives_check(struct drives *d, size_t i,
                  const struct shard_store_stats *before, struct err *err)
 {

@@ -62,6 +62,13 @@ void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 /* Like shard_store_list, for the @i-th drive. */
 size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
                    struct shard_info *out, size_t max);
+bool drives_holds(struct drives *d, size_t i, const struct shard_key *key);
+/* Starts shard_store_wipe on all drives. */
+void drives_wipe(struct drives *d);
+/* Like shard_store_wipe_ended, for the @i-th drive. A drive that has been
+ * removed from the cluster gives no error. */
+bool drives_wipe_ended(struct drives *d, size_t i, int *status,
+                       struct err *err);
 /* Returns 0 if the @i-th drive has worked ever since drives_stats gave @before,
  * or if it is down and has been removed from the cluster. Otherwise returns
  * ERR_IO. */

@@ -44,8 +44,9 @@ struct object_get {
     uint64_t crc64;
     struct ahead ahead[AHEAD_WINDOWS_MAX]; /* the next comes first */
     unsigned ahead_count;
-    unsigned depth;  /* how many windows there may be */
-    size_t last_max; /* of the last take */
+    unsigned depth;        /* how many windows there may be */
+    size_t last_max;       /* of the last take */
+    struct list_node node; /* in store->gets */
 };
 
 int object_get_open(struct object_store *s, const void *manifest,
@@ -81,10 +82,22 @@ int object_get_open(struct object_store *s, const void *manifest,
     }
     g->at.in_chunk = (uint32_t)offset;
     pthread_mutex_lock(&s->mutex);
-    s->gets++;
+    list_push(&s->gets, &g->node);
     pthread_mutex_unlock(&s->mutex);
     *out = g;
     return 0;
+}
+
+void object_gets_each(struct object_store *s,
+                      void (*fn)(void *arg, uint64_t hi, uint64_t lo),
+                      void *arg)
+{
+    pthread_mutex_lock(&s->mutex);
+    LIST_EACH (node, &s->gets) {
+        const struct object_get *g = LIST_OF(node, struct object_get, node);
+        fn(arg, g->manifest.id_hi, g->manifest.id_lo);
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 /* Is the chunk at @c packed, and how? */
@@ -385,7 +398,7 @@ void object_get_close(struct object_get *g)
     s = g->store;
     drop_ahead(g);
     pthread_mutex_lock(&s->mutex);
-    s->gets--;
+    list_remove(&g->node);
     pthread_mutex_unlock(&s->mutex);
     manifest_free(&g->manifest);
     g->magic = 0;

@@ -51,4 +51,10 @@ int object_get_read(struct object_get *g, void *out, size_t max, size_t *got,
 
 void object_get_close(struct object_get *g);
 
+/* Calls @fn with the run of each open get. @fn must not block, or use @s. Any
+ * thread may call this function. */
+void object_gets_each(struct object_store *s,
+                      void (*fn)(void *arg, uint64_t hi, uint64_t lo),
+                      void *arg);
+
 #endif

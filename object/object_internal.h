@@ -79,8 +79,8 @@ struct object_store {
     size_t repair_count;
     size_t held_count; /* of them: only for drives that take nothing now */
     struct lost lost;
-    struct pace pace; /* of repairs and moves */
-    unsigned gets;
+    struct pace pace;      /* of repairs and moves */
+    struct list_node gets; /* open: struct object_get */
     bool stopping;
     pthread_t repair_thread;
 

@@ -185,6 +185,18 @@ bool object_has_doubted_put(struct object_store *s)
     return found;
 }
 
+void object_puts_each(struct object_store *s,
+                      void (*fn)(void *arg, uint64_t hi, uint64_t lo),
+                      void *arg)
+{
+    pthread_mutex_lock(&s->mutex);
+    LIST_EACH (node, &s->puts) {
+        const struct object_put *p = LIST_OF(node, struct object_put, node);
+        fn(arg, p->manifest.id_hi, p->manifest.id_lo);
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
 /* ---- one chunk ---- */
 
 static void chunk_write_unref(struct chunk_write *w)

@@ -96,4 +96,10 @@ void object_put_close(struct object_put *p, int stored);
  * has failed. */
 void object_put_abort(struct object_put *p);
 
+/* Calls @fn with the run of each open put. @fn must not block, or use @s. Any
+ * thread may call this function. */
+void object_puts_each(struct object_store *s,
+                      void (*fn)(void *arg, uint64_t hi, uint64_t lo),
+                      void *arg);
+
 #endif

@@ -87,6 +87,7 @@ int object_store_open(const struct object_store_options *options,
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     latch_cond_init(&s->cond);
     list_init(&s->puts);
+    list_init(&s->gets);
     s->mend = object_mend_new(s);
     s->packers = packers_new();
     object_repair_start(s);
@@ -143,7 +144,7 @@ void object_store_close(struct object_store *s)
     object_repair_stop(s);
     object_mend_free(s->mend);
     CHECK(list_empty(&s->puts));
-    CHECK(s->gets == 0);
+    CHECK(list_empty(&s->gets));
     while (atomic_load(&s->pending) > 0) {
         clock_sleep_ms(1); /* drives answer each request, also at their end */
     }

@@ -54,6 +54,20 @@ static const char *const hows[META_ERASED_HOWS] = {
     [META_ERASED_SHARED] = "shared with a copy",
 };
 
+static const char *const drives[] = {
+    [CLEANNESS_NOT_WIPED] = "not wiped",
+    [CLEANNESS_PENDING] = "pending",
+    [CLEANNESS_WIPED] = "wiped",
+};
+
+static enum cleanness_drives drives_of(const struct meta_erase *e,
+                                       const struct cleanness *c)
+{
+    return e->state == META_ERASE_DONE        ? cleanness_drives(c, e->entry)
+           : e->state == META_ERASE_CANCELLED ? CLEANNESS_NOT_WIPED
+                                              : CLEANNESS_PENDING;
+}
+
 /* What was asked, and what came of it: members, the last without a comma. */
 static void asked_json(struct buf *b, const struct meta_erase *e)
 {
@@ -85,6 +99,13 @@ static void asked_json(struct buf *b, const struct meta_erase *e)
 static void erase_json(struct buf *b, const struct meta_erase *e,
                        const struct cleanness *c, const uint64_t *shared)
 {
+    bool done = e->state == META_ERASE_DONE;
+    bool waits = done && drives_of(e, c) == CLEANNESS_PENDING;
+    struct buf waiting = {0};
+
+    if (waits) {
+        cleanness_waiting(c, &waiting);
+    }
     buf_char(b, '{');
     asked_json(b, e);
     buf_char(b, ',');
@@ -96,8 +117,11 @@ static void erase_json(struct buf *b, const struct meta_erase *e,
         put_json_u64(b, "shared", *shared, false);
     }
     put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
-    cleanness_json(b, c, e->entry, e->shares, e->state == META_ERASE_DONE);
+    put_json_member(b, "drives", drives[drives_of(e, c)], false);
+    put_json_member(b, "waiting", waits ? (char *)waiting.data : "", false);
+    cleanness_json(b, c, e->entry, e->shares, done && !waits);
     buf_char(b, '}');
+    buf_free(&waiting);
 }
 
 /* ---- GET ---- */
@@ -513,6 +537,7 @@ static void receipt_json(struct buf *b, const struct meta_erase *e,
     asked_json(b, e);
     buf_char(b, ',');
     put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
+    put_json_member(b, "drives", drives[drives_of(e, c)], false);
     put_json_member(b, "replicas", replicas, false);
     put_json_member(b, "old_store", old_store, false);
     buf_str(b, "\"servers\":[");
@@ -562,9 +587,11 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     size_t count = 0;
     int rc;
 
-    if (e->state != META_ERASE_DONE || !cleanness_all(c, e->entry, e->shares)) {
+    if (e->state != META_ERASE_DONE || drives_of(e, c) == CLEANNESS_PENDING ||
+        !cleanness_all(c, e->entry, e->shares)) {
         reply_error(r, S3_PreconditionFailed,
-                    "id: erasure %llu has not yet finished on all servers",
+                    "id: erasure %llu has not yet finished on all servers; "
+                    "`godwit erase show` says why",
                     (unsigned long long)e->id);
         return;
     }

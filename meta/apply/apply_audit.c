@@ -121,6 +121,8 @@ static bool is_change(const struct command *c)
         case COMMAND_ERASE_SHARE:
         case COMMAND_ERASE_PLACE:
         case COMMAND_ERASE_CLEAN:
+        case COMMAND_PURGE_ASK:
+        case COMMAND_PURGE_TELL:
         case COMMAND_CLOCK_VOTE:
         case COMMAND_CLOCK_FOLLOW:
         case COMMAND_BUCKET_SHADOW:

@@ -72,6 +72,10 @@ void decode_backup(struct decoder *d, struct command *c);
 
 void decode_bundle(struct decoder *d, struct command *c);
 
+/* ---- command_purge.c ---- */
+
+void decode_purge(struct decoder *d, struct command *c);
+
 /* ---- command_user.c ---- */
 
 /* The fields of a command of users and keys. */

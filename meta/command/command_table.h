@@ -105,6 +105,8 @@
     X(DELETION_RESUME, 152, 9, doubt, deletion_resume)        \
     X(DOUBT_FORGET, 153, 9, doubt, doubt_forget)              \
     X(ERASE_AGAIN, 154, 9, erase, erase_again)                \
+    X(PURGE_ASK, 161, 9, purge, purge_ask)                    \
+    X(PURGE_TELL, 162, 9, purge, purge_tell)                  \
     X(BACKUP_MADE, 163, 9, backup, backup_made)               \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \

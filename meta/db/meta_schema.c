@@ -438,6 +438,17 @@ static const char *const backups =
     "CREATE TABLE spoiled ("
     " cause INTEGER PRIMARY KEY, entry INTEGER NOT NULL) STRICT;";
 
+/* Format 13. The present step of the purge, and each server's last answer
+ * (meta/command/command_purge.h). */
+static const char *const purges =
+    "CREATE TABLE purge ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), since INTEGER NOT NULL,"
+    " upto INTEGER NOT NULL, step INTEGER NOT NULL, task INTEGER NOT NULL)"
+    " STRICT;"
+    "CREATE TABLE purge_server ("
+    " server INTEGER PRIMARY KEY, step INTEGER NOT NULL,"
+    " waiting TEXT NOT NULL) STRICT;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -452,7 +463,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups}};
+    {&timelines, &backups, &purges}};
 
 const char *meta_sql_step(int format, int n)
 {

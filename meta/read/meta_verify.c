@@ -317,6 +317,8 @@ static const char *const dumps[] = {
     "SELECT 'erasure', * FROM erasure ORDER BY id",
     "SELECT 'erased', * FROM erased ORDER BY request, n",
     "SELECT 'erase_clean', * FROM erase_clean ORDER BY server",
+    "SELECT 'purge', * FROM purge",
+    "SELECT 'purge_server', * FROM purge_server ORDER BY server",
     "SELECT 'gone', * FROM gone ORDER BY bucket, key, version",
     "SELECT 'site_item', * FROM site_item ORDER BY name",
     "SELECT 'event_target', * FROM event_target ORDER BY name",

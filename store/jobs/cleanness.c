@@ -17,6 +17,7 @@ void cleanness_free(struct cleanness *c)
     free(c->said);
     free(c->aside);
     free(c->servers);
+    meta_purge_free(&c->purge);
 }
 
 static int find_aside(const struct store *store, char **aside, struct err *err)
@@ -41,6 +42,9 @@ int cleanness_read(struct store *store, struct cleanness *c, struct err *err)
     if (rc == 0) {
         rc = meta_root_key(store->meta, &root, err);
         rc = rc == ERR_NOT_FOUND ? 0 : rc;
+    }
+    if (rc == 0) {
+        rc = meta_purge_get(store->meta, &c->purge, err);
     }
     if (rc == 0) {
         rc = find_aside(store, &c->aside, err);
@@ -112,4 +116,42 @@ void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
     }
     buf_str(b, "],");
     put_json_member(b, "aside", aside, true);
+}
+
+enum cleanness_drives cleanness_drives(const struct cleanness *c,
+                                       uint64_t entry)
+{
+    const struct meta_purge *p = &c->purge;
+
+    if (p->since == 0) {
+        return CLEANNESS_NOT_WIPED;
+    }
+    return entry <= p->upto   ? CLEANNESS_WIPED
+           : entry > p->since ? CLEANNESS_PENDING
+                              : CLEANNESS_NOT_WIPED;
+}
+
+void cleanness_waiting(const struct cleanness *c, struct buf *out)
+{
+    static const char *const tasks[META_PURGE_TASKS] = {
+        [META_PURGE_SETTLE] = "answered",
+        [META_PURGE_CHECK] = "checked its drives",
+        [META_PURGE_WIPE] = "wiped its drives",
+    };
+    const char *task = tasks[c->purge.task];
+    size_t start = out->len;
+
+    for (size_t i = 0; i < c->server_count && task != NULL; i++) {
+        const char *waiting = meta_purge_waiting(&c->purge, c->servers[i]);
+        const char *before = out->len > start ? "; " : "";
+        if (waiting == NULL) {
+            buf_printf(out, "%sserver %u has not yet %s", before, c->servers[i],
+                       task);
+        } else if (waiting[0] != '\0') {
+            buf_printf(out, "%sserver %u: %s", before, c->servers[i], waiting);
+        }
+    }
+    if (out->len == start) {
+        buf_str(out, "the leader's job \"purge\" has not yet finished");
+    }
 }

@@ -3,7 +3,8 @@
  * A server is clean if it has wiped all traces of destroyed encryption keys
  * from its copy of the catalogue (meta/meta_wipe.c). There are two kinds of
  * trace: the encryption keys of erased objects, and the copies of master keys
- * that were wrapped by an older root key.
+ * that were wrapped by an older root key. An erasure also needs its bytes to be
+ * purged from the drives (purge.c).
  *
  * Threads: any that is allowed to block, as calls wait for the catalogue.
  */
@@ -13,6 +14,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "meta/read/meta_purge.h"
 
 struct buf;
 struct err;
@@ -33,6 +36,7 @@ struct cleanness {
     /* The Raft log index at which the root key was last changed. Backups from
      * before that index are unreadable. */
     uint64_t root_entry;
+    struct meta_purge purge;
 };
 
 /* Reads the state of all servers. Call cleanness_free even after a failure. */
@@ -55,5 +59,19 @@ bool cleanness_all(const struct cleanness *c, uint64_t entry,
  *   this server counts as clean. It is "" if there is no such folder. */
 void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
                     const uint64_t *shares, bool done);
+
+enum cleanness_drives {
+    /* The erasure finished before all servers could purge, and no purge has run
+     * since. It does not wait for one. */
+    CLEANNESS_NOT_WIPED,
+    CLEANNESS_PENDING,
+    CLEANNESS_WIPED
+};
+/* Says whether the bytes of an erasure that finished at the log index @entry
+ * have been purged from the drives. */
+enum cleanness_drives cleanness_drives(const struct cleanness *c,
+                                       uint64_t entry);
+/* Appends a text that says what the purge is waiting for. */
+void cleanness_waiting(const struct cleanness *c, struct buf *out);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "meta/meta.h"
 #include "meta/read/meta_bundle.h"
+#include "meta/read/meta_purge.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
 #include "object/object_index.h"
@@ -113,4 +114,19 @@ void garbage_collect_due(struct store *store, struct job *job)
                  "them, so make a new backup",
                  early);
     }
+}
+
+int garbage_collect_upto(struct store *store, struct job *job,
+                         unsigned partition, uint64_t last, struct err *err)
+{
+    size_t count = BATCH;
+    int rc = 0;
+
+    while (rc == 0 && count == BATCH) {
+        struct meta_garbage *rows = NULL;
+        rc = meta_garbage_upto(meta_partition(store->meta, partition), last,
+                               BATCH, &rows, &count, err);
+        rc = rc == 0 ? collect(store, job, rows, count, err) : rc;
+    }
+    return rc;
 }

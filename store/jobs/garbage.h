@@ -9,6 +9,9 @@
 #ifndef GODWIT_STORE_GARBAGE_H
 #define GODWIT_STORE_GARBAGE_H
 
+#include <stdint.h>
+
+struct err;
 struct job;
 struct store;
 
@@ -19,5 +22,9 @@ void garbage_begin(void);
  * rewritten without an index stays for BUNDLE_KEEP_MS, because backups of the
  * catalogue still name it, unless a drive is short of space. */
 void garbage_collect_due(struct store *store, struct job *job);
+/* Collects the garbage of @partition up to the mark @last (meta_garbage_last),
+ * whatever its age. Returns ERR_CLOSED if the job is stopped. */
+int garbage_collect_upto(struct store *store, struct job *job,
+                         unsigned partition, uint64_t last, struct err *err);
 
 #endif

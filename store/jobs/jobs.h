@@ -30,6 +30,7 @@ struct jobs;
     X(transition) \
     X(away)       \
     X(eraser)     \
+    X(purge)      \
     X(events)     \
     X(sites)      \
     X(links)      \

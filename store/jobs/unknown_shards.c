@@ -4,7 +4,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/read/meta_runs.h"
 #include "object/drives.h"
 #include "object/manifest.h"
 #include "store/jobs/job.h"
@@ -17,6 +16,12 @@ struct page {
     struct meta_run runs[PAGE];
 };
 
+struct meta_run unknown_shards_run(const struct shard_key *key)
+{
+    return (struct meta_run){.hi = key->hi,
+                             .lo = key->lo & ~MANIFEST_CHUNK_LO_MASK};
+}
+
 static int see_page(const struct unknown_shards *u, uint16_t drive,
                     struct page *p, size_t listed, struct err *err)
 {
@@ -27,8 +32,7 @@ static int see_page(const struct unknown_shards *u, uint16_t drive,
         const struct shard_key key = p->shards[i].key;
         if (u->selects == NULL || u->selects(&key)) {
             p->shards[count] = p->shards[i];
-            p->runs[count++] = (struct meta_run){
-                .hi = key.hi, .lo = key.lo & ~MANIFEST_CHUNK_LO_MASK};
+            p->runs[count++] = unknown_shards_run(&key);
         }
     }
     rc = meta_runs_find(u->store->meta, p->runs, count, err);

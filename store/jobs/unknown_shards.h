@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/read/meta_runs.h"
+
 struct err;
 struct job;
 struct shard_info;
@@ -27,6 +29,9 @@ struct unknown_shards {
                  struct err *err);
     void *arg;
 };
+
+/* Returns the run that the shard @key belongs to. */
+struct meta_run unknown_shards_run(const struct shard_key *key);
 
 /* Searches this server's @i-th drive. Returns ERR_IO if the drive is down or
  * was opened again meanwhile, and ERR_CLOSED if the job is stopped. A drive

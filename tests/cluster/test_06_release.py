@@ -5,6 +5,7 @@ them. Method: the release, built from its commit; a history of clients at all
 gateways, judged by linear.py; clients behind a load balancer."""
 from __future__ import annotations
 
+import base64
 import json
 import time
 from collections.abc import Callable, Iterator
@@ -206,6 +207,25 @@ def test_who_was_away_takes_a_copy_of_the_other(
     load.wait_acked(200)
     there[0].start()
     note(judge(load.stop(), least=500))
+
+
+@only(V0_2)
+def test_a_receipt_claims_no_wipe_before_the_last_server_is_upgraded(three: Cluster) -> None:
+    first = three.members[0]
+
+    def erase() -> list[str]:
+        done = first.cli("erase", "s3://erased", "--recursive", "--wait", timeout=180)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return [e["drives"] for e in erasures(first)]
+
+    run_with(first, GODWIT)
+    assert first.raw().request("PUT", "erased").status == 200
+    assert erase() == ["not wiped"]
+    payload = first.cli("receipt", "get", "1").stdout.split(".")[1]
+    assert json.loads(base64.urlsafe_b64decode(payload + "=="))["drives"] == "not wiped"
+    for member in three.members[1:]:
+        run_with(member, GODWIT)
+    eventually(lambda: set(erase()) == {"wiped"}, timeout=180)
 
 
 @only(V0_1)

@@ -168,6 +168,7 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
     backup = os.path.join(tmp, "backup")
     raw = s.raw()
     raw.put(s.bucket, NAME, b"erased later", S3)
+    raw.put(s.bucket, "spared", b"not erased", S3)
     text = [text for key, text in keys_in_catalogue(s.data) if key == NAME][0]
     s.cli("catalogue", "backup", "--output", backup)
     with open(backup, "rb") as file:
@@ -194,11 +195,12 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
     s.stop()
     done = restore()
     assert done.returncode != 0 and "is encrypted with the root key" in done.stderr
-    # Who kept the key of that day has it all: this is what the key is for.
+    # Who kept the key of that day opens the backup: this is what the key is for.
     done = restore("--master-key", old)
     assert done.returncode == 0, done
     s.start()
-    assert raw.get(s.bucket, NAME).body == b"erased later"
+    assert raw.get(s.bucket, "spared").body == b"not erased"
+    assert raw.get(s.bucket, NAME).status != 200, "its bytes were wiped"
     assert opens(s)
     s.cli("kms", "root", "rotate")
     s.restart()

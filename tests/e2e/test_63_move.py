@@ -345,10 +345,25 @@ def test_what_is_deleted_during_its_arrival_never_returns(from_fake, versioned):
     assert move.prove() == {"deleted_here": 2}
 
 
+def erasures(move):
+    return json.loads(move.new.raw().request("GET", path="/-/erasures").body)["erasures"]
+
+
+def remove(move, *words):
+    """Returns an erasure's number once its versions are removed. Its receipt also
+    waits for the transfers that are running."""
+    move.new.cli("erase", *words)
+    eventually(lambda: erasures(move)[-1]["state"] == "done", timeout=300)
+    return erasures(move)[-1]["id"]
+
+
 def erase(move, *words):
     """Erases, and returns the receipt."""
-    move.new.cli("erase", *words, "--wait", timeout=300)
-    number = json.loads(move.new.raw().request("GET", path="/-/erasures").body)["erasures"][-1]["id"]
+    return receipt(move, remove(move, *words))
+
+
+def receipt(move, number):
+    eventually(lambda: erasures(move)[number - 1]["clean"], timeout=300)
     token = move.new.cli("receipt", "get", str(number)).stdout
     path = os.path.join(move.folder, "receipt")
     with open(path, "wb") as file:
@@ -379,11 +394,13 @@ def test_an_erasure_also_covers_what_has_not_arrived(from_fake, partitions, vers
     eventually(lambda: len(waiting) == 7, timeout=300)
     old.put("ann/unseen", b"1")
     old.put("carol", b"1")
-    erase(move, "s3://photos/carol")
-    erased = erase(move, "s3://photos/ann/", "--recursive")["erased"]
-    assert {"ann/ahead", "ann/in transfer"} <= {version["key"] for version in erased}
-    assert erase(move, "s3://photos", "--subject", "patient=ann")["old_store"] == "not erased"
+    remove(move, "s3://photos/carol")
+    prefix = remove(move, "s3://photos/ann/", "--recursive")
+    subject = remove(move, "s3://photos", "--subject", "patient=ann")
     go_on.set()
+    erased = receipt(move, prefix)["erased"]
+    assert {"ann/ahead", "ann/in transfer"} <= {version["key"] for version in erased}
+    assert receipt(move, subject)["old_store"] == "not erased"
     assert move.look()["failed"] == 0 and keys(move.s3) == ["racing 0"]
 
     old.ahead_ms = 600_000

@@ -18,6 +18,7 @@
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
+#include "meta/command/command_purge.h"
 
 /* Version 1 has the kinds 1 to this. */
 #define KINDS 23
@@ -201,6 +202,12 @@ static inline void encode(int type, struct buf *out)
         case COMMAND_BUNDLE_HOLE:
         case COMMAND_BUNDLE_REWRITE:
             encode_bundle(type, out);
+            break;
+        case COMMAND_PURGE_ASK:
+            command_purge_ask(out, META_PURGE_WIPE, 1ull << 35);
+            break;
+        case COMMAND_PURGE_TELL:
+            command_purge_tell(out, 70000, 1ull << 45, "drive 3 is down");
             break;
         case COMMAND_BACKUP_MADE:
             command_backup_made(out, 1ull << 35, 1ull << 41);
