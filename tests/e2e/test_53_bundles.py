@@ -185,8 +185,6 @@ def test_deleted_bytes_are_released_within_a_week(year):
     year.go_to(7.1)
     eventually(lambda: metric(s, "godwit_bundled_moved_total") >= len(others),
                timeout=120, what="the chunk is rewritten")
-
-    year.go_to(7.2)
     eventually(lambda: metric(s, "godwit_garbage_runs_total") > 0 and
                metric(s, GARBAGE) == 0, timeout=120,
                what="the old chunk is deleted")
