@@ -125,7 +125,6 @@ int store_attach(struct shard_store *s, bool first, struct err *err)
     }
     pthread_mutex_lock(&s->mutex);
     s->failed_opens = 0;
-    s->count_openings++;
     s->volume = v;
     s->free_bytes = free_bytes;
     s->size_bytes = size_bytes;

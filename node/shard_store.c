@@ -316,7 +316,7 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
     out->corrupt = s->count_corrupt;
     out->scrubbed_bytes = s->count_scrubbed;
     out->compacted_bytes = s->count_compacted;
-    out->openings = s->count_openings;
+    out->attachment = s->noted.attachment;
     out->wiped_bytes = s->count_wiped;
     out->waiting = s->waiting + s->gets_waiting;
     out->scrub_age_ms = clock_mono_ms() - s->passed_ms;
@@ -343,7 +343,7 @@ struct shard_store_losses shard_store_losses(struct shard_store *s)
     struct shard_store_losses losses;
 
     pthread_mutex_lock(&s->mutex);
-    losses.opens = s->count_openings;
+    losses.opens = s->noted.attachment;
     losses.damaged = s->volume != NULL ? s->volume->damaged : 0;
     pthread_mutex_unlock(&s->mutex);
     return losses;

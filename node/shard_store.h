@@ -214,7 +214,7 @@ struct shard_store_stats {
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
     /* The remaining fields are set only for local drives. */
-    uint64_t openings;    /* how often the folder has been opened */
+    uint64_t attachment;  /* as in struct shard_note */
     uint64_t wiped_bytes; /* overwritten by shard_store_wipe since startup */
     uint64_t waiting;     /* queued puts, gets and deletes */
     /* The time since the last complete scrub began or, if there was none, since

@@ -129,7 +129,7 @@ struct shard_store {
     uint64_t probe_ms;  /* when the folder was last looked at */
     uint64_t write_ms;  /* when something was last put or deleted */
 
-    uint64_t count_puts, count_gets, count_deletes, count_syncs, count_openings;
+    uint64_t count_puts, count_gets, count_deletes, count_syncs;
     uint64_t count_corrupt, count_scrubbed, count_compacted, count_wiped;
 
     pthread_t writer, supply, keeper;

@@ -290,7 +290,7 @@ int drives_check(struct drives *d, size_t i,
                    : err_set(err, ERR_IO, "drive %u is down: %.260s",
                              (unsigned)now.drive, now.reason);
     }
-    return now.openings == before->openings
+    return now.attachment == before->attachment
                ? 0
                : err_set(err, ERR_IO, "drive %u was down for a while",
                          (unsigned)now.drive);

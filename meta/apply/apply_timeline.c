@@ -3,13 +3,7 @@
  * transaction writes anyway. */
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_timeline.h"
-#include "meta/command/partition.h"
 #include "meta/db/query.h"
-
-static uint64_t entry_of(const struct step *s)
-{
-    return partition_unmark(s->id) / META_IDS_PER_ENTRY;
-}
 
 static int end_current(struct step *s)
 {
@@ -51,7 +45,7 @@ int apply_timeline_begin(struct step *s)
     }
     if (s->a->state.timeline ==
         0) { /* anything before may have been a change */
-        s->a->state.changed = entry_of(s);
+        s->a->state.changed = step_entry(s);
     }
     s->a->state.timeline = s->c->timeline;
     s->a->moves++;
@@ -65,7 +59,7 @@ void timeline_note(struct step *s)
     /* Before the first timeline, some copies may be kept by older programs. */
     if (s->status == 0 && s->a->state.timeline != 0 &&
         command_is_change((int)s->c->type)) {
-        s->a->state.changed = entry_of(s);
+        s->a->state.changed = step_entry(s);
         s->a->moves++;
     }
 }

@@ -13,8 +13,8 @@
 
 struct buf;
 
-#define META_PURGE_WAITING_MAX 600 /* bytes; it may hold a path and an error \
-                                    */
+/* In bytes. The text may hold a path and an error. */
+#define META_PURGE_WAITING_MAX 600
 
 enum meta_purge_task {
     META_PURGE_NONE = 0,

@@ -36,6 +36,9 @@ bool command_is_change(int type)
         case COMMAND_DEVICE_REPORT:
         case COMMAND_KEY_USED:
         case COMMAND_ERASE_CLEAN:
+        case COMMAND_PURGE_ASK:
+        case COMMAND_PURGE_TELL:
+        case COMMAND_BACKUP_MADE:
         case COMMAND_DUE_RULES:
         case COMMAND_DUE_TIMES:
         case COMMAND_BUCKET_SHADOW:

@@ -18,6 +18,7 @@
 #include "store/jobs/bundle_rescue.h"
 #include "store/jobs/bundle_writer.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/witness.h"
 #include "store/objects/bundle_fill.h"
 #include "store/open/stopped_backup.h"
 #include "store/store.h"
@@ -125,6 +126,9 @@ static void search(struct backups *b, uint64_t until_ms)
     struct err why = {{0}};
     bool any = false;
 
+    if (witness_refuses_changes(b->work.store->witness)) {
+        return;
+    }
     for (size_t i = 0; i < drives_count(b->work.store->drives); i++) {
         struct err err = {{0}};
         bool owed = false;

@@ -50,10 +50,10 @@ static int collect(struct store *store, struct job *job,
     struct buf command = {0};
     uint64_t ids[BATCH];
     size_t done = 0;
-    int rc = 0;
+    int rc = count == 0 || store_may_delete(store, err) ? 0 : ERR_PRECONDITION;
 
     for (size_t i = 0; i < count; i++) {
-        if (job_goes_on(job)) {
+        if (rc == 0 && job_goes_on(job)) {
             delete_run(store, &rows[i]);
             ids[done++] = rows[i].id;
         }

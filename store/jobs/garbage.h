@@ -23,7 +23,8 @@ void garbage_begin(void);
  * catalogue still name it, unless a drive is short of space. */
 void garbage_collect_due(struct store *store, struct job *job);
 /* Collects the garbage of @partition up to the mark @last (meta_garbage_last),
- * whatever its age. Returns ERR_CLOSED if the job is stopped. */
+ * whatever its age. Returns ERR_CLOSED if the job is stopped, and
+ * ERR_PRECONDITION while deletion is paused (store_may_delete). */
 int garbage_collect_upto(struct store *store, struct job *job,
                          unsigned partition, uint64_t last, struct err *err);
 

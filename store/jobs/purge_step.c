@@ -101,18 +101,25 @@ bool purge_step_persist(struct purge_step *p,
     }
 }
 
-/* Waits until all drives are up. */
+/* Are all drives up, and may bytes be deleted? */
+static bool may_go_on(struct store *store, struct err *why)
+{
+    for (size_t i = 0; i < drives_count(store->drives); i++) {
+        struct shard_store_stats now;
+        drives_stats(store->drives, i, &now);
+        if (drives_check(store->drives, i, &now, why) != 0) {
+            return false;
+        }
+    }
+    return store_may_delete(store, why);
+}
+
 static int await_drives(struct purge_step *p)
 {
-    struct drives *drives = p->store->drives;
+    struct err why = {{0}};
 
-    for (size_t i = 0; i < drives_count(drives);) {
-        struct shard_store_stats now;
-        struct err why = {{0}};
-        drives_stats(drives, i, &now);
-        if (drives_check(drives, i, &now, &why) == 0) {
-            i++;
-        } else if (!purge_step_wait(p, why.text)) {
+    while (!may_go_on(p->store, &why)) {
+        if (!purge_step_wait(p, why.text)) {
             return ERR_CLOSED;
         }
     }

@@ -159,6 +159,7 @@ def test_a_catalogue_that_was_set_aside_has_it_still(make_server, tmp):
     assert run_godwit("catalogue", "restore", "--data", s.data, "--from",
                       backup, "--force").returncode == 0
     s.start()
+    s.cli("catalogue", "resume", "--yes")
     aside, = glob.glob(os.path.join(s.data, "meta.aside-*"))
     asked = erase(s, "s3://people/ann", "--wait", check=False)
     assert asked.returncode == 1 and f"{aside} still" in asked.stderr, asked

@@ -86,6 +86,7 @@ def test_a_restored_catalogue_knows_the_backup_that_it_came_from(s, tmp_path):
     assert result.returncode == 0, result
     s.start()
     assert not is_needed(s)
+    s.cli("catalogue", "resume", "--yes")
     s.cli("class", "add", "WIDE", "--ec", "5+1")
     assert s.raw().put("bkt", "wide", blob(300000),
                        {"x-amz-storage-class": "WIDE"}).status == 200

@@ -7,9 +7,11 @@ file. Garbage would otherwise stay for a week."""
 import base64
 import json
 import os
+import shutil
 import socket
 
 from s3http import head_bytes
+from server import run_godwit
 from sharing import check_all, metric, one_shared_chunk, put_until_shared
 from together import GROUP
 from traces import files_with
@@ -42,19 +44,20 @@ def put(s, key, body, bucket="bkt"):
 
 
 def show(s):
-    return json.loads(s.cli("erase", "show", "1", "--json").stdout)["erasures"][0]
+    return json.loads(s.cli("erase", "ls", "--json").stdout)["erasures"][-1]
 
 
 def await_reason(s, reason):
     eventually(lambda: reason in show(s)["waiting"], timeout=120, what=reason)
-    assert reason in s.cli("erase", "show", "1", text=True).stdout
-    assert (show(s)["clean"], show(s)["drives"]) == (False, "pending")
-    assert s.cli("receipt", "get", "1", check=False).returncode == 1
+    said = show(s)
+    assert (said["clean"], said["drives"]) == (False, "pending")
+    assert reason in s.cli("erase", "show", str(said["id"]), text=True).stdout
+    assert s.cli("receipt", "get", str(said["id"]), check=False).returncode == 1
 
 
 def await_receipt(s):
     eventually(lambda: show(s)["clean"], timeout=120, what="the receipt")
-    payload = s.cli("receipt", "get", "1").stdout.split(b".")[1]
+    payload = s.cli("receipt", "get", str(show(s)["id"])).stdout.split(b".")[1]
     assert json.loads(base64.urlsafe_b64decode(payload + b"=="))["drives"] == "wiped"
 
 
@@ -158,3 +161,20 @@ def test_a_read_of_another_deleted_object_runs_to_its_end(make_server):
     await_reason(s, "deleted data is still being read")
     assert first + stream.read() == body
     await_receipt(s)
+
+
+def test_nothing_is_wiped_while_deletion_is_paused(make_server, tmp_path):
+    s = start(make_server)
+    put(s, "ann", marked("erased", MIB))
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.stop()
+    shutil.rmtree(f"{s.data}/meta")
+    assert run_godwit("catalogue", "restore", "--data", s.data, "--from",
+                      str(tmp_path / "backup")).returncode == 0
+    s.start()
+    s.cli("erase", "s3://bkt/ann")
+    await_reason(s, "paused")
+    assert left_in(s, "erased")
+    s.cli("catalogue", "resume", "--yes")
+    await_receipt(s)
+    assert left_in(s, "erased") == set()
