@@ -599,6 +599,13 @@ def bench_bundles():
         DEFAULTS, ROUNDS, SHORT)
 
 
+def bench_erasure():
+    """What it costs to wipe erased bytes from the drives."""
+    import of_erasure
+    of_erasure.measure(Result("erasure", "Erasing, and the space after deletions"),
+                       DEFAULTS, ROUNDS)
+
+
 def bench_links():
     """Replication to a second server."""
     import of_links
@@ -620,7 +627,8 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
-           "bundles": bench_bundles, "links": bench_links,
+           "bundles": bench_bundles, "erasure": bench_erasure,
+           "links": bench_links,
            "moves": bench_moves, "ceilings": bench_ceilings}
 
 

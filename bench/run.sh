@@ -3,7 +3,8 @@
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
-# encryption seal audit cores bundles links moves peers peers-cluster ceilings;
+# encryption seal audit cores bundles erasure links moves peers peers-cluster
+# ceilings;
 # none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load, bench_send, bench_wire) are built by `make bench`.
