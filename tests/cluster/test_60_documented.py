@@ -320,6 +320,7 @@ def test_operate_day_by_day(machines):
     m.until("! godwit cat s3://pay/k")
     op("godwit kms root rotate")
     assert "Changed" in op("godwit kms root")
+    op("godwit kms root save")
     # Erasures.
     m.sh("for k in ann/a ann/b k; do aws s3api put-object --bucket clinic "
          "--key $k --body key1 --server-side-encryption AES256 --metadata "
