@@ -30,9 +30,8 @@
 #define CONNECT_MS 3000
 #define PING_MS 1000
 #define DEAD_MS 5000
-#define PROBE_MS                                                \
-    2000 /* a restarted server waits so long for a dead machine \
-          */
+/* A restarted server waits so long if its old machine has vanished. */
+#define PROBE_MS 2000
 #define TEXT_MAX 300
 #define STRANGER_FRAME_MAX ((size_t)64 << 10) /* a request to join is small */
 

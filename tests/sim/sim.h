@@ -175,6 +175,7 @@ struct sim_member {
     bool told;        /* of its loss */
     /* For the checks. */
     bool says_forgot[SIM_MEMBERS_MAX + 1];    /* in its last APPENDED */
+    bool abstains[SIM_MEMBERS_MAX + 1];       /* ... in its last VOTE */
     uint64_t counted_at[SIM_MEMBERS_MAX + 1]; /* it last heard them count */
     uint64_t seen_commit, seen_lead_term, led_at;
 };
@@ -345,6 +346,8 @@ bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e);
 void sim_forget_check_message(struct sim_member *m, const struct buf *bytes);
 /* After a tick: a leader must have heard a majority that has not forgotten. */
 void sim_forget_check_heard(struct sim_member *m);
+/* @m was elected. If a second voter abstained, all other members have voted. */
+void sim_forget_check_pair(struct sim_member *m, const struct sim_view *v);
 uint64_t sim_forget_read_term(struct sim_member *m); /* and checks it */
 /* Have so many voters forgotten that there need be no leader? */
 bool sim_forget_may_stall(struct sim *s);

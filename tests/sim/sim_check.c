@@ -183,6 +183,9 @@ void sim_check_member(struct sim_member *m)
         }
         m->was_only_voter = m->was_only_voter || voters == 1;
         m->s->has_had_pair = m->s->has_had_pair || voters == 2;
+        if (m->seen_lead_term != v.term) {
+            sim_forget_check_pair(m, &v);
+        }
         check_leader(m, v.term);
     }
     if (m->installing) {

@@ -131,6 +131,15 @@ static struct raft_note note_of(const struct sim_event *e)
     return n;
 }
 
+/* Is the message an answer of a member that has not forgotten? */
+static bool counts(const struct sim_event *e)
+{
+    if (e->bytes[0] >= SIM_ASK_TERM) {
+        return e->bytes[0] == SIM_TELL_TERM && load_u64(e->bytes + 1) != 0;
+    }
+    return e->bytes[1] == RAFT_APPENDED && note_of(e).forgot == 0;
+}
+
 bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e)
 {
     if (e->kind == SIM_MESSAGE && e->bytes[0] < SIM_ASK_TERM) {
@@ -140,10 +149,12 @@ bool sim_forget_withholds(struct sim_member *m, const struct sim_event *e)
         m->told = m->told || n.held.index > v.last;
         if (e->bytes[1] == RAFT_APPENDED && load_u64(e->bytes + 2) == v.term) {
             m->says_forgot[e->from] = n.forgot != 0;
+        } else if (e->bytes[1] == RAFT_VOTE &&
+                   load_u64(e->bytes + 2) == v.term) {
+            m->abstains[e->from] = n.forgot != 0;
         }
     }
-    if (e->kind == SIM_MESSAGE &&
-        (e->note_len == 0 || note_of(e).forgot == 0)) {
+    if (e->kind == SIM_MESSAGE && counts(e)) {
         m->counted_at[e->from] = m->s->now;
     }
     return m->unaware && !m->told && e->kind != SIM_WRITTEN &&
@@ -209,6 +220,27 @@ void sim_forget_check_heard(struct sim_member *m)
     if (2 * heard <= m->s->knobs.voters) {
         sim_fail(m->s, "member %u leads, and hears no majority that counts",
                  m->id);
+    }
+}
+
+void sim_forget_check_pair(struct sim_member *m, const struct sim_view *v)
+{
+    unsigned abstaining = 0, voters = 0, unasked = 0;
+
+    for (unsigned i = 0; i < v->server_count; i++) {
+        const struct sim_member *other = &m->s->members[v->servers[i].id];
+        if (v->servers[i].role == SIM_VOTER) {
+            voters++;
+            abstaining += m->abstains[other->id];
+        } else if (!other->has_lost && other->disk.vote.term < v->term) {
+            unasked = other->id;
+        }
+    }
+    if (voters == 2 && abstaining > 0 && unasked != 0) {
+        sim_fail(
+            m->s,
+            "member %u leads without a majority, and without the vote of %u",
+            m->id, unasked);
     }
 }
 
@@ -293,6 +325,21 @@ void sim_target_read(struct sim_member *m, uint64_t number, uint64_t index)
               index);
 }
 
+/* Leaves @m alone with its leader while it catches up, which is slow. */
+static void strand(struct sim_member *m, unsigned leader)
+{
+    struct sim *s = m->s;
+
+    sim_trace(s, m, "is cut off with %u, and has a full disk", leader);
+    for (unsigned i = 1; i <= s->knobs.servers; i++) {
+        if (i != m->id && i != leader) {
+            s->blocked[i][leader] = s->blocked[leader][i] = true;
+        }
+    }
+    m->full = true;
+    sim_at(s, sim_between(s, 1, 3) * SIM_SECOND, SIM_HEAL, NULL);
+}
+
 void sim_target_receive(struct sim_member *m, const struct sim_event *e)
 {
     uint64_t number = load_u64(e->bytes + 1);
@@ -307,6 +354,9 @@ void sim_target_receive(struct sim_member *m, const struct sim_event *e)
         raft_driver_read(sim_core_driver(m), SIM_READ_OF_TARGET | number,
                          e->from, 0);
     } else if (e->bytes[0] == SIM_TARGET_INDEX) {
+        if (m->has_lost && !m->s->faults_over && sim_draw(m->s, 4) == 0) {
+            strand(m, e->from);
+        }
         raft_driver_target(sim_core_driver(m), p->round,
                            load_u64(e->bytes + 9));
     }
