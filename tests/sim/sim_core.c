@@ -214,19 +214,29 @@ static void io_cut(void *arg, uint64_t index)
     write_start(m, w);
 }
 
-/* 4.1, corrected: who changes the members has committed an entry of its term.
- */
+/* 4.1, corrected: who changes the members has committed an entry of its term,
+ * and the change before. */
 static void check_change(struct sim_member *m, const struct raft_entry *e)
 {
     struct sim_view v;
 
     sim_core_see(m, &v);
-    if (e->type == RAFT_ENTRY_MEMBERS && v.leads &&
-        sim_log_term(&m->log, v.commit) != v.term) {
+    if (e->type != RAFT_ENTRY_MEMBERS || !v.leads) {
+        return;
+    }
+    if (sim_log_term(&m->log, v.commit) != v.term) {
         sim_fail(m->s,
                  "member %u changes the members in term %llu, in which nothing "
                  "is committed",
                  m->id, (unsigned long long)v.term);
+    }
+    for (uint64_t i = v.commit + 1; i <= sim_log_last(&m->log); i++) {
+        if (sim_log_at(&m->log, i)->type == SIM_SERVERS) {
+            sim_fail(
+                m->s,
+                "member %u changes the members before entry %llu is committed",
+                m->id, (unsigned long long)i);
+        }
     }
 }
 
