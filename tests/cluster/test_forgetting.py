@@ -164,6 +164,7 @@ def test_a_server_that_knows_better_than_its_leader_keeps_its_copy(healthy):
         rejoin(member)
     healthy.start_all()
     assert_has(third, names)
+    eventually(lambda: witness.cli("catalogue", "resume", "--yes").returncode == 0, WAIT)
 
 
 @pytest.mark.skipif(V0_2.why_not() is not None, reason=str(V0_2.why_not()))
