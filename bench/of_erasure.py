@@ -27,7 +27,7 @@ def written(server: Server) -> int:
 def fill(server: Server, bucket: str, count: int, size: int, connections: int) -> list[str]:
     bench(server.endpoint, server.credentials, "get", "--bucket", bucket, "--objects", str(count),
           "--size", str(size), "--concurrency", str(connections), "--duration", "10ms")
-    keys: list[str] = server.raw().list_keys(bucket)
+    keys: list[str] = sorted(server.raw().list_keys(bucket))
     return random.Random(1).sample(keys, len(keys))
 
 
