@@ -155,30 +155,43 @@ void object_forget_shard(struct object_store *s, uint16_t drive,
     peers_delete(s->options.peers, drive, &f->del);
 }
 
-int object_delete(struct object_store *s, const void *manifest, size_t len,
-                  struct err *err)
+static struct deletes *delete_run(struct deletes *d, const struct manifest *m)
 {
-    struct manifest m;
-    struct deletes *d;
-    int rc = manifest_decode(manifest, len, &m, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    d = deletes_new(s);
-    for (uint32_t i = 0; i < m.count; i++) {
-        struct chunk_ref chunk = object_chunk_ref(&m, i);
-        struct chunk_shape shape = geometry_shape(m.policy, chunk.bytes);
+    for (uint32_t i = 0; i < m->count; i++) {
+        struct chunk_ref chunk = object_chunk_ref(m, i);
+        struct chunk_shape shape = geometry_shape(m->policy, chunk.bytes);
         uint32_t slots = 0;
         for (unsigned n = 0; n < (unsigned)shape.pieces + shape.m; n++) {
             slots |= 1u << shard_slot(&shape, n);
         }
-        object_repair_forget(s, chunk.id_hi, chunk.id_lo);
+        object_repair_forget(d->store, chunk.id_hi, chunk.id_lo);
         d = delete_slots(d, &chunk, slots);
     }
+    return d;
+}
+
+void object_delete_runs(struct object_store *s, const struct manifest *runs,
+                        size_t count)
+{
+    struct deletes *d = deletes_new(s);
+
+    for (size_t i = 0; i < count; i++) {
+        d = delete_run(d, &runs[i]);
+    }
     deletes_unref(deletes_flush(d));
-    manifest_free(&m);
-    return 0;
+}
+
+int object_delete(struct object_store *s, const void *manifest, size_t len,
+                  struct err *err)
+{
+    struct manifest m;
+    int rc = manifest_decode(manifest, len, &m, err);
+
+    if (rc == 0) {
+        object_delete_runs(s, &m, 1);
+        manifest_free(&m);
+    }
+    return rc;
 }
 
 static bool is_short(const struct shard_store_stats *d, uint64_t reserve_bytes)

@@ -44,6 +44,7 @@
 #include "node/shard_store.h"
 
 struct err;
+struct manifest;
 struct object_store;
 
 /* Deletes every shard that @manifest refers to. Shards on unreachable drives
@@ -51,6 +52,9 @@ struct object_store;
  * ERR_CORRUPT for an invalid manifest. */
 int object_delete(struct object_store *s, const void *manifest, size_t len,
                   struct err *err);
+/* Does the same for @count runs, and waits for the drives only once. */
+void object_delete_runs(struct object_store *s, const struct manifest *runs,
+                        size_t count);
 
 /* Returns true if any drive of the cluster is full or nearly full. A drive is
  * nearly full if its free space is less than @reserve_bytes plus a tenth of its

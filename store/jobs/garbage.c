@@ -18,6 +18,9 @@
 #include "store/store.h"
 
 #define BATCH 1000
+/* Runs for each wait for the drives. One at a time would be slower than many
+ * clients make garbage. */
+#define TOGETHER 32
 
 static struct metric *runs_metric(void)
 {
@@ -26,20 +29,25 @@ static struct metric *runs_metric(void)
                           "chunks were removed from the drives.");
 }
 
-static void delete_run(struct store *store, const struct meta_garbage *row)
+/* Deletes the shards of the @count @rows, which are at most TOGETHER. */
+static void delete_runs(struct store *store, const struct meta_garbage *rows,
+                        size_t count)
 {
-    struct err err = {{0}};
-    struct manifest m;
+    struct manifest runs[TOGETHER];
+    size_t good = 0;
 
-    if (manifest_decode(row->manifest, row->manifest_len, &m, NULL) == 0) {
-        if (m.slice.bytes > 0) {
-            object_index_delete(store->objects, &m);
+    for (size_t i = 0; i < count; i++) {
+        struct err err = {{0}};
+        if (manifest_decode(rows[i].manifest, rows[i].manifest_len, &runs[good],
+                            &err) != 0) {
+            log_errf(LOG_WARN, "garbage", "%s", err.text);
+        } else if (runs[good++].slice.bytes > 0) {
+            object_index_delete(store->objects, &runs[good - 1]);
         }
-        manifest_free(&m);
     }
-    if (object_delete(store->objects, row->manifest, row->manifest_len, &err) !=
-        0) {
-        log_errf(LOG_WARN, "garbage", "%s", err.text);
+    object_delete_runs(store->objects, runs, good);
+    while (good > 0) {
+        manifest_free(&runs[--good]);
     }
 }
 
@@ -52,11 +60,13 @@ static int collect(struct store *store, struct job *job,
     size_t done = 0;
     int rc = count == 0 || store_may_delete(store, err) ? 0 : ERR_PRECONDITION;
 
+    while (rc == 0 && done < count && job_goes_on(job)) {
+        size_t n = count - done < TOGETHER ? count - done : TOGETHER;
+        delete_runs(store, rows + done, n);
+        done += n;
+    }
     for (size_t i = 0; i < count; i++) {
-        if (rc == 0 && job_goes_on(job)) {
-            delete_run(store, &rows[i]);
-            ids[done++] = rows[i].id;
-        }
+        ids[i] = rows[i].id;
         meta_garbage_free(&rows[i]);
     }
     free(rows);
