@@ -357,6 +357,23 @@ static void print_limits(const char *json)
     }
 }
 
+static void print_undecided(const char *json)
+{
+    uint64_t count = json_u64(json, "undecided_accounts.count");
+    char *names = json_text(json, "undecided_accounts.names");
+
+    if (count > 0) {
+        printf(
+            "ACCOUNTS   the policies of these %llu can grant access to other "
+            "accounts: %s\n"
+            "           an earlier release did not record whether that is "
+            "meant; say so with "
+            "godwit account kind NAME tenant|colleague\n",
+            (unsigned long long)count, names);
+    }
+    free(names);
+}
+
 static void print_indented(const char *json, const char *path)
 {
     char *text = json_text(json, path);
@@ -442,6 +459,7 @@ static bool print_status(const char *endpoint, const char *json)
     well = print_alarms(json) && well;
     print_clock(json);
     print_limits(json);
+    print_undecided(json);
     bad = print_drives(json);
     print_labels(json);
     well = print_moves(json_u64(json, "moves_left"), 0) && well;

@@ -20,6 +20,7 @@ struct options {
     char *data;
     char *access_key, *secret_key, *secret_key_file, *policy;
     char *account, *attach, *expires, *old_for;
+    const char *kind;
     bool json, clear, own;
 };
 
@@ -58,7 +59,8 @@ static const struct config_row account_table[] = {
     KEY_ROWS,
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
             "add: an IAM policy in JSON, or " READY_POLICY_NAMES
-            ". Without a policy, the account can create buckets and has full "
+            ". It restricts the account and its users, and grants nothing. "
+            "Without a policy, the account can create buckets and has full "
             "access to them."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
@@ -145,6 +147,7 @@ static int tell(const struct options *o, const char *path,
                    o->policy != NULL ? (char *)policy.data : NULL);
         put_option(&body, "account", o->account);
         put_option(&body, "attach", o->attach);
+        put_option(&body, "kind", o->kind);
         put_option(&body, "expires", o->expires);
         put_option(&body, "old_for", o->old_for);
         put_json_member(&body, subject, value, true);
@@ -234,33 +237,56 @@ static int ask_list(const struct options *o, const char *path,
     return rc;
 }
 
-/* Without @details it prints the four columns of release 0.1.0. */
-static int list_users(const struct options *o, bool only_accounts, bool details,
+enum listing {
+    LIST_FIRST, /* the four columns of release 0.1.0 */
+    LIST_USERS,
+    LIST_ACCOUNTS,
+    LIST_KINDS
+};
+
+static void print_user(const char *u, const char *name, enum listing what)
+{
+    char *id = json_text(u, "canonical_id"), *policy = json_text(u, "policy");
+    char *account = json_text(u, "account"), *kind = json_text(u, "kind");
+    char *state = json_text(u, "state");
+    char created[40];
+
+    if (what == LIST_KINDS) {
+        printf("%-24s %s\n", name, kind);
+    } else {
+        printf("%-24s %-19s %-6s  %-*s%s%s\n", name,
+               cli_time(json_u64(u, "created_ms"), created),
+               policy[0] != '\0' ? "own" : "-", what != LIST_FIRST ? 66 : 0, id,
+               what != LIST_FIRST ? account : "",
+               strcmp(state, "disabled") == 0 ? "  disabled" : "");
+    }
+    free(id);
+    free(policy);
+    free(account);
+    free(kind);
+    free(state);
+}
+
+static int list_users(const struct options *o, enum listing what,
                       struct err *err)
 {
     struct buf json = {0};
     const char *u;
     int rc = ask_list(o, USERS, NULL, "users", &json, &u, err);
 
-    if (rc == 0 && !o->json) {
+    if (rc == 0 && !o->json && what == LIST_KINDS) {
+        printf("%-24s %s\n", "ACCOUNT", "KIND");
+    } else if (rc == 0 && !o->json) {
         printf("%-24s %-19s %-6s  %-*s%s\n", "USER", "CREATED", "POLICY",
-               details ? 66 : 0, "CANONICAL ID", details ? "ACCOUNT" : "");
+               what != LIST_FIRST ? 66 : 0, "CANONICAL ID",
+               what != LIST_FIRST ? "ACCOUNT" : "");
     }
     for (; u != NULL; u = json_next(u)) {
-        char *name = json_text(u, "name"), *id = json_text(u, "canonical_id");
-        char *policy = json_text(u, "policy");
-        char *account = json_text(u, "account");
-        char created[40];
-        if (!only_accounts || strchr(name, '/') == NULL) {
-            printf("%-24s %-19s %-6s  %-*s%s\n", name,
-                   cli_time(json_u64(u, "created_ms"), created),
-                   policy[0] != '\0' ? "own" : "-", details ? 66 : 0, id,
-                   details ? account : "");
+        char *name = json_text(u, "name");
+        if (what < LIST_ACCOUNTS || strchr(name, '/') == NULL) {
+            print_user(u, name, what);
         }
         free(name);
-        free(id);
-        free(policy);
-        free(account);
     }
     buf_free(&json);
     return rc;
@@ -372,7 +398,8 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
         rc = add(o, USERS, NULL, "name", argv[2], err);
     } else if (is_either(argv[1], "list", "ls") && rest == 1) {
-        rc = list_users(o, false, strcmp(argv[1], "ls") == 0, err);
+        rc = list_users(o, strcmp(argv[1], "ls") == 0 ? LIST_USERS : LIST_FIRST,
+                        err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
         rc = show_user(o, argv[2], err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
@@ -401,20 +428,37 @@ static int run_user(int argc, char **argv)
 static int act_account(void *options, int rest, char **argv, struct err *err)
 {
     static const char *const unique[] = {"unique", "", NULL};
+    struct options *o = options;
 
     if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        return add(options, USERS, unique, "name", argv[2], err);
+        o->kind = "tenant";
+        return add(o, USERS, unique, "name", argv[2], err);
+    }
+    if (strcmp(argv[1], "kind") == 0 && rest == 1) {
+        return list_users(o, LIST_KINDS, err);
+    }
+    if (strcmp(argv[1], "kind") == 0 && rest == 3) {
+        o->kind = argv[3];
+        return is_either(o->kind, "tenant", "colleague")
+                   ? set_policy(o, argv[2], err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "kind: must be tenant or colleague");
+    }
+    if (is_either(argv[1], "remove", "rm") && rest == 2) {
+        return take_away(o, USERS, "name", argv[2], err);
     }
     return is_either(argv[1], "list", "ls") && rest == 1
-               ? list_users(options, true, true, err)
-               : err_set(err, ERR_BAD_INPUT, "expected ls, or add NAME");
+               ? list_users(o, LIST_ACCOUNTS, err)
+               : err_set(err, ERR_BAD_INPUT,
+                         "expected ls, add NAME, rm NAME, or kind NAME "
+                         "tenant|colleague");
 }
 
 static int run_account(int argc, char **argv)
 {
     struct options o = {.policy = NULL};
 
-    return cli_do(&cli_account, &o, argc, argv, 1, 2, act_account);
+    return cli_do(&cli_account, &o, argc, argv, 1, 3, act_account);
 }
 
 static int act_key(void *options, int rest, char **argv, struct err *err)
@@ -453,12 +497,15 @@ static int run_key(int argc, char **argv)
 
 const struct cli_command cli_account = {
     "account",
-    "ls | add NAME",
-    "create accounts, which own buckets",
-    "An account owns buckets and can have users of its own. add creates an "
-    "account with one user of the same name, and prints its access key and "
-    "secret once. ls lists the accounts besides root's. `godwit user` shows "
-    "and removes an account.",
+    "ls | add|rm NAME | kind [NAME tenant|colleague]",
+    "create tenants, which own buckets",
+    "An account owns buckets and can have users of its own. add creates a "
+    "tenant, and prints its access key and secret once. A tenant's policy only "
+    "restricts the tenant and its users. `godwit user add` creates a colleague "
+    "instead, whose policy can grant access to the whole store. kind shows "
+    "which is which, or turns one into the other. ls lists the accounts "
+    "besides root's. rm removes an account that has no buckets, users or "
+    "roles.",
     account_table,
     run_account,
 };
@@ -468,13 +515,14 @@ const struct cli_command cli_user = {
     "ls|list|add|show|policy|remove [NAME] [options]",
     "create and remove users",
     "add creates a user, and prints its access key and secret once. Without "
-    "--account, the user gets its own account. A user within an account is "
-    "called ACCOUNT/NAME; a user in root's account is called /NAME, or just "
-    "NAME. ls works like list, but also shows each user's account. show prints "
-    "a user's policy and canonical id; policies and ACLs refer to the user by "
-    "that id. policy replaces the policy with --policy FILE, or removes it "
-    "with --clear. remove deletes a user and its keys; it fails if the user "
-    "still owns buckets.",
+    "--account, the user gets its own account as a colleague: its policy can "
+    "grant access to every bucket. For a tenant, use `godwit account add`. A "
+    "user within an account is called ACCOUNT/NAME; a user in root's account "
+    "is called /NAME, or just NAME. ls works like list, but also shows each "
+    "user's account. show prints a user's policy and canonical id; policies "
+    "and ACLs refer to the user by that id. policy replaces the policy with "
+    "--policy FILE, or removes it with --clear. remove deletes a user and its "
+    "keys; it fails if the user still owns buckets.",
     user_table,
     run_user,
 };

@@ -334,12 +334,38 @@ paths:
     delete:
       operationId: AdminUserRemove
       tags: [users]
-      summary: Remove one who owns no bucket
+      summary: Remove a user or role, or an account without buckets, users and roles
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/access/who:
+    get:
+      operationId: AdminAccessWho
+      tags: [users]
+      summary: Who may read, write or delete at a place, and by which rule
+      parameters:
+        - {name: resource, in: query, required: true, description: "s3://BUCKET, s3://BUCKET/PREFIX/ or s3://BUCKET/KEY", schema: {type: string}}
+      responses:
+        "200":
+          description: Everybody who has at least one of the three rights
+          content: {application/json: {schema: {$ref: "#/components/schemas/AccessWho"}}}
+        "404": {$ref: "#/components/responses/Error"}
+  /-/access/can:
+    get:
+      operationId: AdminAccessCan
+      tags: [users]
+      summary: Whether a user may do an action on a resource, and by which rule
+      parameters:
+        - {name: user, in: query, required: true, description: "A user, a role, device/NAME, an access key, root or anonymous", schema: {type: string}}
+        - {name: action, in: query, required: true, schema: {type: string}}
+        - {name: resource, in: query, required: true, description: "s3://BUCKET[/KEY], an ARN, or *", schema: {type: string}}
+      responses:
+        "200":
+          description: The answer for a request from the caller's address, with the caller's protocol
+          content: {application/json: {schema: {$ref: "#/components/schemas/AccessCan"}}}
+        "404": {$ref: "#/components/responses/Error"}
   /-/groups:
     get:
       operationId: AdminGroups
@@ -1510,6 +1536,7 @@ components:
               name: {type: string, maxLength: 64}
               policy: {type: string, description: "An IAM policy, as text"}
               account: {type: string, description: "Create the user within this account, such as root"}
+              kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
               attach: {type: string, description: "With account: managed or ready-made policies, separated by commas"}
               access_key: {type: string, description: "A fresh one when none is said"}
               secret_key: {type: string}
@@ -1572,6 +1599,12 @@ components:
               drives: {type: array, items: {type: integer}}
         moves_left: {type: integer, description: "On a single server: slots that must still move to other drives"}
         recoding: {$ref: "#/components/schemas/Recoding"}
+        undecided_accounts:
+          type: object
+          description: Accounts of an earlier release whose policies can grant access to other accounts
+          properties:
+            count: {type: integer}
+            names: {type: string, description: "The first 20, separated by commas"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:
           type: object
@@ -1785,6 +1818,41 @@ components:
         canonical_id: {type: string, pattern: "^[0-9a-f]{64}$"}
         created_ms: {$ref: "#/components/schemas/Ms"}
         policy: {type: string, description: "An IAM policy, as text; \"\": none"}
+        kind: {enum: [tenant, colleague, unknown, user, role, policy]}
+        state: {enum: [active, disabled]}
+    AccessCan:
+      type: object
+      required: [allowed, conditional, rule, statement]
+      properties:
+        allowed: {type: boolean}
+        conditional: {type: boolean, description: Another request can get the other answer}
+        rule: {type: string, description: docs/ACCESS.md lists the rules}
+        statement: {type: string, description: "The statement of a policy that decided, or \"\""}
+    AccessRight:
+      type: object
+      required: [action, some_keys, conditional, rule, statement]
+      properties:
+        action: {type: string}
+        some_keys: {type: boolean, description: It does not cover all keys of the bucket or prefix}
+        conditional: {type: boolean}
+        rule: {type: string}
+        statement: {type: string}
+    AccessWho:
+      type: object
+      required: [object_acls, principals]
+      properties:
+        object_acls: {type: boolean, description: Single objects can have other readers}
+        principals:
+          type: array
+          items:
+            type: object
+            required: [name, kind]
+            properties:
+              name: {type: string}
+              kind: {enum: [anonymous, root, tenant, colleague, user, role, people, device]}
+              read: {$ref: "#/components/schemas/AccessRight"}
+              write: {$ref: "#/components/schemas/AccessRight"}
+              delete: {$ref: "#/components/schemas/AccessRight"}
     NewKey:
       type: object
       required: [name, canonical_id, access_key, secret_key]

@@ -1,6 +1,7 @@
 #include "meta/format.h"
 
 #include "meta/command/command.h"
+#include "meta/command/command_account.h"
 #include "meta/command/command_away.h"
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
@@ -78,6 +79,9 @@ uint32_t format_of_options(const struct command *c)
     if (c->kind == COMMAND_MANIFEST &&
         command_is_away(c->content.p, c->content.len)) {
         format = META_FORMAT_AWAY;
+    }
+    if (c->type == COMMAND_BUCKET_RECORD && c->number == META_CONFIG_POLICY) {
+        format = META_FORMAT_ACCOUNTS;
     }
     if (c->replica.name != 0) {
         format = META_FORMAT_IDS;

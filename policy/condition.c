@@ -513,3 +513,8 @@ bool condition_confines(const struct condition *c)
     }
     return false;
 }
+
+const char *condition_key_name(const struct condition *c)
+{
+    return c->key;
+}

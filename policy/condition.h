@@ -72,6 +72,9 @@ bool condition_holds(const struct condition *c, const struct iam_request *q,
                      struct condition_cache *cache, pattern_value_fn *value,
                      void *arg, bool *unknown);
 
+/* Returns the condition's key, in lower case. */
+const char *condition_key_name(const struct condition *c);
+
 /* Returns true if the condition requires its key to have one exact value. In
  * that case the function sets *@key to the key in lower case, and *@hash to the
  * hash of that value (see pattern_hash_step). */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "policy/condition.h"
 #include "policy/iam_policy.h"
 #include "policy/pattern.h"
@@ -203,9 +204,67 @@ static bool passes(const struct sieve *v, struct asked *a)
     return v->key == 0 || may_have(a, v->key - 1u, v->text);
 }
 
-enum iam_effect iam_judge(const struct iam_policy *p,
-                          const struct iam_request *q)
+/* ---- requests that stand for many ---- */
+
+/* Does a statement with these resources cover @all keys, or else any? */
+static bool reaches(const struct patterns *p, struct asked *a, bool all)
 {
+    enum pattern_reach best = PATTERN_NONE;
+    bool open = false;
+
+    for (size_t i = 0; i < p->count; i++) {
+        enum pattern_reach r = pattern_reach(&p->items[i], a->q->resource,
+                                             value_of, (void *)a->q, &open);
+        best = r > best ? r : best;
+    }
+    a->unknown = a->unknown || (open && p->negated);
+    if (p->negated) {
+        return all ? best == PATTERN_NONE : best != PATTERN_ALL;
+    }
+    return all ? best == PATTERN_ALL : best != PATTERN_NONE;
+}
+
+static bool is_open(const struct condition *c, const struct iam_request *q)
+{
+    const char *key = condition_key_name(c);
+
+    for (size_t i = 0; q->open_keys != NULL && q->open_keys[i] != NULL; i++) {
+        if (text_starts(key, q->open_keys[i])) {
+            return condition_key(q, key) == NULL;
+        }
+    }
+    return false;
+}
+
+static bool applies_to_many(const struct statement *s, struct asked *a)
+{
+    const struct iam_request *q = a->q;
+
+    a->unknown = false;
+    if (!what_matches(&s->actions, a, q->action, a->action_len) ||
+        (s->has_principal && !who_matches(s, q))) {
+        return false;
+    }
+    if (s->resources.items != NULL &&
+        !(q->all_keys || q->any_key
+              ? reaches(&s->resources, a, q->all_keys != s->deny)
+              : what_matches(&s->resources, a, q->resource, a->resource_len))) {
+        return false;
+    }
+    for (size_t i = 0; i < s->condition_count; i++) {
+        size_t c = s->conditions[i];
+        if (is_open(a->policy->shared[c].condition, q) ? q->hopeful == s->deny
+                                                       : !holds(c, a)) {
+            return false;
+        }
+    }
+    return s->deny || !a->unknown;
+}
+
+struct iam_verdict iam_explain(const struct iam_policy *p,
+                               const struct iam_request *q)
+{
+    bool many = q->all_keys || q->any_key || q->open_keys != NULL;
     struct asked a;
 
     a.q = q;
@@ -223,11 +282,20 @@ enum iam_effect iam_judge(const struct iam_policy *p,
         a.power[i + 1] = a.power[i] * PATTERN_HASH_BASE;
     }
     for (size_t i = 0; i < p->count; i++) {
-        if (passes(&p->sieves[i], &a) && applies(p->order[i], &a)) {
-            return i < p->denials ? IAM_DENY : IAM_ALLOW;
+        const struct statement *s = p->order[i];
+        if (many ? applies_to_many(s, &a)
+                 : passes(&p->sieves[i], &a) && applies(s, &a)) {
+            return (struct iam_verdict){s->deny ? IAM_DENY : IAM_ALLOW,
+                                        s->label};
         }
     }
-    return IAM_NOTHING;
+    return (struct iam_verdict){IAM_NOTHING, NULL};
+}
+
+enum iam_effect iam_judge(const struct iam_policy *p,
+                          const struct iam_request *q)
+{
+    return iam_explain(p, q).effect;
 }
 
 bool iam_is_public(const struct iam_policy *p)

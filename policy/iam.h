@@ -85,6 +85,15 @@ struct iam_request {
      * Principal is the whole account then does not apply to the requester. A
      * Deny statement still does. */
     bool unbacked;
+    /* With one of these, @resource stands for all that begins with it. A policy
+     * allows @all_keys if it allows every such resource, and @any_key if it may
+     * allow one of them. */
+    bool all_keys, any_key;
+    /* NULL, or a list that ends with NULL. A key that begins with one of these,
+     * and is not among @keys, may have any value. Conditions on it are decided
+     * in favour of the request if it is @hopeful, and against it otherwise. */
+    const char *const *open_keys;
+    bool hopeful;
 };
 
 /* Compiles a policy. For a bucket policy (IAM_RESOURCE), @bucket names the
@@ -98,6 +107,7 @@ int iam_read(enum iam_kind kind, const char *bucket, const void *p, size_t len,
 struct iam_text {
     const void *p;
     size_t len;
+    const char *name; /* for iam_explain; may be NULL */
 };
 /* Compiles the @count documents in @texts into one policy. If @count is 0, the
  * policy allows nothing. */
@@ -116,6 +126,15 @@ void iam_free(struct iam_policy *p);
 
 enum iam_effect iam_judge(const struct iam_policy *p,
                           const struct iam_request *q);
+
+struct iam_verdict {
+    enum iam_effect effect;
+    /* Names the statement that decided, such as "readonly, statement 2". It
+     * belongs to the policy, and is NULL for IAM_NOTHING. */
+    const char *statement;
+};
+struct iam_verdict iam_explain(const struct iam_policy *p,
+                               const struct iam_request *q);
 
 /* Returns true if any condition or variable uses s3:ExistingObjectTag/KEY. @p
  * may be NULL. */

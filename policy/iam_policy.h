@@ -28,6 +28,7 @@ struct principal {
 };
 
 struct statement {
+    char *label;
     bool deny;
     bool has_principal;
     bool not_principal;

@@ -573,6 +573,26 @@ static bool names_tags(const struct json_node *n)
     return found;
 }
 
+static char *label_of(const char *document, const struct json_node *statement,
+                      size_t index)
+{
+    const struct json_node *sid = json_tree_member(statement, "Sid");
+    struct buf b = {0};
+    char *label;
+
+    if (document != NULL) {
+        buf_printf(&b, "%s, ", document);
+    }
+    buf_printf(&b, "statement %zu", index + 1);
+    if (sid != NULL && sid->text[0] != '\0') {
+        buf_printf(&b, " (%s)", sid->text);
+    }
+    buf_char(&b, '\0');
+    label = mem_strdup((const char *)b.data);
+    buf_free(&b);
+    return label;
+}
+
 /* The statements of one more document. They are freed even when half read. */
 static int add_document(struct reading *r, const struct iam_text *text)
 {
@@ -601,7 +621,7 @@ static int add_document(struct reading *r, const struct iam_text *text)
                                     (p->count + count) * sizeof *p->statements);
         for (size_t i = 0; i < count && rc == 0; i++, n = n->next) {
             struct statement *s = &p->statements[p->count++];
-            *s = (struct statement){.deny = false};
+            *s = (struct statement){.label = label_of(text->name, n, i)};
             rc = read_statement(r, n, s);
             if (rc != 0) {
                 err_wrap(r->err, rc, "Statement[%zu]", i);
@@ -652,7 +672,7 @@ int iam_read_new(const char *bucket, struct iam_text there,
 int iam_read(enum iam_kind kind, const char *bucket, const void *p, size_t len,
              struct iam_policy **out, struct err *err)
 {
-    const struct iam_text text = {p, len};
+    const struct iam_text text = {p, len, NULL};
 
     return iam_read_all(kind, bucket, &text, 1, out, err);
 }
@@ -681,6 +701,7 @@ void iam_free(struct iam_policy *p)
             free(s->principals[k].id);
         }
         free(s->principals);
+        free(s->label);
         free_patterns(&s->actions);
         free_patterns(&s->resources);
         free(s->conditions);

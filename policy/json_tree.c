@@ -344,7 +344,12 @@ static bool read_value(struct reader *r, size_t node, unsigned depth)
             return read_items(r, node, ']', depth);
         case '"':
             n->kind = JSON_STRING;
-            return read_string(r, &n->text);
+            n->start = r->at;
+            if (!read_string(r, &n->text)) {
+                return false;
+            }
+            n->end = r->at;
+            return true;
         case 't':
             n->kind = JSON_TRUE;
             return word(r, "true");

@@ -33,8 +33,9 @@ struct json_node {
     enum json_kind kind;
     /* The member's name if the parent is an object, else NULL. */
     const char *name;
-    const char *text; /* the text of a number or string, else "" */
-    size_t count;     /* items of an array or an object */
+    const char *text;  /* the text of a number or string, else "" */
+    size_t start, end; /* offsets of a string in the document, with quotes */
+    size_t count;      /* items of an array or an object */
     const struct json_node *first;
     const struct json_node *next; /* the next sibling */
 };

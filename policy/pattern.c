@@ -333,3 +333,42 @@ bool pattern_is_literal(const struct pattern *p)
 {
     return p->rest_len == 0;
 }
+
+/* Skips the @len bytes of @text in *@s, or all of *@s if that ends first. */
+static bool skip(const char **s, const char *text, size_t len, int flags)
+{
+    for (size_t i = 0; i < len && **s != '\0'; i++, (*s)++) {
+        if (fold(text[i], flags) != fold(**s, flags)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum pattern_reach pattern_reach(const struct pattern *p, const char *prefix,
+                                 pattern_value_fn *value, void *arg,
+                                 bool *unknown)
+{
+    const char *s = prefix;
+    bool fits = skip(&s, p->literal, p->literal_len, p->flags), wild = false;
+
+    if (p->rest_len > 0 && p->rest[p->rest_len - 1] == STAR &&
+        pattern_match(p, prefix, strlen(prefix), value, arg, unknown)) {
+        return PATTERN_ALL;
+    }
+    for (size_t i = 0; i < p->rest_len && fits; i++) {
+        uint16_t c = p->rest[i];
+        const char byte = (char)c;
+        const char *text = c >= VAR ? value_of(p, c, value, arg) : &byte;
+        if (text == NULL) {
+            fits = no_value(unknown);
+        } else if (wild || c == STAR) { /* it takes the rest of the prefix */
+            wild = true;
+        } else if (c == ONE) {
+            s += *s != '\0';
+        } else {
+            fits = skip(&s, text, c >= VAR ? strlen(text) : 1, p->flags);
+        }
+    }
+    return fits && (wild || *s == '\0') ? PATTERN_SOME : PATTERN_NONE;
+}

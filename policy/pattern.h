@@ -47,6 +47,12 @@ void pattern_free(struct pattern *p);
  * be NULL. */
 bool pattern_match(const struct pattern *p, const char *s, size_t len,
                    pattern_value_fn *value, void *arg, bool *unknown);
+/* How many of the strings that begin with @prefix match the pattern. A pattern
+ * that matches all of them in an unusual way may get PATTERN_SOME. */
+enum pattern_reach { PATTERN_NONE, PATTERN_SOME, PATTERN_ALL };
+enum pattern_reach pattern_reach(const struct pattern *p, const char *prefix,
+                                 pattern_value_fn *value, void *arg,
+                                 bool *unknown);
 /* The hash and length of a literal part of a pattern. A string can match the
  * pattern only if the string contains this part. Both fields are 0 if the
  * pattern has no such part. */

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 
-bool s3_action_is_known(const char *name)
+const char *s3_action_spelling(const char *name)
 {
     static const char *const names[] = {
         "AbortMultipartUpload",
@@ -180,10 +180,15 @@ bool s3_action_is_known(const char *name)
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (text_ieq(names[i], name)) {
-            return true;
+            return names[i];
         }
     }
-    return false;
+    return NULL;
+}
+
+bool s3_action_is_known(const char *name)
+{
+    return s3_action_spelling(name) != NULL;
 }
 
 static bool begins_with_any(const char *name, const char *const *list,

@@ -10,6 +10,8 @@
 
 /* @name as "GetObject", in any case. */
 bool s3_action_is_known(const char *name);
+/* Returns the action as AWS spells it, or NULL if it is not known. */
+const char *s3_action_spelling(const char *name);
 /* What can it be done to? Of some neither is said. */
 bool s3_action_is_of_objects(const char *name);
 bool s3_action_is_of_buckets(const char *name);

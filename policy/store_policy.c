@@ -237,13 +237,15 @@ const struct store_rule *store_policy_readable(const struct store_policy *p,
 }
 
 const struct store_rule *store_policy_closed(const struct store_policy *p,
-                                             const char *key, const char *user)
+                                             const char *key, bool below,
+                                             const char *user)
 {
     size_t user_len = user != NULL ? strlen(user) : 0;
 
     for (size_t i = 0; p != NULL && i < p->count; i++) {
         const struct store_rule *r = &p->rules[i];
-        if (is_about(r, key, strlen(key)) &&
+        if ((is_about(r, key, strlen(key)) ||
+             (below && strncmp(r->prefix, key, strlen(key)) == 0)) &&
             !has_word(&r->openers, user, user_len)) {
             return r;
         }

@@ -258,9 +258,11 @@ const struct store_rule *store_policy_aimless(const struct store_policy *p,
 const struct store_rule *store_policy_readable(const struct store_policy *p,
                                                const void *key, size_t key_len);
 /* Returns the first rule that forbids @user to decrypt the object @key, or NULL
- * if no rule does. @user is NULL for an anonymous request. */
+ * if no rule does. With @below, @key is a prefix. @user is NULL for an
+ * anonymous request. */
 const struct store_rule *store_policy_closed(const struct store_policy *p,
-                                             const char *key, const char *user);
+                                             const char *key, bool below,
+                                             const char *user);
 /* Returns true if the server must encrypt an upload of @key even though the
  * client did not ask for encryption. *@master is then the master key to use, or
  * NULL for the default key.

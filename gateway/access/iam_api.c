@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/mentions.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/sts.h"
@@ -417,19 +418,46 @@ static int write_user(struct iam_call *c)
     return rc;
 }
 
+/* Runs the action, and stores its change. Policies follow a user whose ARN has
+ * changed, even if only the name was stored. */
+static int run_call(struct iam_call *c)
+{
+    char row[sizeof c->row], path[sizeof c->record.path];
+    struct err err = {{0}};
+    int rc = 0, followed = 0;
+
+    strcpy(row, c->row);
+    strcpy(path, c->record.path);
+    if (c->action->run != NULL && !c->action->run(c)) {
+        return ERR_DENIED;
+    }
+    if (c->action->on != CHANGE || is_account(c)) {
+        return 0;
+    }
+    rc = write_user(c);
+    if (c->kind == &iam_users &&
+        (strcmp(row, c->row) != 0 ||
+         (rc == 0 && strcmp(path, c->record.path) != 0))) {
+        followed = mentions_follow(
+            c->r, &(struct mentioned){row, path},
+            &(struct mentioned){c->row, rc == 0 ? c->record.path : path}, &err);
+    }
+    if (followed != 0 && (rc == 0 || rc == ERR_PRECONDITION)) {
+        err_wrap(
+            &err, followed,
+            "the user was renamed, but some policies still have the old name");
+        reply_err(c->r, followed, &err);
+        return ERR_DENIED;
+    }
+    return rc;
+}
+
 /* One try; as write_user. */
 static int try_call(struct iam_call *c)
 {
     struct buf *b;
-    int rc = 0;
+    int rc = read_user(c) && authorize(c) ? run_call(c) : ERR_DENIED;
 
-    if (!read_user(c) || !authorize(c) ||
-        (c->action->run != NULL && !c->action->run(c))) {
-        return ERR_DENIED;
-    }
-    if (c->action->on == CHANGE && !is_account(c)) {
-        rc = write_user(c);
-    }
     if (rc == 0) {
         b = sts_begin(c->r, c->action->name);
         if (c->action->show != NULL) {

@@ -161,8 +161,8 @@ void iam_call_prefix(const struct request *r, char out[META_USER_MAX + 2])
     const struct access_user *u = r->user;
     bool of_root = strcmp(u->owner, access_root_name(r->store)) == 0;
 
-    snprintf(out, META_USER_MAX + 2, "%.*s/", META_USER_MAX,
-             of_root ? "" : u->owner);
+    snprintf(out, META_USER_MAX + 2, "%.*s/",
+             of_root ? 0 : (int)owner_account_len(u->owner), u->owner);
 }
 
 const char *iam_call_name_of(const struct iam_sort *kind, const char *prefix,

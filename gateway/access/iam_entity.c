@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "gateway/access/account_life.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/sts.h"
@@ -169,7 +170,9 @@ bool iam_delete(struct iam_call *c)
             : c->record.policies.count > 0 ? "delete policies"
                                            : "detach all policies");
     }
-    if (rc == 0) {
+    if (rc == 0 && c->kind != &iam_groups) {
+        rc = account_life_remove(c->r, c->row, &err);
+    } else if (rc == 0) {
         c->kind->remove(&c->r->command, c->row);
         rc = request_propose_wait(c->r, NULL, &err);
     }

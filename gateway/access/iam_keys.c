@@ -165,7 +165,7 @@ bool iam_list_keys(struct iam_call *c)
     xml_open(b, "AccessKeyMetadata");
     for (size_t i = 0; i < count; i++) {
         const struct user_key *k = &keys[i];
-        bool active = !k->inactive &&
+        bool active = !k->inactive && !k->user_disabled &&
                       !key_has_expired(k->terms.expires_ms, c->r->time_ms);
         if (!iam_call_is_on_page(&c->page, k->row.access_key)) {
             continue;

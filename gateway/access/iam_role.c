@@ -4,68 +4,114 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/iam_call.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_user.h"
 #include "store/identity/access.h"
-#include "store/identity/iam_record.h"
+#include "store/identity/accounts.h"
 #include "store/identity/web_token.h"
 #include "store/store.h"
 
-/* Is @row the role that @arn names? */
-static bool is_of_arn(const struct store *store, const struct meta_user *row,
-                      const struct iam_record *record, const char *arn)
-{
-    const char *slash = strchr(row->name, '/');
-    char *owner = mem_strndup(row->name, (size_t)(slash - row->name));
-    char account[13], own[ACCESS_ARN_MAX];
+#define IAM_ARN "arn:aws:iam::"
 
-    access_account(owner[0] != '\0' ? owner : access_root_name(store), account);
-    access_arn(account, "role", record->path, slash + 1 + strlen(IAM_ROLE),
-               own);
-    free(owner);
-    return strcmp(own, arn) == 0;
+/* Fills @out if @row is the role that @arn names. */
+static bool take_if_named(const struct store *store,
+                          const struct meta_user *row, const char *arn,
+                          struct iam_role *out)
+{
+    const char *name = strstr(row->name, "/" IAM_ROLE),
+               *last = strrchr(arn, '/');
+    struct iam_record record = {.path = ""};
+    char account[13], own[ACCESS_ARN_MAX] = "";
+
+    if (name == NULL || last == NULL ||
+        strcmp(name + strlen("/" IAM_ROLE), last + 1) != 0) {
+        return false;
+    }
+    if (accounts_owner(store, row->name, out->owner, NULL) == 0 &&
+        iam_record_read(row->policy, row->policy_len, &record, NULL) == 0) {
+        access_account(out->owner, account);
+        access_arn(account, "role", record.path, last + 1, own);
+    }
+    if (strcmp(own, arn) == 0) {
+        const char *trust = iam_list_find(&record.about, "trust");
+        const char *seconds = iam_list_find(&record.about, IAM_SECONDS);
+        strcpy(out->row, row->name);
+        if (seconds == NULL || !text_u64(seconds, &out->seconds_max)) {
+            out->seconds_max = IAM_SECONDS_DEFAULT;
+        }
+        if (trust != NULL) {
+            iam_read(IAM_TRUST, NULL, trust, strlen(trust), &out->trust, NULL);
+        }
+    }
+    iam_record_free(&record);
+    return out->row[0] != '\0';
 }
 
-/* May a user whose own policies say @own be the role of @arn, which trusts it?
- * Where both are of one account, that is enough for whom the trust names. */
-static bool may_be(const struct access_user *u, enum iam_effect own,
-                   const char *arn)
-{
-    const char *account = arn + strlen("arn:aws:iam::");
-
-    return u->policy == NULL || own == IAM_ALLOW ||
-           (own == IAM_NOTHING && strcmp(u->name, u->owner) != 0 &&
-            strncmp(account, u->account, strlen(u->account)) == 0);
-}
-
-static bool lets_user_in(struct request *r, const struct iam_policy *trust,
-                         const char *arn)
-{
-    const struct iam_policy *policies[] = {r->user->policy, trust};
-    enum iam_effect effects[2];
-
-    s3_judge(r, "sts:AssumeRole", arn, policies, 2, effects);
-    /* In the role, the key's own policy would no longer count. */
-    return r->user->key_policy == NULL && effects[1] == IAM_ALLOW &&
-           may_be(r->user, effects[0], arn);
-}
-
-static bool lets_token_in(struct request *r, const struct iam_policy *trust,
+/* Does @arn have the id of the account @name? "" is root's. */
+static bool is_in_account(const struct store *store, const char *name,
                           const char *arn)
 {
-    enum iam_effect one, two = IAM_ALLOW;
+    char owner[OWNER_NAME_SIZE], account[13];
 
-    s3_judge(r, "sts:AssumeRoleWithWebIdentity", arn, &trust, 1, &one);
-    if (r->web->tag_count > 0) {
-        s3_judge(r, "sts:TagSession", arn, &trust, 1, &two);
-    }
-    return one == IAM_ALLOW && two == IAM_ALLOW;
+    accounts_owner(store, name, owner, NULL);
+    access_account(owner, account);
+    return text_starts(arn, IAM_ARN) &&
+           text_starts(arn + strlen(IAM_ARN), account);
 }
 
-static bool refuse(struct request *r, const char *arn)
+int iam_role_find(struct store *store, const char *arn, struct iam_role *out,
+                  struct err *err)
+{
+    struct meta_user *rows = NULL;
+    size_t count = 0;
+    bool found = false;
+    int rc = meta_users(store->meta, &rows, &count, err);
+
+    *out = (struct iam_role){.of_this_store = is_in_account(store, "", arn)};
+    for (size_t i = 0; i < count && !found; i++) {
+        found = take_if_named(store, &rows[i], arn, out);
+    }
+    for (size_t i = 0; i < count && !found && !out->of_this_store; i++) {
+        out->of_this_store = strchr(rows[i].name, '/') == NULL &&
+                             is_in_account(store, rows[i].name, arn);
+    }
+    iam_call_free_rows(rows, count);
+    return rc != 0 || found ? rc
+                            : err_set(err, ERR_NOT_FOUND,
+                                      "%.200s: there is no such role", arn);
+}
+
+void iam_role_free(struct iam_role *role)
+{
+    iam_free(role->trust);
+    role->trust = NULL;
+}
+
+static bool lets_in(struct request *r, const struct iam_role *role,
+                    const char *arn)
+{
+    struct access_question q = {
+        .action = {.name = r->web != NULL ? "sts:AssumeRoleWithWebIdentity"
+                                          : "sts:AssumeRole"},
+        .kind = DECISION_ROLE,
+        .arn = arn,
+        .trust = role->trust,
+        .role_owner = role->owner};
+    enum audit_rule rule = r->rule;
+    bool good = s3_judge(r, &q).allow;
+
+    if (good && r->web != NULL && r->web->tag_count > 0) {
+        q.action.name = "sts:TagSession";
+        good = s3_judge(r, &q).allow;
+    }
+    r->rule = good ? rule : r->rule;
+    return good;
+}
+
+/* A missing role is refused like a forbidden one, which keeps names private. */
+static void refuse(struct request *r, const char *arn)
 {
     if (r->web != NULL) {
         reply_error(r, S3_AccessDenied,
@@ -76,68 +122,28 @@ static bool refuse(struct request *r, const char *arn)
                     "sts:AssumeRole on resource: %.200s",
                     r->user->arn, arn);
     }
-    return false;
-}
-
-static bool judge(struct request *r, const struct iam_record *record,
-                  const char *arn)
-{
-    const char *trust = iam_list_find(&record->about, "trust");
-    struct iam_policy *policy = NULL;
-    bool good = false;
-
-    if (trust != NULL &&
-        iam_read(IAM_TRUST, NULL, trust, strlen(trust), &policy, NULL) == 0) {
-        good = r->web != NULL ? lets_token_in(r, policy, arn)
-                              : lets_user_in(r, policy, arn);
-        iam_free(policy);
-    }
-    return good || refuse(r, arn);
-}
-
-static bool lasts(struct request *r, const struct iam_record *record,
-                  uint64_t duration_s)
-{
-    const char *text = iam_list_find(&record->about, IAM_SECONDS);
-    uint64_t max = 0;
-
-    if (text == NULL || !text_u64(text, &max)) {
-        max = IAM_SECONDS_DEFAULT;
-    }
-    if (duration_s > max) {
-        reply_error(r, S3_ValidationError,
-                    "The requested DurationSeconds exceeds the "
-                    "MaxSessionDuration set for this role.");
-    }
-    return duration_s <= max;
 }
 
 bool iam_role_take(struct request *r, const char *arn, uint64_t duration_s,
                    char row[META_USER_MAX + 1])
 {
-    struct meta_user *users = NULL;
-    size_t count = 0;
+    struct iam_role role;
     struct err err = {{0}};
-    bool good = true;
-    int rc = meta_users(r->store->meta, &users, &count, &err);
+    int rc = iam_role_find(r->store, arn, &role, &err);
+    bool good = rc == ERR_NOT_FOUND && r->web == NULL && !role.of_this_store;
 
-    row[0] = '\0';
-    if (rc != 0) {
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
         reply_err(r, rc, &err);
-        return false;
+    } else if (!good && !lets_in(r, &role, arn)) {
+        refuse(r, arn);
+    } else if (!good && duration_s > role.seconds_max) {
+        reply_error(r, S3_ValidationError,
+                    "The requested DurationSeconds exceeds the "
+                    "MaxSessionDuration set for this role.");
+    } else {
+        good = true;
     }
-    for (size_t i = 0; i < count; i++) {
-        struct iam_record record = {.path = ""};
-        if (strstr(users[i].name, "/" IAM_ROLE) != NULL &&
-            iam_record_read(users[i].policy, users[i].policy_len, &record,
-                            NULL) == 0 &&
-            is_of_arn(r->store, &users[i], &record, arn)) {
-            strcpy(row, users[i].name);
-            good = judge(r, &record, arn) && lasts(r, &record, duration_s);
-        }
-        iam_record_free(&record);
-        meta_user_free(&users[i]);
-    }
-    free(users);
-    return good && (row[0] != '\0' || r->web == NULL || refuse(r, arn));
+    strcpy(row, role.row);
+    iam_role_free(&role);
+    return good;
 }

@@ -1,8 +1,4 @@
-/* iam_role.h: may who asks be a role?
- *
- * The role's trust must name who asks. Who has policies needs them to allow
- * sts:AssumeRole on it, too, unless the trust names a user of the role's own
- * account by the user's ARN, or everybody.
+/* iam_role.h: finds the role of an ARN, and lets a caller assume it.
  *
  * Source: AWS STS API Reference, AssumeRole. Threads: as request.h, a worker.
  */
@@ -13,16 +9,30 @@
 #include <stdint.h>
 
 #include "meta/command/command.h"
+#include "store/documents/owner_id.h"
 
+struct err;
+struct iam_policy;
 struct request;
+struct store;
 
-/* Who comes with a token of an identity provider (r->web) signs nothing: the
- * role must be there, and its trust name the provider for
- * sts:AssumeRoleWithWebIdentity, and for sts:TagSession if the token has tags.
- */
+struct iam_role {
+    char row[META_USER_MAX + 1]; /* "" if there is no such role */
+    char owner[OWNER_NAME_SIZE];
+    struct iam_policy *trust; /* NULL if it cannot be read */
+    uint64_t seconds_max;     /* of a session */
+    /* If there is no such role: the ARN names an account of this store. */
+    bool of_this_store;
+};
 
-/* The role of @arn, for so long. @row, its name in the catalogue, stays "" when
- * there is none. False: a reply was made. */
+/* Returns ERR_NOT_FOUND if there is no such role. Free @out in any case. */
+int iam_role_find(struct store *store, const char *arn, struct iam_role *out,
+                  struct err *err);
+void iam_role_free(struct iam_role *role);
+
+/* May the caller, or the token r->web, be the role of @arn for so long? MinIO's
+ * clients send a placeholder, so @row becomes "" if a signed request names an
+ * account that this store does not have. Returns false after an error reply. */
 bool iam_role_take(struct request *r, const char *arn, uint64_t duration_s,
                    char row[META_USER_MAX + 1]);
 

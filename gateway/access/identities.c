@@ -8,6 +8,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "store/identity/accounts.h"
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
 
@@ -232,7 +233,7 @@ int identities_policy_arn(struct request *r, const char *account,
                           struct err *err)
 {
     const char *ready = ready_policies_find(name);
-    char row[META_USER_MAX + 1], id[13];
+    char row[META_USER_MAX + 1], owner[OWNER_NAME_SIZE], id[13];
     struct meta_user found;
     struct iam_record record;
     int rc = identities_row(&iam_policies, account, name, row, err);
@@ -250,8 +251,10 @@ int identities_policy_arn(struct request *r, const char *account,
         }
     }
     if (rc == 0) {
-        access_account(
-            account[0] != '\0' ? account : access_root_name(r->store), id);
+        rc = accounts_owner(r->store, account, owner, err);
+    }
+    if (rc == 0) {
+        access_account(owner, id);
         access_arn(id, iam_policies.type, record.path, name, arn);
     }
     iam_record_free(&record);

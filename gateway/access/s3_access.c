@@ -11,8 +11,9 @@
 #include "gateway/access/s3_actions.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
-#include "policy/store_policy.h"
+#include "store/documents/owner_id.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"
@@ -22,177 +23,58 @@
 #define EXPECTED_OWNER "x-amz-expected-bucket-owner"
 #define PAYER "x-amz-request-payer"
 #define SOURCE_OWNER "x-amz-source-expected-bucket-owner"
-#define ARN_MAX (sizeof "arn:aws:s3:::/" + META_BUCKET_MAX + META_KEY_MAX)
 
-/* ---- judging ---- */
+/* ---- questions ---- */
 
-/* What the own policy of who asks and that of the bucket say. */
-struct said {
-    enum iam_effect own, of_bucket;
-    bool narrowed;  /* the policy of its session or key does not allow it */
-    bool forbidden; /* its own policy or one of those denies it */
-};
-
-/* NULL: nothing narrows what its user may. */
-static const struct iam_policy *session_policy(const struct request *r)
+static struct access_question about(const struct access_bucket *b,
+                                    const char *action, const char *bucket,
+                                    const char *key)
 {
-    return r->session != NULL ? r->session->policy : NULL;
+    return (struct access_question){.action = {.name = action},
+                                    .kind = DECISION_S3,
+                                    .bucket = b,
+                                    .bucket_name = bucket,
+                                    .key = key};
 }
 
-/* NULL: the key that signed, or that asked for the session, has none. */
-static const struct iam_policy *key_policy(const struct request *r)
+static struct decision judge_arn(struct request *r, enum decision_kind kind,
+                                 const char *action, const char *arn)
 {
-    return r->user != NULL ? r->user->key_policy : NULL;
+    struct access_question q = {
+        .action = {.name = action}, .kind = kind, .arn = arn};
+
+    return s3_judge(r, &q);
 }
 
-static struct said judge(const struct request *r, const struct access_bucket *b,
-                         const char *action, const char *resource)
+/* May a header of the upload of @key, or of a new bucket, do @action? */
+static bool may_with_upload(struct request *r, const struct access_bucket *b,
+                            const char *action, const char *key)
 {
-    const struct iam_policy *policies[] = {
-        r->user != NULL ? r->user->policy : NULL,
-        b != NULL ? b->policy : NULL,
-        session_policy(r),
-        key_policy(r),
-    };
-    enum iam_effect effects[4];
+    struct access_question q = about(b, action, r->bucket, key);
+    enum audit_rule rule = r->rule; /* that of the operation itself */
+    bool good;
 
-    s3_judge(r, action, resource, policies, 4, effects);
-    return (struct said){
-        .own = effects[0],
-        .of_bucket = effects[1],
-        .narrowed = (policies[2] != NULL && effects[2] != IAM_ALLOW) ||
-                    (policies[3] != NULL && effects[3] != IAM_ALLOW),
-        .forbidden = effects[0] == IAM_DENY || effects[2] == IAM_DENY ||
-                     effects[3] == IAM_DENY};
+    q.action.with_upload = true;
+    good = s3_judge(r, &q).allow;
+    r->rule = good ? rule : r->rule;
+    return good;
 }
 
-/* Does one of them ask for the tags of an object that is there? */
-static bool asks_for_tags(const struct request *r,
-                          const struct access_bucket *b)
+/* Decides about an object that has not been read yet. */
+static struct s3_permit permit_of(struct request *r, struct access_question *q,
+                                  bool reads_row)
 {
-    return (r->user != NULL && iam_asks_for_tags(r->user->policy)) ||
-           (b != NULL && iam_asks_for_tags(b->policy)) ||
-           iam_asks_for_tags(session_policy(r)) ||
-           iam_asks_for_tags(key_policy(r));
+    struct decision d = s3_judge(r, q);
+
+    return (struct s3_permit){.opens = q->action.opens,
+                              .allow = d.allow,
+                              .by_acl = d.provisional,
+                              .by_tags = reads_row && access_needs_tags(q)};
 }
 
-static bool is_about_policy(const char *action)
+static bool goes_ahead(struct s3_permit p)
 {
-    return strcmp(action, "s3:GetBucketPolicy") == 0 ||
-           strcmp(action, "s3:PutBucketPolicy") == 0 ||
-           strcmp(action, "s3:DeleteBucketPolicy") == 0;
-}
-
-/* Does the list give @permission to who asks? */
-static bool acl_gives(const struct request *r, const struct access_bucket *b,
-                      const struct acl *acl, unsigned permission)
-{
-    const struct access_user *u = r->user;
-    const char *name = u == NULL ? NULL : u->confined ? u->owner : u->name;
-
-    return permission != 0 && b->ownership != ACCESS_OWNER_ENFORCED &&
-           (acl_permissions(acl, name, (b->block & ACCESS_IGNORE_ACLS) != 0) &
-            permission) != 0;
-}
-
-/* Who lets it be done, of enum s3_consent; 0: nobody, or somebody forbids it.
- * @permission: what it needs of the bucket's ACL. @of_object: an object's ACL
- * may. @b NULL, of root only: this copy of the catalogue has no such bucket
- * (yet). */
-static unsigned consent_of(struct request *r, const struct access_bucket *b,
-                           const char *action, const char *resource,
-                           unsigned permission, bool of_object)
-{
-    const struct access_user *u = r->user;
-    bool owner = u != NULL && (u->root || strcmp(b->owner, u->owner) == 0);
-    bool confined = u != NULL && u->confined;
-    struct said said = judge(r, b, action, resource);
-    enum iam_effect own = said.own, of_bucket = said.of_bucket;
-    unsigned set = 0;
-    bool by_acl;
-
-    r->rule = AUDIT_BY_NOBODY;
-    if (own == IAM_DENY) {
-        r->rule = AUDIT_BY_USER_POLICY;
-        return 0;
-    }
-    if (said.narrowed) {
-        r->rule = AUDIT_BY_SESSION_POLICY;
-        return 0;
-    }
-    if (owner && is_about_policy(action)) {
-        r->rule = u->policy == NULL ? AUDIT_BY_OWNER : AUDIT_BY_USER_POLICY;
-        return u->policy == NULL || own == IAM_ALLOW ? S3_BY_BUCKET : 0;
-    }
-    if (of_bucket == IAM_DENY || (b != NULL && b->unreadable)) {
-        r->rule = AUDIT_BY_BUCKET_POLICY;
-        return 0;
-    }
-    if (of_bucket == IAM_ALLOW && !owner && b->policy_public &&
-        (b->block & ACCESS_RESTRICT) != 0) {
-        of_bucket = IAM_NOTHING;
-        r->rule = AUDIT_BY_BLOCK;
-    }
-    if ((own == IAM_ALLOW && !confined) ||
-        (u != NULL && u->root && u->policy == NULL)) {
-        set |= S3_BY_ASKER;
-    }
-    by_acl = b != NULL && acl_gives(r, b, &b->acl, permission) &&
-             (!owner || u->policy == NULL);
-    if (of_bucket == IAM_ALLOW || (owner && u->policy == NULL) || by_acl ||
-        (confined && owner && own == IAM_ALLOW)) {
-        set |= S3_BY_BUCKET;
-    }
-    if (confined && own != IAM_ALLOW && !(owner && of_bucket == IAM_ALLOW)) {
-        return 0; /* what its account is granted, it is not */
-    }
-    if (set == 0 && of_object && b != NULL &&
-        b->ownership != ACCESS_OWNER_ENFORCED) {
-        set |= S3_BY_OBJECT;
-    }
-    if (set != 0) {
-        r->rule = (set & S3_BY_OBJECT) != 0  ? AUDIT_BY_OBJECT_ACL
-                  : own == IAM_ALLOW         ? AUDIT_BY_USER_POLICY
-                  : (set & S3_BY_ASKER) != 0 ? AUDIT_BY_ROOT
-                  : of_bucket == IAM_ALLOW   ? AUDIT_BY_BUCKET_POLICY
-                  : by_acl && !owner         ? AUDIT_BY_BUCKET_ACL
-                                             : AUDIT_BY_OWNER;
-    }
-    return set;
-}
-
-/* As consent_of, to an action and what it needs besides: by the weaker of both
- * consents. */
-static unsigned consent_to_all(struct request *r, const struct access_bucket *b,
-                               const char *action, const char *resource,
-                               bool of_object)
-{
-    const char *besides = s3_action_besides(action);
-    unsigned one = consent_of(r, b, action, resource,
-                              s3_bucket_permission(action), of_object);
-    unsigned other;
-
-    if (besides == NULL || one == 0) {
-        return one;
-    }
-    other = consent_of(r, b, besides, resource, 0, of_object);
-    one &= -one; /* the strongest of each */
-    other &= -other;
-    return other == 0 || other > one ? other : one;
-}
-
-/* Every request comes here, and snprintf would cost five times as much. */
-static void resource_of(char out[ARN_MAX], const char *bucket, const char *key)
-{
-    const char *const parts[] = {"arn:aws:s3:::", bucket, "/", key};
-    size_t len = 0;
-
-    for (size_t i = 0; i < (key != NULL ? 4 : 2); i++) {
-        size_t n = strnlen(parts[i], ARN_MAX - 1 - len);
-        memcpy(out + len, parts[i], n);
-        len += n;
-    }
-    out[len] = '\0';
+    return p.allow || p.by_acl || p.by_tags;
 }
 
 static bool is_root(const struct request *r)
@@ -212,6 +94,17 @@ static bool deny(struct request *r, const char *action, const char *resource)
     return false;
 }
 
+static bool deny_s3(struct request *r, const char *action, const char *bucket,
+                    const char *key)
+{
+    char *arn = mem_printf("arn:aws:s3:::%s%s%s", bucket,
+                           key != NULL ? "/" : "", key != NULL ? key : "");
+
+    deny(r, action, arn);
+    free(arn);
+    return false;
+}
+
 /* ---- whose bucket it is to be ---- */
 
 /* Is the bucket of whom the request expects? False: a reply was made. */
@@ -219,7 +112,6 @@ static bool owner_expected(struct request *r, const char *header,
                            const struct access_bucket *b)
 {
     const char *expected = request_header(r, header);
-    char account[13];
 
     if (expected == NULL) {
         return true;
@@ -228,8 +120,7 @@ static bool owner_expected(struct request *r, const char *header,
         reply_error(r, S3_InvalidBucketOwnerAWSAccountID, NULL);
         return false;
     }
-    access_account(b->owner, account);
-    if (strcmp(account, expected) != 0) {
+    if (strcmp(b->account, expected) != 0) {
         r->rule = AUDIT_BY_OTHER;
         reply_error(r, S3_AccessDenied, NULL);
         return false;
@@ -262,59 +153,34 @@ static bool payer_agrees(struct request *r, const struct access_bucket *b)
 
 /* ---- other buckets and objects ---- */
 
-/* 0: it may, by *@consent; ERR_DENIED; ERR_NO_BUCKET, which is not for root; or
- * it cannot be told. Gives the bucket (NULL: of root). */
-static int judge_other(struct request *r, const char *action,
-                       const char *bucket, const char *key, bool of_object,
-                       struct access_bucket **out, unsigned *consent,
-                       struct err *err)
+/* Root needs no bucket to be let in, so *@out may be NULL. */
+static int find_bucket(struct request *r, const char *bucket,
+                       struct access_bucket **out, struct err *err)
 {
-    char resource[ARN_MAX];
-    struct access_bucket *b;
-    int rc = access_bucket(r->store, bucket, &b, err);
+    int rc = access_bucket(r->store, bucket, out, err);
 
-    if (rc == ERR_NO_BUCKET && is_root(r)) {
-        rc = 0;
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    resource_of(resource, bucket, key);
-    *consent = of_object && asks_for_tags(r, b)
-                   ? S3_BY_TAGS
-                   : consent_of(r, b, action, resource,
-                                s3_bucket_permission(action), of_object);
-    if (*consent == 0) {
-        access_bucket_free(b);
-        return ERR_DENIED;
-    }
-    *out = b;
-    return 0;
+    return rc == ERR_NO_BUCKET && is_root(r) ? 0 : rc;
 }
 
-/* The bucket's own policy has the store open the object for others alone. */
-static bool is_closed(struct request *r, const struct access_bucket *b,
-                      const char *key)
+/* Returns 0, ERR_DENIED, or why the bucket cannot be read. */
+static int judge_other(struct request *r, const char *action,
+                       const char *bucket, const char *key, struct err *err)
 {
-    const char *user = r->user != NULL ? r->user->name : NULL;
+    struct access_bucket *b = NULL;
+    int rc = find_bucket(r, bucket, &b, err);
+    struct access_question q = about(b, action, bucket, key);
 
-    if (b == NULL || store_policy_closed(b->demands, key, user) == NULL) {
-        return false;
+    if (rc == 0 && !s3_judge(r, &q).allow) {
+        rc = ERR_DENIED;
     }
-    r->rule = AUDIT_BY_STORE_POLICY;
-    return true;
+    access_bucket_free(b);
+    return rc;
 }
 
 bool s3_may(struct request *r, const char *action, const char *bucket,
             const char *key)
 {
-    struct access_bucket *b = NULL;
-    unsigned consent;
-    struct err err;
-    int rc = judge_other(r, action, bucket, key, false, &b, &consent, &err);
-
-    access_bucket_free(b);
-    return rc == 0;
+    return judge_other(r, action, bucket, key, NULL) == 0;
 }
 
 /* Reply, when judge_other did not give 0. */
@@ -331,28 +197,22 @@ static bool answer(struct request *r, int rc, const struct err *err)
 bool s3_require(struct request *r, const char *action, const char *bucket,
                 const char *key)
 {
-    struct access_bucket *b = NULL;
     struct err err = {{0}};
-    unsigned consent;
-    int rc = judge_other(r, action, bucket, key, false, &b, &consent, &err);
 
-    access_bucket_free(b);
-    return answer(r, rc, &err);
+    return answer(r, judge_other(r, action, bucket, key, &err), &err);
 }
 
 bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
 {
     struct err err = {{0}};
-    int rc;
+    int rc = find_bucket(r, a->bucket, &a->from, &err);
 
     a->action = version ? "s3:GetObjectVersion" : "s3:GetObject";
-    a->permission = ACL_READ;
-    rc = judge_other(r, a->action, a->bucket, a->key, true, &a->from,
-                     &a->consent, &err);
-    if (rc == 0 && is_closed(r, a->from, a->key)) {
-        rc = ERR_DENIED;
-    }
-    if (rc == 0 || rc == ERR_DENIED) {
+    if (rc == 0) {
+        struct access_question q = about(a->from, a->action, a->bucket, a->key);
+        q.action.opens = true;
+        a->permit = permit_of(r, &q, true);
+        rc = goes_ahead(a->permit) ? 0 : ERR_DENIED;
         audit_key(r, "GetObject", a->bucket, a->key, 0, rc != 0);
     }
     return answer(r, rc, &err) &&
@@ -362,73 +222,40 @@ bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
 
 /* ---- when the object was read ---- */
 
-/* May who asks do it, by the list of the object? */
-static bool list_allows(const struct request *r, const struct access_bucket *b,
-                        unsigned consent, unsigned permission,
-                        const struct acl *acl)
+/* An ACL or tags that cannot be read allow nothing. */
+static bool judge_object(struct request *r, const struct s3_reading *a,
+                         const struct meta_object *o)
 {
-    const struct access_user *u = r->user;
-
-    if (strcmp(acl->owner, b->owner) == 0 && (consent & S3_BY_BUCKET) != 0) {
-        return true;
-    }
-    if (u != NULL && strcmp(acl->owner, u->owner) == 0) {
-        /* else it has said what it allows */
-        return u->policy == NULL || u->confined;
-    }
-    return acl_gives(r, b, acl, permission);
-}
-
-/* What the policies say of an object with these tags; as consent_of. */
-static unsigned consent_by_tags(struct request *r, const struct s3_reading *a,
-                                const struct meta_object *o)
-{
+    struct access_question q = about(a->from, a->action, a->bucket, a->key);
     char *text =
         mem_strndup(o->tags != NULL ? (const char *)o->tags : "", o->tags_len);
-    char resource[ARN_MAX];
     struct s3_tags tags = {0};
-    unsigned consent = 0;
+    struct acl acl = {.count = 0};
+    bool good = s3_tags_query(text, S3_TAGS_OBJECT_MAX, &tags, NULL) == S3_OK;
 
-    resource_of(resource, a->bucket, a->key);
-    if (s3_tags_query(text, S3_TAGS_OBJECT_MAX, &tags, NULL) == S3_OK) {
-        r->existing = &tags;
-        consent =
-            consent_to_all(r, a->from, a->action, resource, a->permission != 0);
-        r->existing = NULL;
+    q.action.opens = a->permit.opens;
+    s3_caller(r, &q);
+    good = good || !access_needs_tags(&q);
+    if (s3_attrs_has_acl(o->attrs, o->attrs_len)) {
+        q.object_acl = &acl;
+        s3_attrs_acl(o->attrs, o->attrs_len, &acl);
     }
+    r->existing = &tags;
+    good = good && s3_judge(r, &q).allow;
+    r->existing = NULL;
+    acl_free(&acl);
     s3_tags_free(&tags);
     free(text);
-    return consent;
-}
-
-static bool object_allowed(struct request *r, const struct s3_reading *a,
-                           const struct meta_object *o)
-{
-    const struct access_bucket *b = a->from;
-    struct acl acl = {.count = 0};
-    bool plain = b == NULL || b->ownership == ACCESS_OWNER_ENFORCED ||
-                 !s3_attrs_has_acl(o->attrs, o->attrs_len);
-    unsigned consent = a->consent;
-    bool good;
-
-    if (consent == S3_BY_TAGS) {
-        consent = consent_by_tags(r, a, o);
-    }
-    if ((consent & S3_BY_ASKER) != 0 || (consent != 0 && a->permission == 0) ||
-        (plain && (consent & S3_BY_BUCKET) != 0)) {
-        return true;
-    }
-    good = consent != 0 && !plain &&
-           s3_attrs_acl(o->attrs, o->attrs_len, &acl) &&
-           list_allows(r, b, consent, a->permission, &acl);
-    acl_free(&acl);
     return good;
 }
 
 bool s3_object_allowed(struct request *r, const struct s3_reading *a,
                        const struct meta_object *o)
 {
-    bool good = object_allowed(r, a, o);
+    bool good = a->permit.by_tags || (a->permit.by_acl &&
+                                      s3_attrs_has_acl(o->attrs, o->attrs_len))
+                    ? judge_object(r, a, o)
+                    : a->permit.allow;
 
     if (!good) {
         reply_error(r, S3_AccessDenied, NULL);
@@ -436,20 +263,13 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
     return good;
 }
 
-bool s3_listed_allowed(struct request *r, const char *action,
-                       unsigned permission, const char *key,
+bool s3_listed_allowed(struct request *r, const char *action, const char *key,
                        const struct meta_object *o)
 {
-    struct s3_reading a = {.action = action,
-                           .bucket = r->bucket,
-                           .key = key,
-                           .permission = permission};
+    struct s3_reading a = {.action = action, .bucket = r->bucket, .key = key};
     enum audit_rule rule = r->rule; /* that of the operation itself */
-    struct err err;
-    bool good = judge_other(r, action, r->bucket, key, true, &a.from,
-                            &a.consent, &err) == 0 &&
-                (permission != 0 || a.consent != S3_BY_OBJECT) &&
-                object_allowed(r, &a, o);
+    bool good =
+        find_bucket(r, r->bucket, &a.from, NULL) == 0 && judge_object(r, &a, o);
 
     access_bucket_free(a.from);
     r->rule = rule;
@@ -460,40 +280,29 @@ bool s3_tags_allowed(struct request *r, const struct s3_reading *source,
                      const struct meta_object *o)
 {
     static const char put[] = "s3:PutObjectTagging";
-    struct s3_reading a = {.from = source->from,
-                           .action = strcmp(source->action, "s3:GetObject") == 0
-                                         ? "s3:GetObjectTagging"
-                                         : "s3:GetObjectVersionTagging",
-                           .bucket = source->bucket,
-                           .key = source->key,
-                           .consent = S3_BY_TAGS};
+    struct s3_reading a = *source;
     enum audit_rule rule = r->rule; /* that of the operation itself */
-    char resource[ARN_MAX];
 
-    resource_of(resource, a.bucket, a.key);
-    if (!object_allowed(r, &a, o)) {
-        return deny(r, a.action, resource);
-    }
-    resource_of(resource, r->bucket, r->key);
-    if (consent_of(r, r->target, put, resource, ACL_WRITE, false) == 0) {
-        return deny(r, put, resource);
+    a.action = strcmp(source->action, "s3:GetObject") == 0
+                   ? "s3:GetObjectTagging"
+                   : "s3:GetObjectVersionTagging";
+    if (!judge_object(r, &a, o)) {
+        return deny_s3(r, a.action, a.bucket, a.key);
     }
     r->rule = rule;
-    return true;
+    return may_with_upload(r, r->target, put, r->key) ||
+           deny_s3(r, put, r->bucket, r->key);
 }
 
 bool s3_target_allowed(struct request *r, const struct meta_object *o)
 {
-    return s3_object_allowed(r,
-                             &(struct s3_reading){
-                                 .from = r->target,
+    const struct s3_reading a = {.from = r->target,
                                  .action = s3_action_of(r),
                                  .bucket = r->bucket,
                                  .key = r->key,
-                                 .consent = r->consent,
-                                 .permission = s3_object_permission(r),
-                             },
-                             o);
+                                 .permit = r->permit};
+
+    return s3_object_allowed(r, &a, o) && pace_request(r);
 }
 
 /* A device lists nothing, but of what it may read it knows whether it is there:
@@ -513,49 +322,36 @@ bool s3_may_be_told(struct request *r, const char *bucket)
     if (!good) {
         reply_error(r, S3_AccessDenied, NULL);
     }
-    return good;
+    return good && pace_request(r);
 }
 
 bool s3_require_tagging(struct request *r, uint64_t which,
                         const struct s3_tags *tags)
 {
+    struct access_question q = about(r->target, NULL, r->bucket, r->key);
     struct meta_object o = {.attrs = NULL};
     bool good;
 
     r->tags = tags;
-    if (asks_for_tags(r, r->target)) {
-        r->consent = S3_BY_TAGS;
+    s3_caller(r, &q);
+    if (access_needs_tags(&q)) {
+        r->permit = (struct s3_permit){.by_tags = true};
         good = s3_version_get(r, which, false, &o);
         meta_object_free(&o);
     } else {
-        good = s3_require(r, s3_action_of(r), r->bucket, r->key);
+        good = s3_require(r, s3_action_of(r), r->bucket, r->key) &&
+               pace_request(r);
+        r->permit = (struct s3_permit){.allow = good};
     }
     r->tags = NULL;
     return good;
 }
 
-/* What concerns no bucket: does the own policy of who asks allow it? @silent:
- * who has no such policy may, by @rule. */
-static bool own_policy_allows(struct request *r, const char *action,
-                              const char *resource, bool silent,
-                              enum audit_rule rule)
-{
-    struct said said = judge(r, NULL, action, resource);
-    bool good = silent || said.own == IAM_ALLOW;
-
-    r->rule = silent                    ? rule
-              : said.own == IAM_NOTHING ? AUDIT_BY_NOBODY
-                                        : AUDIT_BY_USER_POLICY;
-    if (good && said.narrowed) {
-        r->rule = AUDIT_BY_SESSION_POLICY;
-        good = false;
-    }
-    return good;
-}
+/* ---- what concerns no bucket ---- */
 
 bool s3_require_full_key(struct request *r)
 {
-    if (key_policy(r) == NULL) {
+    if (r->user == NULL || r->user->key_policy == NULL) {
         return true;
     }
     r->rule = AUDIT_BY_SESSION_POLICY;
@@ -583,18 +379,18 @@ static bool gives_rights(const struct request *r)
     return r->op == S3_OP_AdminCatalogue;
 }
 
-bool s3_is_forbidden(const struct request *r, const char *action)
+bool s3_is_forbidden(struct request *r, const char *action)
 {
-    return judge(r, NULL, action, "*").forbidden;
+    enum audit_rule rule = r->rule;
+    bool denied = !judge_arn(r, DECISION_SELF, action, "*").allow;
+
+    r->rule = rule;
+    return denied;
 }
 
 bool s3_may_administer(struct request *r, const char *action)
 {
-    if (r->user != NULL && r->user->confined) { /* whatever its policies say */
-        r->rule = AUDIT_BY_NOBODY;
-        return false;
-    }
-    return own_policy_allows(r, action, "*", is_root(r), AUDIT_BY_ROOT);
+    return judge_arn(r, DECISION_CLUSTER, action, "*").allow;
 }
 
 /* Below /-/: root, and whose policy allows "godwit:" and the operation. */
@@ -613,23 +409,20 @@ static bool authorize_admin(struct request *r)
 bool s3_require_service(struct request *r, const char *action,
                         const char *resource)
 {
-    if (r->user == NULL) {
-        r->rule = AUDIT_BY_NOBODY;
-        return deny(r, action, resource);
-    }
-    return own_policy_allows(
-               r, action, resource, r->user->policy == NULL,
-               is_root(r) ? AUDIT_BY_ROOT : AUDIT_BY_OWNER /* of its own */) ||
+    return judge_arn(r, DECISION_ACCOUNT, action, resource).allow ||
            deny(r, action, resource);
 }
 
 bool s3_require_new(struct request *r, const char *action)
 {
-    char resource[ARN_MAX];
+    char arn[sizeof "arn:aws:s3:::" + META_BUCKET_MAX];
 
-    resource_of(resource, r->bucket[0] != '\0' ? r->bucket : "*", NULL);
-    return s3_require_service(r, action, resource);
+    snprintf(arn, sizeof arn, "arn:aws:s3:::%s",
+             r->bucket[0] != '\0' ? r->bucket : "*");
+    return s3_require_service(r, action, arn);
 }
+
+/* ---- the request's own bucket ---- */
 
 /* This server's copy of the catalogue has no such bucket. In a cluster it may
  * have been made through another server a moment ago: what runs on a worker
@@ -637,9 +430,10 @@ bool s3_require_new(struct request *r, const char *action)
  * bucket to be let in. */
 static bool judge_missing(struct request *r)
 {
-    if (is_root(r) && session_policy(r) == NULL && key_policy(r) == NULL &&
+    if (is_root(r) && r->user->key_policy == NULL &&
+        (r->session == NULL || r->session->policy == NULL) &&
         request_header(r, EXPECTED_OWNER) == NULL) {
-        r->consent = S3_BY_ASKER;
+        r->permit = (struct s3_permit){.allow = true};
         r->rule = AUDIT_BY_ROOT;
         return true;
     }
@@ -652,13 +446,11 @@ static bool judge_missing(struct request *r)
     return false;
 }
 
-/* What a PUT says besides the bytes needs what saying it alone would. A list
- * that lets in to write lets in to say all of it: who writes owns the object.
- * So the object's own list is not among these: may_set_acl looks whether it is
- * denied. Gives the first action that is not allowed; NULL: all are. */
+/* A header of an upload needs the action that it would need alone. Returns the
+ * first action that is not allowed, or NULL. */
 static const char *refused_header(struct request *r,
                                   const struct access_bucket *b,
-                                  const char *resource)
+                                  const char *key)
 {
     static const struct {
         const char *header, *action;
@@ -671,42 +463,21 @@ static const char *refused_header(struct request *r,
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (request_header(r, rows[i].header) != NULL &&
-            consent_of(r, b, rows[i].action, resource, ACL_WRITE, false) == 0) {
+            !may_with_upload(r, b, rows[i].action, key)) {
             return rows[i].action;
         }
     }
     return NULL;
 }
 
-/* Whoever lets the bucket or object be made (@consent) may be silent on its
- * list; a policy of the asker's own must not. */
-static bool may_set_acl(const struct request *r, const struct access_bucket *b,
-                        const char *action, const char *resource,
-                        unsigned consent)
-{
-    const struct access_user *u = r->user;
-    struct said said = judge(r, b, action, resource);
-
-    return said.own != IAM_DENY && said.of_bucket != IAM_DENY &&
-           !said.narrowed &&
-           (u == NULL || u->policy == NULL || said.own == IAM_ALLOW ||
-            (!u->confined && (consent & S3_BY_BUCKET) != 0));
-}
-
 bool s3_may_put(struct request *r, const char *key, bool with_acl)
 {
     struct access_bucket *b = NULL;
-    char resource[ARN_MAX];
-    unsigned consent;
-    struct err err;
-    bool good;
+    bool good = s3_may(r, "s3:PutObject", r->bucket, key) &&
+                find_bucket(r, r->bucket, &b, NULL) == 0 &&
+                refused_header(r, b, key) == NULL &&
+                (!with_acl || may_with_upload(r, b, "s3:PutObjectAcl", key));
 
-    resource_of(resource, r->bucket, key);
-    good =
-        judge_other(r, "s3:PutObject", r->bucket, key, false, &b, &consent,
-                    &err) == 0 &&
-        refused_header(r, b, resource) == NULL &&
-        (!with_acl || may_set_acl(r, b, "s3:PutObjectAcl", resource, consent));
     access_bucket_free(b);
     return good;
 }
@@ -728,10 +499,40 @@ static bool reads_object(enum s3_op op)
     }
 }
 
+static bool refuse_target(struct request *r, const char *action)
+{
+    if (r->rule == AUDIT_BY_STORE_POLICY) {
+        reply_error(r, S3_AccessDenied,
+                    "the may_open setting of the bucket's policy does not "
+                    "allow this user to decrypt the object");
+    } else if (r->rule == AUDIT_BY_OTHER && r->user != NULL) {
+        /* A bucket policy cannot give itself away to another account. */
+        reply_error(r, S3_MethodNotAllowed, NULL);
+    } else {
+        deny_s3(r, action, r->bucket, r->key);
+    }
+    return false;
+}
+
+static bool judge_action(struct request *r, const char *action)
+{
+    struct access_question q = about(r->target, action, r->bucket, r->key);
+
+    q.action.opens = r->op == S3_OP_GetObject || r->op == S3_OP_Website;
+    r->permit = permit_of(r, &q, reads_object(r->op));
+    if (!goes_ahead(r->permit)) {
+        return refuse_target(r, action);
+    }
+    action = s3_is_put(r->op) ? refused_header(r, r->target, r->key) : NULL;
+    if (action != NULL) {
+        return deny_s3(r, action, r->bucket, r->key);
+    }
+    return !r->permit.allow || r->permit.by_tags || pace_request(r);
+}
+
 /* Of an operation on a bucket or in it. */
 static bool judge_target(struct request *r, const char *action)
 {
-    char resource[ARN_MAX];
     struct err err = {{0}};
     int rc;
 
@@ -761,29 +562,10 @@ static bool judge_target(struct request *r, const char *action)
     }
     if (action == NULL) { /* DeleteObjects is judged key by key */
         return r->user != NULL || r->target->policy != NULL ||
-               acl_gives(r, r->target, &r->target->acl, ACL_WRITE) ||
+               s3_may(r, "s3:DeleteObject", r->bucket, "") ||
                deny(r, "s3:DeleteObject", r->bucket);
     }
-    if (reads_object(r->op) && asks_for_tags(r, r->target)) {
-        r->consent = S3_BY_TAGS;
-        return true;
-    }
-    resource_of(resource, r->bucket, r->key);
-    r->consent = consent_to_all(r, r->target, action, resource,
-                                s3_object_permission(r) != 0);
-    if (r->consent == 0) {
-        return deny(r, action, resource);
-    }
-    if (is_about_policy(action) && (r->consent & S3_BY_ASKER) == 0 &&
-        !s3_is_owner(r, r->target->owner)) {
-        /* A policy cannot give itself away to another account. */
-        r->rule = AUDIT_BY_OTHER;
-        reply_error(r, r->user != NULL ? S3_MethodNotAllowed : S3_AccessDenied,
-                    NULL);
-        return false;
-    }
-    action = s3_is_put(r->op) ? refused_header(r, r->target, resource) : NULL;
-    return action == NULL || deny(r, action, resource);
+    return judge_action(r, action);
 }
 
 bool s3_authorize(struct request *r)
@@ -806,17 +588,7 @@ bool s3_authorize(struct request *r)
     if (r->bucket[0] == '\0' || r->op == S3_OP_CreateBucket) {
         return s3_require_new(r, action);
     }
-    if (!judge_target(r, action)) {
-        return false;
-    }
-    if ((r->op == S3_OP_GetObject || r->op == S3_OP_Website) &&
-        is_closed(r, r->target, r->key)) {
-        reply_error(r, S3_AccessDenied,
-                    "the may_open setting of the bucket's policy does not "
-                    "allow this user to decrypt the object");
-        return false;
-    }
-    return true;
+    return judge_target(r, action);
 }
 
 bool s3_authorize_session(struct request *r)
@@ -831,22 +603,16 @@ bool s3_authorize_session(struct request *r)
         return false;
     }
     snprintf(action, sizeof action, "sts:%s", name);
-    if (judge(r, NULL, action, r->user->arn).forbidden) {
-        r->rule = AUDIT_BY_USER_POLICY;
-        return deny(r, action, r->user->arn);
-    }
-    r->rule = is_root(r) ? AUDIT_BY_ROOT : AUDIT_BY_OWNER;
-    return true;
+    return judge_arn(r, DECISION_SELF, action, r->user->arn).allow ||
+           deny(r, action, r->user->arn);
 }
 
 bool s3_require_acl(struct request *r)
 {
     const char *action = r->key != NULL ? "s3:PutObjectAcl" : "s3:PutBucketAcl";
-    char resource[ARN_MAX];
 
-    resource_of(resource, r->bucket, r->key);
-    return may_set_acl(r, r->target, action, resource, r->consent) ||
-           deny(r, action, resource);
+    return may_with_upload(r, r->target, action, r->key) ||
+           deny_s3(r, action, r->bucket, r->key);
 }
 
 bool s3_target_wait(struct request *r)
@@ -869,7 +635,7 @@ bool s3_target_wait(struct request *r)
 bool s3_is_owner(struct request *r, const char *owner)
 {
     return r->user != NULL &&
-           (r->user->root || strcmp(r->user->owner, owner) == 0);
+           (r->user->root || owner_same_account(r->user->owner, owner));
 }
 
 const char *s3_target_owner(const struct request *r)

@@ -1,29 +1,13 @@
-/* s3_access.h: may who asks do what is asked?
+/* s3_access.h: asks policy/decision.h what a request needs, and replies.
  *
- * Root may do everything, and a user what concerns buckets of its own, as far
- * as its own policy (if it has one) goes; a bucket's policy lets others in, or
- * keeps anybody out: an explicit Deny binds root and owners too, but for the
- * operations on the policy itself, so that nobody locks himself out.
+ * Some answers depend on the object's ACL or tags. Such an operation goes ahead
+ * until its object's row has been read (s3_target_allowed). Whoever may not
+ * list the bucket gets the same answer for a missing key as for a forbidden
+ * one.
  *
- * The policy of a session, and that of an access key, only narrow: each must
- * allow the request as well, even for root.
+ * A request counts towards rate limits from the moment when it is allowed.
  *
- * An access control list lets in, too, whom it names; that of a bucket before
- * anything is read, that of an object when it was (s3_object_allowed). So an
- * operation that an object's list could allow goes ahead until its row was
- * read; who may not list the bucket is told the same of a key that is not there
- * as of one that is not for him. What another than the bucket's owner owns, is
- * not the bucket's owner's or its policy's to give; to keep it from being read,
- * changed or deleted, is. Where a policy asks for the tags of an object that is
- * there, what reads the object is judged when it was read.
- *
- * Last, whoever may read an object's bytes must be one for whom the bucket's
- * own policy (policy/store_policy.h) has the store open them; root, too.
- *
- * Source: AWS S3 User Guide, "How Amazon S3 authorizes a request", "Controlling
- * ownership of objects and disabling ACLs", "Blocking public access"; Service
- * Authorization Reference, "Actions, resources, and condition keys for Amazon
- * S3". Threads: as request.h.
+ * Threads: as request.h.
  */
 #ifndef GODWIT_GATEWAY_S3_ACCESS_H
 #define GODWIT_GATEWAY_S3_ACCESS_H
@@ -31,6 +15,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "gateway/http/s3_permit.h"
 
 struct access_bucket;
 struct meta_object;
@@ -41,20 +27,11 @@ struct s3_tags;
  * MinIO's admin API begin with it. */
 #define S3_MINIO_BUCKET "minio"
 
-/* Who consents to what is asked; a set. */
-enum s3_consent {
-    S3_BY_ASKER = 1,  /* root, or the own policy of who asks */
-    S3_BY_BUCKET = 2, /* the bucket: its owner, its policy or its ACL */
-    S3_BY_OBJECT = 4, /* nobody yet: its ACL or its owner may */
-    S3_BY_TAGS = 8,   /* nobody yet, and alone: a policy asks for its tags */
-};
-
 /* An object that is to be read, and what was said to that before it was. */
 struct s3_reading {
     struct access_bucket *from; /* NULL: of root, and not known here */
     const char *action, *bucket, *key;
-    unsigned consent;    /* of enum s3_consent */
-    unsigned permission; /* of enum acl_permission; 0: its ACL gives nothing */
+    struct s3_permit permit;
 };
 
 /* Judge the request's operation; false: a reply was made (AccessDenied). */
@@ -70,7 +47,7 @@ bool s3_require_service(struct request *r, const char *action,
  * cluster. It sends no reply. */
 bool s3_may_administer(struct request *r, const char *action);
 /* Returns true if a policy of the caller has a Deny for that @action. */
-bool s3_is_forbidden(const struct request *r, const char *action);
+bool s3_is_forbidden(struct request *r, const char *action);
 /* Call it before anything that gives out credentials or permissions. Returns
  * false, after an error reply, if the caller's key has a policy of its own,
  * which it could otherwise escape. */
@@ -106,10 +83,9 @@ bool s3_tags_allowed(struct request *r, const struct s3_reading *source,
                      const struct meta_object *o);
 /* As s3_object_allowed, of the operation's own object. */
 bool s3_target_allowed(struct request *r, const struct meta_object *o);
-/* Of an object of the bucket, which a listing gave: may who asks do @action, by
- * which its ACL goes as by @permission (0: not)? Nothing is replied. */
-bool s3_listed_allowed(struct request *r, const char *action,
-                       unsigned permission, const char *key,
+/* May the caller do @action to an object of the request's bucket, whose row is
+ * @o? It sends no reply. */
+bool s3_listed_allowed(struct request *r, const char *action, const char *key,
                        const struct meta_object *o);
 /* There is no such key, or version, in @bucket: may that be told? False: a
  * reply was made. */
@@ -124,7 +100,7 @@ bool s3_target_wait(struct request *r);
 
 /* Is it the owner of the bucket, or root? */
 bool s3_is_owner(struct request *r, const char *owner);
-/* The name that owns what the request makes. */
+/* The owner name (store/documents/owner_id.h) of the caller's account. */
 const char *s3_owner_name(const struct request *r);
 /* Who owns the bucket in question. */
 const char *s3_target_owner(const struct request *r);

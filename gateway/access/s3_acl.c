@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "store/documents/owner_id.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -83,15 +82,14 @@ static enum s3_error grant_email(struct acl *a, unsigned permission,
                                  const struct s3_acl_names *names,
                                  struct err *err)
 {
-    char id[65];
-    enum s3_error e = S3_InvalidArgument;
+    char name[ACL_NAME_MAX + 1];
+    int rc = strchr(address, '@') != NULL
+                 ? names->find(names->arg, address, name, err)
+                 : ERR_NOT_FOUND;
 
-    if (strchr(address, '@') != NULL) {
-        owner_id(address, id);
-        e = grant_id(a, permission, id, names, err);
-    }
-    return e != S3_InvalidArgument
-               ? e
+    return rc == 0 ? add(a, permission, ACL_USER, name, err)
+           : rc != ERR_NOT_FOUND
+               ? s3_error_of(rc)
                : refuse(err, S3_UnresolvableGrantByEmailAddress,
                         s3_error_message(S3_UnresolvableGrantByEmailAddress));
 }

@@ -21,8 +21,8 @@
 struct buf;
 struct err;
 
-/* Who has a canonical id (64 lower-case hex digits)? 0; ERR_NOT_FOUND; others:
- * it cannot be told. */
+/* Finds who has @id, which is a canonical id, or a user's name with an '@'.
+ * Returns ERR_NOT_FOUND if nobody has. */
 struct s3_acl_names {
     int (*find)(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
                 struct err *err);

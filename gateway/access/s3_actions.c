@@ -1,11 +1,10 @@
 #include "gateway/access/s3_actions.h"
 
 #include <stdbool.h>
-#include <string.h>
+#include <stddef.h>
 
 #include "gateway/http/request.h"
 #include "gateway/http/s3_absent.h"
-#include "policy/acl.h"
 
 /* X(operation, action, action on a version that is named or NULL) */
 #define ACTIONS(X)                                                             \
@@ -120,55 +119,5 @@ const char *s3_action_of(const struct request *r)
             return s3_absent_of(r)->delete_action;
         default:
             return NULL;
-    }
-}
-
-const char *s3_action_besides(const char *action)
-{
-    return strcmp(action, "s3:GetObjectAttributes") == 0 ? "s3:GetObject"
-           : strcmp(action, "s3:GetObjectVersionAttributes") == 0
-               ? "s3:GetObjectVersion"
-               : NULL;
-}
-
-unsigned s3_bucket_permission(const char *action)
-{
-    static const struct {
-        const char *action;
-        unsigned permission;
-    } rows[] = {
-        {"s3:ListBucket", ACL_READ},
-        {"s3:ListBucketVersions", ACL_READ},
-        {"s3:ListBucketMultipartUploads", ACL_READ},
-        {"s3:PutObject", ACL_WRITE},
-        {"s3:DeleteObject", ACL_WRITE},
-        {"s3:AbortMultipartUpload", ACL_WRITE},
-        {"s3:ListMultipartUploadParts", ACL_WRITE},
-        {"s3:GetBucketAcl", ACL_READ_ACP},
-        {"s3:PutBucketAcl", ACL_WRITE_ACP},
-    };
-
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (strcmp(rows[i].action, action) == 0) {
-            return rows[i].permission;
-        }
-    }
-    return 0;
-}
-
-unsigned s3_object_permission(const struct request *r)
-{
-    switch (r->op) {
-        case S3_OP_GetObject:
-        case S3_OP_HeadObject:
-        case S3_OP_Website:
-        case S3_OP_GetObjectAttributes:
-            return ACL_READ;
-        case S3_OP_GetObjectAcl:
-            return ACL_READ_ACP;
-        case S3_OP_PutObjectAcl:
-            return ACL_WRITE_ACP;
-        default:
-            return 0;
     }
 }

@@ -98,7 +98,8 @@ static enum s3_error judge_session(const struct request *r,
 }
 
 /* From here on who asks is the role of its session. Returns false if the role
- * is gone, or if the key that took it has since got a policy of its own. */
+ * is gone or is a new one of that name, or if the key that took it has since
+ * got a policy of its own. */
 static bool take_role(struct request *r)
 {
     struct access_user *role;
@@ -109,7 +110,7 @@ static bool take_role(struct request *r)
     }
     access_user_free(r->user);
     r->user = role;
-    return true;
+    return r->session->claims.made_ms >= role->created_ms;
 }
 
 /* As secret_of, of temporary credentials. */

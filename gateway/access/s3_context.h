@@ -11,19 +11,15 @@
 #ifndef GODWIT_GATEWAY_S3_CONTEXT_H
 #define GODWIT_GATEWAY_S3_CONTEXT_H
 
-#include <stddef.h>
-
 #include "gateway/http/s3_ops.h"
-#include "policy/iam.h"
+#include "store/identity/access_judge.h"
 
 struct request;
 
-/* What each of the policies (NULL: IAM_NOTHING) says to @action on @resource.
- * The first is that of who asks: a user or role of an account has by the others
- * what they allow the account only if it allows that, too. */
-void s3_judge(const struct request *r, const char *action, const char *resource,
-              const struct iam_policy *const *policies, size_t count,
-              enum iam_effect *out);
+/* Fills in who asks, and when. */
+void s3_caller(const struct request *r, struct access_question *q);
+/* Decides @q for the caller of @r, and notes the rule for the audit log. */
+struct decision s3_judge(struct request *r, struct access_question *q);
 
 /* Does the operation make an object (or begin one) as its headers say? */
 bool s3_is_put(enum s3_op op);

@@ -15,6 +15,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
+#include "store/identity/accounts.h"
 #include "store/store.h"
 
 #define TRIES 5 /* when an object changes between read and commit */
@@ -46,10 +47,17 @@ static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
         rc = meta_users(store->meta, &f->users, &f->count, err);
         f->read = rc == 0;
     }
-    for (size_t i = 0; i < f->count; i++) {
-        owner_id(f->users[i].name, known);
-        if (strcmp(known, id) == 0) {
-            snprintf(name, ACL_NAME_MAX + 1, "%s", f->users[i].name);
+    for (size_t i = 0; i < f->count && rc == 0; i++) {
+        const char *user = f->users[i].name;
+        char owner[OWNER_NAME_SIZE];
+        snprintf(owner, sizeof owner, "%s", user);
+        if (strchr(user, '/') == NULL) {
+            rc = accounts_owner(store, user, owner, err);
+        }
+        owner_id(owner, known);
+        if (rc == 0 && (strcmp(known, id) == 0 ||
+                        (strchr(id, '@') != NULL && strcmp(user, id) == 0))) {
+            strcpy(name, owner);
             return 0;
         }
     }
@@ -299,7 +307,9 @@ void s3_get_bucket_acl(struct request *r)
         access_ownership_of(owns->value, owns->len) != ACCESS_OWNER_ENFORCED) {
         rc = acl_decode(c->value, c->len, &acl, &err);
     } else if (rc == 0) {
-        make_private(&acl, bucket.owner);
+        char owner[OWNER_NAME_SIZE];
+        rc = accounts_owner(r->store, bucket.owner, owner, &err);
+        make_private(&acl, owner);
     }
     if (rc == 0) {
         show(r, &acl);

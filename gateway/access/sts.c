@@ -149,8 +149,14 @@ static void make_session(struct request *r, const struct access_user *u,
     struct err err = {{0}};
     struct buf token = {0};
     struct buf *b;
-    int rc = session_make(r->store, u, by, c, &keys, &token, &err);
+    int rc;
 
+    /* No session is older than its key or role, whichever clock dated those. */
+    c->made_ms = c->made_ms > u->created_ms ? c->made_ms : u->created_ms;
+    if (role != NULL && role->created_ms > c->made_ms) {
+        c->made_ms = role->created_ms;
+    }
+    rc = session_make(r->store, u, by, c, &keys, &token, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
         return;

@@ -187,6 +187,7 @@ static int parse(const struct request *r, struct user_key *key,
 
     snprintf(key->shown, sizeof key->shown, "%s",
              person != NULL ? person : key->row.user);
+    key->user_disabled = iam_record_is_disabled(record);
     key->inactive =
         key->terms.disabled || is_suspended(r, key->row.user) ||
         iam_list_find(&record->inactive, key->row.access_key) != NULL;

@@ -26,7 +26,8 @@ struct user_key {
     /* By its terms, by the IAM API's UpdateAccessKey, or because its person has
      * no rights. */
     bool inactive;
-    bool unstored; /* see user_keys_get_any */
+    bool user_disabled; /* so that the key does not work either */
+    bool unstored;      /* see user_keys_get_any */
 };
 
 /* Gets the user that the caller's keys belong to, and returns @out. */

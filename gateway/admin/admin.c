@@ -317,6 +317,7 @@ void admin_status(struct request *r)
     admin_recode_json(store, b);
     admin_jobs_json(store, b);
     admin_limits_json(store, b);
+    admin_access_json(store, b);
     redundancy_json(b, store); /* after all that reports slots to move */
     alarms_json(b, store->cluster);
     catalogue_json(b, store->meta);

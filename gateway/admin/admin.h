@@ -48,6 +48,11 @@ void admin_recode_json(struct store *store, struct buf *b);
 /* The member "jobs" of /-/status, with a comma behind. */
 void admin_jobs_json(struct store *store, struct buf *b);
 
+/* ---- admin_access.c ---- */
+
+/* Appends the status member "undecided_accounts", and a comma. */
+void admin_access_json(struct store *store, struct buf *b);
+
 /* ---- admin_usage.c ---- */
 
 /* Sets the META_LIMIT_KINDS limits in @value for @subject, as command_limit_set

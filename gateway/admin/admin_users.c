@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/account_life.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/access/user_keys.h"
@@ -19,7 +20,7 @@
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "policy/json_tree.h"
-#include "store/documents/owner_id.h"
+#include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
 #include "store/store.h"
 
@@ -42,9 +43,12 @@ static void reply_done(struct request *r, int rc, const struct err *err)
 /* Appends the members "name", "account" and "canonical_id" of the user @row. */
 static void put_names(struct request *r, const char *row, struct buf *b)
 {
-    char *account = mem_strndup(row, strcspn(row, "/")), id[65];
+    char *account = mem_strndup(row, strcspn(row, "/"));
+    char owner[OWNER_NAME_SIZE], id[65] = "";
 
-    owner_id(account[0] != '\0' ? account : access_root_name(r->store), id);
+    if (accounts_owner(r->store, row, owner, NULL) == 0) {
+        owner_id(owner, id);
+    }
     put_json_member(b, "name", row, false);
     put_json_member(b, "account",
                     account[0] == '\0'                 ? USAGE_ROOT
@@ -53,6 +57,31 @@ static void put_names(struct request *r, const char *row, struct buf *b)
                     false);
     put_json_member(b, "canonical_id", id, false);
     free(account);
+}
+
+/* Appends the members "kind" and "state". */
+static void put_standing(struct request *r, const struct meta_user *u,
+                         struct buf *b)
+{
+    struct iam_record record = {.path = ""};
+    const char *slash = strchr(u->name, '/');
+    struct meta_account terms;
+
+    if (slash == NULL) {
+        accounts_read(r->store, u->name, &terms, NULL);
+    } else {
+        iam_record_read(u->policy, u->policy_len, &record, NULL);
+    }
+    put_json_member(b, "kind",
+                    slash == NULL ? accounts_kind_name(terms.kind)
+                    : text_starts(slash + 1, IAM_ROLE)   ? "role"
+                    : text_starts(slash + 1, IAM_POLICY) ? "policy"
+                                                         : "user",
+                    false);
+    put_json_member(b, "state",
+                    iam_record_is_disabled(&record) ? "disabled" : "active",
+                    false);
+    iam_record_free(&record);
 }
 
 /* All users, or with ?name the one that a person means by it. */
@@ -85,6 +114,7 @@ void admin_users(struct request *r)
                          : strcmp(row, u->name) == 0) {
             buf_printf(b, "%s{", comma);
             put_names(r, u->name, b);
+            put_standing(r, u, b);
             put_json_u64(b, "created_ms", u->created_ms, false);
             put_json_member(b, "policy", u->policy != NULL ? u->policy : "",
                             true);
@@ -106,7 +136,7 @@ static void put_key(const struct request *r, const struct user_key *k,
     put_json_member(b, "user", k->shown, false);
     put_json_member(b, "state",
                     key_has_expired(t->expires_ms, r->time_ms) ? "expired"
-                    : k->inactive                              ? "disabled"
+                    : k->inactive || k->user_disabled          ? "disabled"
                                                                : "active",
                     false);
     put_json_member(b, "key_policy", t->policy != NULL ? t->policy : "", false);
@@ -210,7 +240,7 @@ static void reply_new_key(struct request *r, const struct user_key *key,
 struct asked {
     struct json_tree *tree;
     const char *name, *access_key, *secret_key, *policy, *account, *attach;
-    const char *key_policy, *expires, *rotate, *old_for;
+    const char *key_policy, *expires, *rotate, *old_for, *kind;
 };
 
 enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
@@ -231,6 +261,7 @@ static const struct {
     MEMBER(policy, RELEASED),
     MEMBER(account, NEW_USER),
     MEMBER(attach, NEW_USER),
+    MEMBER(kind, NEW_USER | USER_POLICY),
     MEMBER(key_policy, NEW_KEY),
     MEMBER(expires, NEW_KEY | ROTATION),
     MEMBER(rotate, ROTATION),
@@ -305,6 +336,13 @@ static bool read_asked(struct request *r, enum form form, struct asked *a)
             rc = take_member(a, m, form, &err);
         }
     }
+    if (rc == 0 && a->kind[0] != '\0' &&
+        (accounts_kind_of(a->kind) == META_ACCOUNT_UNKNOWN ||
+         a->account[0] != '\0')) {
+        rc = err_set(&err, ERR_BAD_INPUT,
+                     "kind: must be tenant or colleague, and applies only to "
+                     "an account");
+    }
     if (rc != 0) {
         reply_error(r, S3_InvalidArgument, "%s", err.text);
         return false;
@@ -344,11 +382,15 @@ static int check_name(struct request *r, const char *name, bool or_member,
 }
 
 /* Release 0.1.0 accepts names that differ only by case, so they are refused
- * only with ?unique. */
+ * only with ?unique. The `account add` of release 0.2.0 sends that, and no
+ * kind. */
 static int add_account(struct request *r, const struct asked *a,
                        char row[META_USER_MAX + 1], struct err *err)
 {
     bool unique = request_param(r, "unique") != NULL;
+    enum meta_account_kind kind = a->kind[0] != '\0' || unique
+                                      ? accounts_kind_of(a->kind)
+                                      : META_ACCOUNT_COLLEAGUE;
     int rc = check_name(r, a->name, false, err);
 
     if (rc == 0 && a->attach[0] != '\0') {
@@ -360,9 +402,7 @@ static int add_account(struct request *r, const struct asked *a,
         return rc;
     }
     strcpy(row, a->name);
-    command_user_put(&r->command, row, true, a->policy, strlen(a->policy),
-                     r->time_ms);
-    rc = unique ? identities_propose_name(r, err) : identities_propose(r, err);
+    rc = account_life_create(r, row, kind, a->policy, unique, err);
     return rc == ERR_EXISTS
                ? err_set(err, rc, "%s: already exists%s", row,
                          unique ? " (names are not case-sensitive)" : "")
@@ -469,6 +509,14 @@ static int set_policy(struct request *r, struct asked *a, struct err *err)
     if (strcmp(row, META_ROOT_USER) == 0) {
         return err_set(err, ERR_NOT_FOUND, "name: root cannot have a policy");
     }
+    if (a->kind[0] != '\0') {
+        return strchr(row, '/') == NULL && a->policy[0] == '\0'
+                   ? account_life_set_kind(r, row, accounts_kind_of(a->kind),
+                                           err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "kind: applies only to an account, and cannot be "
+                             "changed together with the policy");
+    }
     if (strchr(row, '/') != NULL) {
         return identities_change(r, &iam_users, row, set_inline, a, err);
     }
@@ -477,7 +525,7 @@ static int set_policy(struct request *r, struct asked *a, struct err *err)
     return identities_propose(r, err);
 }
 
-/* A new user with a key; or, with ?update, another policy. */
+/* A new user with a key; or, with ?update, another policy or kind. */
 void admin_user_put(struct request *r)
 {
     bool update = request_param(r, "update") != NULL;
@@ -516,12 +564,7 @@ void admin_user_remove(struct request *r)
     } else if (rc == 0 && provider_is_internal(row)) {
         rc = err_set(&err, ERR_NOT_FOUND, "%s: there is no such user", name);
     }
-    if (rc == 0) {
-        command_user_remove(&r->command, row);
-    }
-    if (rc != 0 || admin_propose(r, name)) {
-        reply_done(r, rc, &err);
-    }
+    reply_done(r, rc == 0 ? account_life_remove(r, row, &err) : rc, &err);
 }
 
 /* ---- keys ---- */

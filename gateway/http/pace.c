@@ -14,21 +14,27 @@ static struct access_bucket *find_subject(struct request *r,
 {
     struct access_bucket *bucket = NULL;
 
-    if (!rates_any(r->store->rates) || r->bucket[0] == '\0' ||
+    if (!r->pace.counted || !rates_any(r->store->rates) ||
         access_bucket(r->store, r->bucket, &bucket, NULL) != 0) {
         return NULL;
     }
-    *who = (struct rate_subject){r->bucket, bucket->owner};
+    *who = (struct rate_subject){r->bucket, bucket->account_name};
     return bucket;
 }
 
 bool pace_request(struct request *r)
 {
     struct rate_subject who;
-    struct access_bucket *bucket = find_subject(r, &who);
-    bool admitted =
-        bucket == NULL || rates_admit(r->store->rates, &who, clock_mono_us());
+    struct access_bucket *bucket;
+    bool admitted;
 
+    if (r->pace.counted) {
+        return !r->pace.refused;
+    }
+    r->pace.counted = true;
+    bucket = find_subject(r, &who);
+    admitted =
+        bucket == NULL || rates_admit(r->store->rates, &who, clock_mono_us());
     access_bucket_free(bucket);
     if (!admitted) {
         r->pace.refused = true;

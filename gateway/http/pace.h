@@ -19,7 +19,9 @@ struct request;
  * waits long for the next byte. */
 #define PACE_PIECE_BYTES ((size_t)64 << 10)
 
-/* Counts the request. Returns false if the reply SlowDown was made. */
+/* Counts the request once. Call it when the request has been allowed; no limit
+ * applies before that. Returns false if the reply SlowDown was made. Any thread
+ * that has @r. */
 bool pace_request(struct request *r);
 /* Returns true if the download of @r is limited. Any thread that has @r. */
 bool pace_limits_download(struct request *r);

@@ -67,6 +67,7 @@
 #include "base/workers.h"
 #include "crypto/sigv4.h"
 #include "gateway/http/s3_ops.h"
+#include "gateway/http/s3_permit.h"
 #include "meta/meta.h"
 #include "store/documents/s3_error.h"
 #include "store/limits/rates.h"
@@ -148,7 +149,7 @@ struct request {
     char peer[46];                /* address that it came from; "": unknown */
     bool recheck;         /* to be authorized again, on a worker: s3_access.c */
     enum audit_rule rule; /* that let it be done, or did not */
-    unsigned consent;     /* who lets it be done, of enum s3_consent */
+    struct s3_permit permit; /* for its object, before that is read */
     uint8_t signing_key[32];
     uint64_t content_length; /* of the HTTP body; 0 when there is none */
     bool has_length;
@@ -195,6 +196,7 @@ struct request {
         uint64_t queued; /* bytes of the body that have passed, or wait to */
         struct rate_ticket ticket;
         bool waits;   /* it is suspended for them */
+        bool counted; /* it was allowed, so the limits apply to it */
         bool refused; /* it was one request too many */
     } pace;
     struct list_node node;          /* in http.c's list of requests */

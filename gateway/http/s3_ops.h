@@ -258,6 +258,8 @@
     X(Console, FAST, admin_console)                         \
     X(Status, NONE, admin_status)                           \
     X(AdminExplain, NONE, admin_explain)                    \
+    X(AdminAccessWho, NONE, admin_access_who)               \
+    X(AdminAccessCan, NONE, admin_access_can)               \
     X(AdminLost, NONE, admin_lost)                          \
     X(AdminCatalogue, NONE, admin_catalogue)                \
     X(AdminCatalogueShrink, NONE, admin_catalogue_shrink)   \

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "gateway/access/account_life.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
@@ -189,8 +190,7 @@ int minio_remove_user(struct minio_call *c, struct err *err)
     int rc = find(c, &iam_users, minio_param(c, "accessKey"), row, err);
 
     if (rc == 0) {
-        command_user_remove(&c->r->command, row);
-        rc = identities_propose(c->r, err);
+        rc = account_life_remove(c->r, row, err);
     }
     return minio_found(c, &iam_users, rc);
 }

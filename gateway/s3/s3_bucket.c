@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_grants.h"
@@ -167,7 +168,7 @@ static bool owns_target(struct request *r)
 {
     struct meta_bucket bucket = {0};
     bool own = meta_bucket_get(r->store->meta, r->bucket, &bucket, NULL) == 0 &&
-               strcmp(bucket.owner, s3_owner_name(r)) == 0;
+               owner_same_account(bucket.owner, s3_owner_name(r));
 
     meta_bucket_free(&bucket);
     return own;
@@ -217,9 +218,12 @@ static void create(struct request *r, const struct wish *w)
 {
     struct command_more more = {.locked = w->locked};
     struct err err = {{0}};
+    const char *name = s3_owner_name(r);
+    char *owner = mem_strndup(name, owner_account_len(name));
     int rc;
 
-    command_bucket_create(&r->command, r->bucket, s3_owner_name(r), r->time_ms);
+    command_bucket_create(&r->command, r->bucket, owner, r->time_ms);
+    free(owner);
     if (more.locked) {
         command_add_more(&r->command, 0, &more);
     }

@@ -75,8 +75,8 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     int rc;
 
     c->looked++;
-    if (e->is_marker || !s3_listed_allowed(c->request, "s3:GetObjectRetention",
-                                           0, e->name, &o)) {
+    if (e->is_marker ||
+        !s3_listed_allowed(c->request, "s3:GetObjectRetention", e->name, &o)) {
         return 0;
     }
     rc = version_end(c->request->store, c->request->bucket, &c->rules, c->keeps,

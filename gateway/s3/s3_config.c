@@ -156,7 +156,7 @@ static bool logging_target_exists(struct request *r, const struct buf *value)
 
     if (target != NULL) {
         rc = meta_bucket_get(r->store->meta, target, &bucket, &err);
-        if (rc == 0 && strcmp(bucket.owner, s3_target_owner(r)) != 0) {
+        if (rc == 0 && !owner_same_account(bucket.owner, s3_target_owner(r))) {
             rc = ERR_NO_BUCKET; /* logs go to no one else's */
         }
         meta_bucket_free(&bucket);
@@ -190,7 +190,7 @@ static bool ownership_fits(struct request *r, const struct buf *value)
         return false;
     }
     if (c->value != NULL && acl_decode(c->value, c->len, &acl, NULL) == 0 &&
-        acl_grants_others(&acl, bucket.owner)) {
+        acl_grants_others(&acl, s3_target_owner(r))) {
         reply_error(r, S3_InvalidBucketAclWithObjectOwnership, NULL);
         good = false;
     }

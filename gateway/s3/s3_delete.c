@@ -12,6 +12,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_bypass.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/s3_conditions.h"
@@ -202,7 +203,9 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
             at[count++] = i;
         }
     }
-    if (count > 0) {
+    if (count > 0 && !pace_request(r)) {
+        rc = ERR_BUSY;
+    } else if (count > 0) {
         command_objects_delete(&r->command, r->bucket, keys, etags, count,
                                r->date_ms);
         if (more.versions != NULL) {
@@ -281,7 +284,9 @@ void s3_delete_objects(struct request *r)
     outcomes = mem_calloc(d.count, sizeof *outcomes);
     rc = delete_keys(r, &d, bypass, outcomes, &err);
     if (rc != 0) {
-        reply_err(r, rc, &err);
+        if (!r->pace.refused) {
+            reply_err(r, rc, &err);
+        }
         goto out;
     }
     b = reply_xml(r, 200, "DeleteResult");

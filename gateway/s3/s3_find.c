@@ -43,9 +43,8 @@ static bool is_readable(struct row *row)
 {
     if (!row->asked) {
         row->asked = true;
-        row->readable =
-            s3_listed_allowed(row->request, "s3:GetObject", ACL_READ,
-                              row->entry->name, &row->object);
+        row->readable = s3_listed_allowed(row->request, "s3:GetObject",
+                                          row->entry->name, &row->object);
     }
     return row->readable;
 }
@@ -58,7 +57,7 @@ static const struct s3_tags *tags_of(struct row *row)
     if (!row->tags_asked) {
         row->tags_asked = true;
         if (e->tags_len > 0 &&
-            s3_listed_allowed(row->request, "s3:GetObjectTagging", 0, e->name,
+            s3_listed_allowed(row->request, "s3:GetObjectTagging", e->name,
                               &row->object)) {
             text = mem_strndup((const char *)e->tags, e->tags_len);
             s3_tags_query(text, S3_TAGS_OBJECT_MAX, &row->tags, NULL);

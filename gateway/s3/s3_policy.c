@@ -113,8 +113,9 @@ void s3_put_bucket_policy(struct request *r)
     if (!bucket_of(r, &bucket)) {
         return;
     }
-    if (iam_read_new(r->bucket, (struct iam_text){there->value, there->len},
-                     (struct iam_text){r->document.data, r->document.len},
+    if (iam_read_new(r->bucket,
+                     (struct iam_text){there->value, there->len, NULL},
+                     (struct iam_text){r->document.data, r->document.len, NULL},
                      &policy, &err) != 0) {
         reply_error(r, S3_MalformedPolicy, "%s", err.text);
     } else if ((access_block_of(block->value, block->len) &

@@ -6,8 +6,8 @@
  * rule for the error; the error document with the status of the error; a page
  * that tells it. Each object is judged as GetObject of somebody without a name.
  *
- * Unlike S3's, this endpoint tells that an object is not there to whoever may
- * not list the bucket.
+ * Whoever may not list the bucket gets the same answer for a private object as
+ * for a missing one.
  *
  * Source: AWS S3 User Guide, "Website endpoints", "Configuring an index
  * document", "Configuring a custom error document", "Configuring a webpage
@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/website_reply.h"
 #include "gateway/s3/s3_get.h"
@@ -39,16 +40,33 @@ static char *index_of(const struct s3_website *w, const char *folder)
     return mem_printf("%s%s%s", folder, whole ? "" : "/", w->index);
 }
 
-static bool is_there(struct request *r, const char *key)
+/* Is the object there, as far as the visitor may know? */
+static bool is_there(struct request *r, const char *key, bool may_list)
 {
     struct meta_object o = {.attrs = NULL};
     bool found = strlen(key) <= META_KEY_MAX &&
                  meta_version_get(r->store->meta, r->bucket, key,
                                   META_VERSION_CURRENT, false, &o, NULL) == 0 &&
-                 !o.is_marker;
+                 !o.is_marker &&
+                 (may_list || s3_listed_allowed(r, "s3:GetObject", key, &o));
 
     meta_object_free(&o);
     return found;
+}
+
+static bool visitors_may_list(struct request *r)
+{
+    enum audit_rule rule = r->rule;
+    bool may = s3_may(r, "s3:ListBucket", r->bucket, NULL);
+
+    r->rule = rule;
+    return may;
+}
+
+/* The visitor was refused @key. A site whose pages are public says 404. */
+static bool seems_missing(struct request *r, const char *key)
+{
+    return visitors_may_list(r) ? !is_there(r, key, true) : r->permit.allow;
 }
 
 /* Open @key to answer with it, and with @status if that is not 0. False: a
@@ -64,9 +82,11 @@ static bool open_page(struct request *r, const char *key, int status)
     if (s3_authorize(r) && s3_get_open(r, status)) {
         return true;
     }
-    if (r->error == S3_AccessDenied && !is_there(r, key)) {
+    if (r->error == S3_AccessDenied && seems_missing(r, key)) {
         reply_forget(r);
-        reply_error(r, S3_NoSuchKey, NULL);
+        if (pace_request(r)) {
+            reply_error(r, S3_NoSuchKey, NULL);
+        }
     }
     return false;
 }
@@ -108,11 +128,13 @@ static bool folder_redirects(struct request *r, const struct s3_website *w,
     char *index;
     bool found;
 
-    if (r->error != S3_NoSuchKey || len == 0 || key[len - 1] == '/') {
+    if ((r->error != S3_NoSuchKey && r->error != S3_AccessDenied) || len == 0 ||
+        key[len - 1] == '/') {
         return false;
     }
     index = index_of(w, key);
-    found = is_there(r, index);
+    found =
+        is_there(r, index, r->error == S3_NoSuchKey && visitors_may_list(r));
     free(index);
     if (found) {
         s3_website_folder(key, r->query, &location);

@@ -19,7 +19,6 @@
 #include "gateway/access/sts_form.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/minio_api.h"
-#include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
 #include "gateway/s3/s3_control.h"
@@ -262,6 +261,8 @@ static const struct {
     {"GET", "/-/health", S3_OP_Health},
     {"GET", "/-/status", S3_OP_Status},
     {"GET", "/-/explain", S3_OP_AdminExplain},
+    {"GET", "/-/access/who", S3_OP_AdminAccessWho},
+    {"GET", "/-/access/can", S3_OP_AdminAccessCan},
     {"GET", "/-/lost", S3_OP_AdminLost},
     {"GET", "/-/catalogue", S3_OP_AdminCatalogue},
     {"POST", "/-/catalogue", S3_OP_AdminCatalogueShrink},
@@ -519,8 +520,7 @@ static bool judge_website(struct request *r)
         reply_error(r, S3_MethodNotAllowed, NULL);
         return false;
     }
-    return set_key(r, path) && is_serving(r) && pace_request(r) &&
-           judge_body(r);
+    return set_key(r, path) && is_serving(r) && judge_body(r);
 }
 
 bool http_judge_headers(struct request *r)
@@ -574,5 +574,5 @@ bool http_judge_headers(struct request *r)
     if (!s3_post_is(r) && !is_query(r) && !s3_authorize(r)) {
         return false;
     }
-    return pace_request(r) && judge_body(r);
+    return judge_body(r);
 }

@@ -12,6 +12,7 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_account.h"
 
 #define CUTS_MAX 8 /* checkpoints at once: a command takes no long time */
 
@@ -147,6 +148,9 @@ static bool is_change(const struct command *c)
             return c->bypass; /* of a retention */
         case COMMAND_BUCKET_RECORD:
             return c->note.len > 0;
+        case COMMAND_ACCOUNT_TERMS: /* the others come with a change of a user
+                                     */
+            return c->flags == COMMAND_ACCOUNT_SET;
         default:
             return true;
     }

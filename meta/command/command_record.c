@@ -28,7 +28,8 @@ void decode_record(struct decoder *d, struct command *c)
     c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
     decode_note(d, "kind");
     c->number = get_u8(&d->r);
-    if (c->number < META_RECORD_INVENTORY || c->number >= META_RECORD_END) {
+    if (c->number != META_RECORD_POLICY &&
+        (c->number < META_RECORD_INVENTORY || c->number >= META_RECORD_END)) {
         wire_fail(&d->r);
     }
     decode_note(d, "digest");

@@ -13,6 +13,8 @@
 
 /* Records share the table bucket_config with enum meta_config_kind. */
 enum meta_record_kind {
+    /* From format 9 on, a bucket policy can be replaced like a record. */
+    META_RECORD_POLICY = META_CONFIG_POLICY,
     META_RECORD_INVENTORY = 100, /* store/documents/s3_inventory.h */
     META_RECORD_MOVE,            /* store/documents/move_state.h */
     META_RECORD_MOVED, /* the byte 1 if the bucket was ever moved in */

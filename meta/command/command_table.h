@@ -108,6 +108,7 @@
     X(PURGE_ASK, 161, 9, purge, purge_ask)                    \
     X(PURGE_TELL, 162, 9, purge, purge_tell)                  \
     X(BACKUP_MADE, 163, 9, backup, backup_made)               \
+    X(ACCOUNT_TERMS, 155, 9, account_terms, account_terms)    \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

@@ -449,6 +449,12 @@ static const char *const purges =
     " server INTEGER PRIMARY KEY, step INTEGER NOT NULL,"
     " waiting TEXT NOT NULL) STRICT;";
 
+/* Format 13. meta/command/command_account.h. */
+static const char *const account_terms =
+    "CREATE TABLE account_terms ("
+    " name TEXT PRIMARY KEY, kind INTEGER NOT NULL,"
+    " epoch INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -463,7 +469,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges}};
+    {&timelines, &backups, &purges, &account_terms}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -811,7 +811,8 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT name, value, stamp, number, seen, trouble FROM site_item"
         " ORDER BY name",
     [STMT_SITE_PRESENT] =
-        "SELECT 'bucket\n' || name, owner FROM bucket"
+        "SELECT 'account\n' || name, kind || '\n' || epoch FROM account_terms"
+        " UNION ALL SELECT 'bucket\n' || name, owner FROM bucket"
         " UNION ALL SELECT 'group\n' || name, policy FROM user_group"
         " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"
         " ifnull(terms, '') FROM access_key LEFT JOIN key_terms USING (id)"

@@ -158,11 +158,13 @@ void xml_etag(struct buf *b, const char *name, const char *etag)
 
 void xml_owner_fields(struct buf *b, const char *access_key)
 {
-    char id[65];
+    char id[65], name[OWNER_NAME_SIZE];
 
     owner_id(access_key, id);
+    snprintf(name, sizeof name, "%.*s", (int)owner_account_len(access_key),
+             access_key);
     xml_text(b, "ID", id);
-    xml_text(b, "DisplayName", access_key);
+    xml_text(b, "DisplayName", name);
 }
 
 void xml_owner(struct buf *b, const char *name, const char *access_key)

@@ -110,7 +110,7 @@ static char *owner_of(struct store *store, const struct event *e)
     char *owner;
 
     access_bucket(store, name, &b, NULL);
-    owner = mem_strdup(b != NULL ? b->owner : "");
+    owner = mem_strdup(b != NULL ? b->account_name : "");
     access_bucket_free(b);
     free(name);
     return owner;

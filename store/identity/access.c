@@ -26,6 +26,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_website.h"
+#include "store/identity/accounts.h"
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
 #include "store/identity/person_keys.h"
@@ -155,6 +156,7 @@ static void user_drop(struct counted *it)
 
     if (let_go(it)) {
         iam_free(u->policy);
+        iam_free(u->account_policy);
         iam_free(u->key_policy);
         iam_list_free(&u->tags);
         mem_wipe(u->secret_key, strlen(u->secret_key));
@@ -185,6 +187,7 @@ static void bucket_drop(struct counted *it)
         s3_website_free(b->website);
         store_policy_free(b->demands);
         free(b->owner);
+        free(b->account_name);
         free(b);
     }
 }
@@ -461,6 +464,52 @@ static void take_tags(const struct iam_record *record, struct access_user *u)
     }
 }
 
+/* Makes @u belong to the account that its name begins with. */
+static int take_owner(const struct store *store, struct access_user *u,
+                      struct err *err)
+{
+    int rc = accounts_owner(store, u->name, u->owner, err);
+
+    owner_id(u->owner, u->canonical_id);
+    access_account(u->owner, u->account);
+    return rc;
+}
+
+/* @u is the account @row itself. */
+static int take_account(const struct store *store, const struct meta_user *row,
+                        struct access_user *u, struct err *err)
+{
+    struct meta_account terms;
+    int rc = accounts_read(store, row->name, &terms, err);
+
+    if (rc == 0) {
+        rc = take_owner(store, u, err);
+    }
+    memcpy(u->id, u->canonical_id, sizeof u->id);
+    access_arn(u->account, "user", "/", row->name, u->arn);
+    u->confined = terms.kind == META_ACCOUNT_TENANT;
+    return rc == 0 ? user_policy_read(
+                         store, row, NULL,
+                         u->confined ? &u->account_policy : &u->policy, err)
+                   : rc;
+}
+
+/* The policy of an account binds its members, whatever its kind. */
+static int take_account_policy(const struct store *store, struct access_user *u,
+                               struct err *err)
+{
+    char *name = mem_strndup(u->owner, owner_account_len(u->owner));
+    struct meta_user row = {.policy = NULL};
+    int rc = meta_user_local(store->meta, name, &row, err);
+
+    if (rc == 0) {
+        rc = user_policy_read(store, &row, NULL, &u->account_policy, err);
+    }
+    meta_user_free(&row);
+    free(name);
+    return rc;
+}
+
 /* @u, called @row->name, is a user of an account. ERR_NOT_FOUND: its key is not
  * active. */
 static int take_member(const struct store *store, const struct meta_user *row,
@@ -469,31 +518,33 @@ static int take_member(const struct store *store, const struct meta_user *row,
 {
     const char *slash = strchr(row->name, '/');
     struct iam_record record;
-    bool role = false;
     int rc = iam_record_read(row->policy, row->policy_len, &record, err);
 
-    if (rc == 0 && (iam_list_find(&record.inactive, access_key) != NULL ||
-                    iam_record_is_disabled(&record))) {
+    if (rc == 0 && iam_record_is_disabled(&record)) {
+        rc = err_set(err, ERR_NOT_FOUND, "the user is disabled");
+    } else if (rc == 0 && iam_list_find(&record.inactive, access_key) != NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "the access key is not active");
     }
     if (rc == 0) {
         rc = user_policy_read(store, row, &record, &u->policy, err);
     }
+    u->member = true;
+    u->confined = slash != row->name;
     if (rc == 0) {
-        u->confined = slash != row->name;
+        rc = take_owner(store, u, err);
+    }
+    if (rc == 0 && u->confined) {
+        rc = take_account_policy(store, u, err);
+    }
+    if (rc == 0) {
         u->short_name = u->name + (slash + 1 - row->name);
-        snprintf(u->owner, sizeof u->owner, "%.*s",
-                 u->confined ? (int)(slash - row->name) : META_ACCESS_KEY_MAX,
-                 u->confined ? row->name : access_root_name(store));
-        owner_id(u->owner, u->canonical_id);
-        access_account(u->owner, u->account);
         snprintf(u->id, sizeof u->id, "%s", record.id);
         take_tags(&record, u);
         if (text_starts(u->short_name, IAM_ROLE)) {
             u->short_name += strlen(IAM_ROLE);
-            role = true;
+            u->role = true;
         }
-        access_arn(u->account, role ? "role" : "user", record.path,
+        access_arn(u->account, u->role ? "role" : "user", record.path,
                    u->short_name, u->arn);
         u->short_arn[0] = '\0';
     }
@@ -517,6 +568,7 @@ static int take_terms(const struct meta_key *key, bool configured,
                       &u->key_policy, err);
     }
     u->key_is_stored = true;
+    u->created_ms = configured ? 0 : key->created_ms;
     if (u->key_expires_ms == 0 ||
         key_has_expired(terms.expires_ms, u->key_expires_ms)) {
         u->key_expires_ms = terms.expires_ms; /* the earlier of the two */
@@ -550,7 +602,7 @@ static int user_of_key(struct store *store, const struct meta_key *key,
         u = user_new(row->name, key->secret_key, false);
         rc = strchr(row->name, '/') != NULL
                  ? take_member(store, row, key->access_key, u, err)
-                 : user_policy_read(store, row, NULL, &u->policy, err);
+                 : take_account(store, row, u, err);
     }
     if (rc == 0) {
         rc = take_terms(key, configured != NULL, u, err);
@@ -625,27 +677,49 @@ int access_user(struct store *store, const char *access_key,
     return rc;
 }
 
-static int role_read(struct store *store, const char *name,
-                     struct counted **out, struct err *err)
+/* Is @row that of an account, a user or a role? */
+static bool is_principal(const char *row)
+{
+    return strchr(row, ':') == NULL ||
+           text_starts(row + strcspn(row, "/:"), "/" IAM_ROLE);
+}
+
+int access_named(const struct store *store, const char *name,
+                 struct access_user **out, struct err *err)
 {
     struct meta_user row = {.policy = NULL};
     struct access_user *u;
-    int rc = meta_user_local(store->meta, name, &row, err);
+    int rc = is_principal(name)
+                 ? meta_user_local(store->meta, name, &row, err)
+                 : err_set(err, ERR_NOT_FOUND, "this is not a user or role");
 
     if (rc != 0) {
         return rc;
     }
     u = user_new(row.name, "", false);
-    rc = take_member(store, &row, "", u, err);
-    if (rc != 0) {
-        log_errf(LOG_ERROR, "could not load a role's policy", "%s: %s", name,
-                 err->text);
-        access_user_free(u);
-        rc = rc == ERR_IO ? rc : ERR_NOT_FOUND;
-    } else {
-        *out = &u->counted;
-    }
+    u->created_ms = row.created_ms;
+    rc = strchr(name, '/') != NULL ? take_member(store, &row, "", u, err)
+                                   : take_account(store, &row, u, err);
     meta_user_free(&row);
+    if (rc == 0) {
+        *out = u;
+        return 0;
+    }
+    if (rc != ERR_NOT_FOUND) {
+        log_errf(LOG_ERROR, "could not load a policy", "%s: %s", name,
+                 err != NULL ? err->text : err_text(rc));
+    }
+    access_user_free(u);
+    return rc == ERR_IO ? rc : ERR_NOT_FOUND;
+}
+
+static int role_read(struct store *store, const char *name,
+                     struct counted **out, struct err *err)
+{
+    struct access_user *u = NULL;
+    int rc = access_named(store, name, &u, err);
+
+    *out = rc == 0 ? &u->counted : NULL;
     return rc;
 }
 
@@ -834,14 +908,21 @@ static int bucket_read(struct store *store, const char *bucket,
     const struct meta_config *pays = &row.config[META_CONFIG_REQUEST_PAYMENT];
     const struct meta_config *website = &row.config[META_CONFIG_WEBSITE];
     struct access_bucket *b;
+    char owner[OWNER_NAME_SIZE];
     int rc = meta_bucket_local(store->meta, bucket, &row, err);
 
+    if (rc == 0) {
+        rc = accounts_owner(store, row.owner, owner, err);
+    }
     if (rc != 0) {
+        meta_bucket_free(&row);
         return rc;
     }
     b = mem_alloc(sizeof *b);
     atomic_store(&b->counted.refs, 1);
-    b->owner = mem_strdup(row.owner);
+    b->owner = mem_strdup(owner);
+    b->account_name = mem_strdup(row.owner);
+    access_account(b->owner, b->account);
     b->block = access_block_of(block->value, block->len);
     b->requester_pays = access_requester_pays(pays->value, pays->len);
     s3_encryption_read(encryption->value, encryption->len, &b->encryption);

@@ -17,7 +17,9 @@
 
 #include "meta/command/command.h"
 #include "policy/acl.h"
+#include "policy/decision.h"
 #include "policy/iam.h"
+#include "store/documents/owner_id.h"
 #include "store/documents/s3_encryption.h"
 #include "store/identity/iam_record.h"
 
@@ -48,13 +50,16 @@ struct counted {
 struct access_user {
     struct counted counted;
     bool root;
-    /* True for an IAM user in an account other than root's. The policies of
-     * such a user can grant access only within that account. */
+    bool member; /* a user, role or person within an account */
+    bool role;
+    /* True for a tenant, and for the members of every account but root's. Their
+     * own policies grant nothing outside that account. */
     bool confined;
+    uint64_t created_ms; /* of the role, or else of the stored access key */
     char name[META_ACCESS_KEY_MAX + 1];
-    /* The owner of the buckets and objects that this user creates. The owner is
-     * either the user itself or the user's account. */
-    char owner[META_ACCESS_KEY_MAX + 1];
+    /* The owner name (store/documents/owner_id.h) of the user's account, which
+     * owns the buckets and objects that the user creates. */
+    char owner[OWNER_NAME_SIZE];
     const char *short_name; /* within its account */
     char *secret_key;
     char canonical_id[65];
@@ -66,7 +71,9 @@ struct access_user {
      * account has no such ARN, so the field is then "". */
     char short_arn[128];
     struct iam_policy *policy; /* NULL if the user has no policy of its own */
-    struct iam_list tags;      /* aws:principaltag/KEY */
+    /* The policy of the user's account, which only restricts; or NULL. */
+    struct iam_policy *account_policy;
+    struct iam_list tags; /* aws:principaltag/KEY */
     /* The device's number, or 0 if the user is not a device. */
     uint64_t device;
     uint8_t key[META_FINGERPRINT]; /* fingerprint of a device's public key */
@@ -78,14 +85,6 @@ struct access_user {
     struct iam_policy *key_policy;
     uint64_t key_expires_ms;   /* 0: never */
     atomic_ullong key_used_ms; /* key_use.h */
-};
-
-/* The four settings of a public access block, as bits. */
-enum access_block {
-    ACCESS_BLOCK_ACLS = 1,
-    ACCESS_IGNORE_ACLS = 2,
-    ACCESS_BLOCK_POLICY = 4,
-    ACCESS_RESTRICT = 8,
 };
 
 /* Who owns the objects of a bucket, and whether ACLs apply in it. */
@@ -101,7 +100,9 @@ enum access_ownership {
 
 struct access_bucket {
     struct counted counted;
-    char *owner;
+    char *owner;        /* as in struct access_user */
+    char *account_name; /* as the catalogue has it */
+    char account[13];
     struct iam_policy *policy;
     /* True if the bucket policy cannot be parsed. All access is then denied. */
     bool unreadable;
@@ -154,6 +155,11 @@ void access_keep_root(const struct store *store);
  * unreadable. Any other error means that the lookup failed. */
 int access_user(struct store *store, const char *access_key,
                 struct access_user **out, struct err *err);
+/* Reads the account, user or role of the catalogue row @name, past the cache.
+ * Returns ERR_NOT_FOUND if it is missing or disabled, or has an unreadable
+ * policy. */
+int access_named(const struct store *store, const char *name,
+                 struct access_user **out, struct err *err);
 /* Looks up the role whose catalogue row is @row, or returns ERR_NOT_FOUND. */
 int access_role(struct store *store, const char *row, struct access_user **out,
                 struct err *err);

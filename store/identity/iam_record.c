@@ -239,13 +239,15 @@ int iam_record_texts(const struct iam_record *u, struct iam_text *out,
 {
     for (size_t i = 0; i < u->policies.count; i++) {
         const char *text = u->policies.entries[i].text;
-        out[(*count)++] = (struct iam_text){text, strlen(text)};
+        out[(*count)++] =
+            (struct iam_text){text, strlen(text), u->policies.entries[i].name};
     }
     for (size_t i = 0; i < u->attached.count; i++) {
         const char *arn = u->attached.entries[i].name;
         const char *text = iam_managed_policy(arn);
         if (text != NULL) {
-            out[(*count)++] = (struct iam_text){text, strlen(text)};
+            out[(*count)++] =
+                (struct iam_text){text, strlen(text), strrchr(arn, '/') + 1};
         } else if (iam_is_of_aws(
                        arn)) { /* not as if it were none: it may deny */
             return err_set(err, ERR_BAD_INPUT, "%s is not known", arn);

@@ -78,9 +78,10 @@ static int compile(const struct store *store, const char *names,
                            IAM_TEXTS_MAX)
                  : person_policy(store, name, &text, err);
         if (rc == 0) {
-            texts[count++] = (struct iam_text){text, strlen(text)};
+            texts[count++] = (struct iam_text){text, strlen(text), name};
+        } else {
+            free(name);
         }
-        free(name);
     }
     if (rc == 0 && count == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
@@ -92,6 +93,7 @@ static int compile(const struct store *store, const char *names,
     }
     for (size_t i = 0; i < count; i++) {
         free((void *)texts[i].p);
+        free((void *)texts[i].name);
     }
     return rc;
 }
@@ -178,6 +180,7 @@ int person_user(const struct store *store, const struct record_row *p,
     }
     u = mem_alloc(sizeof *u);
     atomic_store(&u->counted.refs, 1);
+    u->member = true;
     u->policy = policy;
     u->secret_key = mem_strdup("");
     strcpy(u->name, c->user);

@@ -214,7 +214,7 @@ bool session_is_of(const struct store *store, const struct session *s,
     uint8_t root[ROOT_KEY], mark[SESSION_MARK];
 
     if (strcmp(s->claims.user, u->name) != 0 ||
-        !master_keys_root(store, root)) {
+        s->claims.made_ms < u->created_ms || !master_keys_root(store, root)) {
         return false;
     }
     session_mark(root, s->id, secret_of(u), mark);

@@ -59,7 +59,8 @@ static int add_managed(struct texts *t, const char *row, const char *arn,
     if (text != NULL) {
         char *copy = mem_strdup(text);
         t->copies[t->copy_count++] = copy;
-        t->items[t->count++] = (struct iam_text){copy, strlen(copy)};
+        t->items[t->count++] =
+            (struct iam_text){copy, strlen(copy), strrchr(arn, '/') + 1};
     }
     iam_record_free(&record);
     meta_user_free(&policy);
@@ -96,7 +97,8 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
             rc = add_record(t, row->name, record, err);
         }
     } else if (row->policy != NULL) {
-        t->items[t->count++] = (struct iam_text){row->policy, row->policy_len};
+        t->items[t->count++] =
+            (struct iam_text){row->policy, row->policy_len, row->name};
     }
     return rc;
 }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_account.h"
 #include "meta/command/command_decode.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
@@ -77,6 +78,29 @@ int site_store(struct store *store, const struct site_items *items,
 }
 
 /* ---- users, groups and keys ---- */
+
+/* The record of a name is never removed. */
+static int apply_account(struct change *c)
+{
+    struct meta_account account = {.epoch = 0};
+    struct site_fields value;
+    uint64_t kind = 0;
+    bool valid;
+
+    site_split_value(&c->value, 2, &value);
+    valid = text_u64(value.at[0], &kind) && kind < META_ACCOUNT_KINDS &&
+            text_u64(value.at[1], &account.epoch);
+    site_fields_free(&value);
+    if (!valid) {
+        return err_set(c->err, ERR_UNSUPPORTED,
+                       "another site sent a kind of account that this version "
+                       "of Godwit does not support");
+    }
+    account.kind = (enum meta_account_kind)kind;
+    command_account_terms(&c->command, c->name.at[0], &account,
+                          COMMAND_ACCOUNT_SET);
+    return run(c);
+}
 
 static int apply_user(struct change *c)
 {
@@ -307,9 +331,10 @@ int site_apply(struct store *store, const struct site_state *s,
                const struct site_item *item, struct err *err)
 {
     static int (*const apply[SITE_SITE])(struct change * c) = {
-        [SITE_USER] = apply_user,     [SITE_GROUP] = apply_group,
-        [SITE_MEMBER] = apply_member, [SITE_KEY] = apply_key,
-        [SITE_BUCKET] = apply_bucket, [SITE_SETTING] = apply_setting};
+        [SITE_ACCOUNT] = apply_account, [SITE_USER] = apply_user,
+        [SITE_GROUP] = apply_group,     [SITE_MEMBER] = apply_member,
+        [SITE_KEY] = apply_key,         [SITE_BUCKET] = apply_bucket,
+        [SITE_SETTING] = apply_setting};
     struct change c = {.store = store,
                        .state = s,
                        .bytes = "",

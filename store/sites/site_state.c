@@ -18,8 +18,8 @@
 enum site_kind site_kind_of(const char *name)
 {
     static const char *const prefixes[SITE_KINDS] = {
-        "user\n",   "group\n",   "member\n", "key\n",
-        "bucket\n", "setting\n", "site\n"};
+        "account\n", "user\n",   "group\n",   "member\n",
+        "key\n",     "bucket\n", "setting\n", "site\n"};
     int kind = 0;
 
     while (kind < SITE_KINDS && !text_starts(name, prefixes[kind])) {

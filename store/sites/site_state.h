@@ -54,6 +54,7 @@ struct store;
 /* The kinds of item that the sites share. They are listed in order of
  * dependency, so a site can create items in this order. */
 enum site_kind {
+    SITE_ACCOUNT, /* meta/command/command_account.h */
     SITE_USER,
     SITE_GROUP,
     SITE_MEMBER,

@@ -130,6 +130,7 @@ def test_more_gone_than_can_be_borne_is_never_wrong_bytes(make_server):
     fill(s.client(), SIZES)
     s.stop()
     move_away(s, range(4))
+    s.flags += ["--accept-new-drives"]
     s.start()
     for size in SIZES:
         try:

@@ -151,7 +151,7 @@ def test_there_is_nothing_but_pages(store, s3, site):
     reply = site("/secret/x", headers=[h for h in signed if h[0] != "Host"])
     assert (reply.status, reply.headers["x-amz-error-code"]) == \
         (403, "AccessDenied")
-    assert site("/secret/none").status == 404
+    assert site("/secret/none").status == 403
     # S3's own hosts know of no website.
     reply = store.raw().request("GET", path="/", host="plain.s3.test")
     assert b"<ListBucketResult" in reply.body

@@ -55,8 +55,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(iam_judge(p, &q) <= IAM_DENY);
     if (kind == IAM_RESOURCE) { /* the same, or refused */
         struct iam_policy *new = NULL;
-        rc = iam_read_new("b", (struct iam_text){NULL, 0},
-                          (struct iam_text){data + 1, size - 1}, &new, &err);
+        rc = iam_read_new("b", (struct iam_text){NULL, 0, NULL},
+                          (struct iam_text){data + 1, size - 1, NULL}, &new,
+                          &err);
         CHECK(rc != 0 || iam_judge(new, &q) == iam_judge(p, &q));
         iam_free(new);
     }

@@ -35,7 +35,7 @@ static int find(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
     }
     for (size_t i = 0; i < 3; i++) {
         owner_id(people[i], known);
-        if (strcmp(known, id) == 0) {
+        if (strcmp(known, id) == 0 || strcmp(people[i], id) == 0) {
             snprintf(name, ACL_NAME_MAX + 1, "%s", people[i]);
             return 0;
         }

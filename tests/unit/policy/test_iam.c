@@ -500,7 +500,7 @@ static int read_with(bool there, const char *action, const char *principal,
                      struct err *err)
 {
     struct iam_policy *p = NULL;
-    struct iam_text t, none = {NULL, 0};
+    struct iam_text t, none = {NULL, 0, NULL};
     char text[512];
     int rc;
 
@@ -508,7 +508,7 @@ static int read_with(bool there, const char *action, const char *principal,
              "{\"Statement\":{\"Effect\":\"Allow\",\"Action\":\"%s\","
              "\"Principal\":%s,\"Resource\":\"arn:aws:s3:::b/*\"}}",
              action, principal);
-    t = (struct iam_text){text, strlen(text)};
+    t = (struct iam_text){text, strlen(text), NULL};
     rc = iam_read_new("b", there ? t : none, t, &p, err);
     iam_free(p);
     p = NULL;
@@ -786,7 +786,7 @@ static enum iam_effect judge_all(const char *const *documents, size_t count)
     enum iam_effect e;
 
     for (size_t i = 0; i < count; i++) {
-        texts[i] = (struct iam_text){documents[i], strlen(documents[i])};
+        texts[i] = (struct iam_text){documents[i], strlen(documents[i]), NULL};
     }
     assert_int_equal(iam_read_all(IAM_IDENTITY, NULL, texts, count, &p, NULL),
                      0);
@@ -805,7 +805,7 @@ static void several_documents_are_one_policy(void **state)
         V12 DENY END,
         "{}",
     };
-    struct iam_text bad = {documents[3], 2};
+    struct iam_text bad = {documents[3], 2, NULL};
     struct iam_policy *p = NULL;
 
     (void)state;

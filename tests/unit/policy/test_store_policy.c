@@ -129,12 +129,14 @@ static void who_opens_it_is_in_the_list_of_every_rule(void **state)
         "\"cluster\",\"may_open\":[\"bob\",\"eve\"]}}");
 
     (void)state;
-    assert_null(store_policy_closed(p, "x", "ann"));
-    assert_null(store_policy_closed(p, "b/x", "bob"));
-    assert_string_equal(store_policy_closed(p, "b/x", "ann")->name, "b");
-    assert_string_equal(store_policy_closed(p, "b/x", "eve")->name, "a");
-    assert_string_equal(store_policy_closed(p, "x", NULL)->name, "a");
-    assert_null(store_policy_closed(NULL, "x", NULL));
+    assert_null(store_policy_closed(p, "x", false, "ann"));
+    assert_null(store_policy_closed(p, "b/x", false, "bob"));
+    assert_string_equal(store_policy_closed(p, "", true, "ann")->name, "b");
+    assert_null(store_policy_closed(p, "x", true, "ann"));
+    assert_string_equal(store_policy_closed(p, "b/x", false, "ann")->name, "b");
+    assert_string_equal(store_policy_closed(p, "b/x", false, "eve")->name, "a");
+    assert_string_equal(store_policy_closed(p, "x", false, NULL)->name, "a");
+    assert_null(store_policy_closed(NULL, "x", false, NULL));
     store_policy_free(p);
 }
 

@@ -1,0 +1,218 @@
+#include "gateway/access/mentions.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/access/identities.h"
+#include "gateway/http/request.h"
+#include "meta/command/command_record.h"
+#include "policy/iam_rename.h"
+#include "store/identity/accounts.h"
+#include "store/objects/bucket_rules.h"
+#include "store/store.h"
+
+#define BUCKETS_AT_ONCE 256
+#define TRIES 16 /* when other requests change the same policy */
+
+struct follow {
+    struct request *request;
+    char from[2][ACCESS_ARN_MAX], to[ACCESS_ARN_MAX];
+    struct iam_rename arns[2], name;
+    size_t count; /* of @arns */
+};
+
+/* The ARNs of @who that the next holder of its name would have as well. */
+static int arns_of(const struct store *store, const struct mentioned *who,
+                   char arn[ACCESS_ARN_MAX], char sessions[ACCESS_ARN_MAX],
+                   struct err *err)
+{
+    const char *name = strchr(who->row, '/');
+    char owner[OWNER_NAME_SIZE], account[13];
+    int rc = accounts_owner(store, who->row, owner, err);
+
+    access_account(owner, account);
+    sessions[0] = '\0';
+    if (name == NULL) {
+        access_arn("", "user", "/", who->row, arn);
+    } else if (text_starts(++name, IAM_ROLE)) {
+        name += strlen(IAM_ROLE);
+        access_arn(account, "role", who->path, name, arn);
+        snprintf(sessions, ACCESS_ARN_MAX, "arn:aws:sts::%s:assumed-role/%s/",
+                 account, name);
+    } else {
+        access_arn(account, "user", who->path, name, arn);
+    }
+    return rc;
+}
+
+/* Returns true, with the new text in @out, if the policy names the principal.
+ */
+static bool rewrite(const struct follow *f, const void *p, size_t len,
+                    struct buf *out)
+{
+    bool changed = false;
+
+    for (size_t i = 0; i < f->count; i++) {
+        struct buf next = {0};
+        if (iam_rename_in_policy(p, len, &f->arns[i], &next)) {
+            buf_free(out);
+            *out = next;
+            p = out->data;
+            len = out->len;
+            changed = true;
+        }
+    }
+    return changed;
+}
+
+/* A cluster that is not upgraded yet cannot compare before it replaces. */
+static int replace_policy(struct request *r, const struct meta_bucket *b,
+                          const struct buf *text, struct err *err)
+{
+    const struct meta_config *old = &b->config[META_CONFIG_POLICY];
+    const struct buf read = {.data = old->value, .len = old->len};
+
+    if (text->len > IAM_RESOURCE_BYTES_MAX) {
+        return err_set(err, ERR_LIMIT,
+                       "the policy of the bucket %s names this user or role, "
+                       "and is too long to be changed; edit it first",
+                       b->name);
+    }
+    if (meta_format(r->store->meta) < META_FORMAT_ACCOUNTS) {
+        command_bucket_config(&r->command, b->name, META_CONFIG_POLICY,
+                              text->data, text->len);
+    } else {
+        command_bucket_record(&r->command, b->name, META_RECORD_POLICY, &read,
+                              text, "policy/principal", r->time_ms);
+    }
+    return identities_propose(r, err);
+}
+
+static int follow_once(struct follow *f, const struct meta_bucket *b,
+                       struct err *err)
+{
+    const struct meta_config *policy = &b->config[META_CONFIG_POLICY];
+    const struct meta_config *rules = &b->config[META_CONFIG_STORE_POLICY];
+    struct request *r = f->request;
+    struct buf text = {0};
+    int rc = 0;
+
+    if (policy->len > 0 && rewrite(f, policy->value, policy->len, &text)) {
+        rc = replace_policy(r, b, &text, err);
+    }
+    buf_clear(&text);
+    if (rc == 0 && rules->len > 0 &&
+        iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
+        command_bucket_config(&r->command, b->name, META_CONFIG_STORE_POLICY,
+                              text.data, text.len);
+        rc = identities_propose(r, err);
+        bucket_rules_forget(r->store, b->name);
+    }
+    buf_free(&text);
+    return rc;
+}
+
+/* The listing of buckets has brought the local copy up to date. */
+static int follow_in_bucket(struct follow *f, const char *name, struct err *err)
+{
+    int rc = ERR_PRECONDITION;
+
+    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+        struct meta_bucket b = {0};
+        rc = (i == 0 ? meta_bucket_local : meta_bucket_get)(
+            f->request->store->meta, name, &b, err);
+        rc = rc == 0 ? follow_once(f, &b, err) : rc;
+        meta_bucket_free(&b);
+    }
+    return rc == ERR_PRECONDITION
+               ? err_set(err, ERR_BUSY,
+                         "the policy of the bucket %s is being changed by "
+                         "other requests; try again",
+                         name)
+           : rc == ERR_NO_BUCKET ? 0
+                                 : rc;
+}
+
+static int follow_in_buckets(struct follow *f, struct err *err)
+{
+    char after[META_BUCKET_MAX + 1] = "";
+    size_t count = BUCKETS_AT_ONCE;
+    int rc = 0;
+
+    while (rc == 0 && count == BUCKETS_AT_ONCE) {
+        struct meta_bucket *page = NULL;
+        count = 0;
+        rc = meta_buckets(f->request->store->meta, after, BUCKETS_AT_ONCE,
+                          &page, &count, err);
+        for (size_t i = 0; i < count; i++) {
+            rc = rc == 0 ? follow_in_bucket(f, page[i].name, err) : rc;
+            strcpy(after, page[i].name);
+            meta_bucket_free(&page[i]);
+        }
+        free(page);
+    }
+    return rc;
+}
+
+/* Returns ERR_NOT_FOUND if there is nothing to change. */
+static int change_trust(struct iam_record *role, void *follow, struct err *err)
+{
+    const char *trust = iam_list_find(&role->about, "trust");
+    struct buf text = {0};
+    bool changed =
+        trust != NULL && rewrite(follow, trust, strlen(trust), &text);
+
+    (void)err;
+    if (changed) {
+        buf_char(&text, '\0');
+        iam_list_put(&role->about, "trust", (const char *)text.data);
+    }
+    buf_free(&text);
+    return changed ? 0 : ERR_NOT_FOUND;
+}
+
+static int follow_in_roles(struct follow *f, const char *own, struct err *err)
+{
+    struct meta_user *rows = NULL;
+    size_t count = 0;
+    int rc = meta_users(f->request->store->meta, &rows, &count, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        struct iam_record role = {.path = ""};
+        if (strstr(rows[i].name, "/" IAM_ROLE) != NULL &&
+            strcmp(rows[i].name, own) != 0 &&
+            iam_record_read(rows[i].policy, rows[i].policy_len, &role, NULL) ==
+                0 &&
+            change_trust(&role, f, NULL) == 0) {
+            rc = identities_change(f->request, &iam_roles, rows[i].name,
+                                   change_trust, f, err);
+            rc = rc == ERR_NOT_FOUND ? 0 : rc;
+        }
+        iam_record_free(&role);
+    }
+    iam_call_free_rows(rows, count);
+    return rc;
+}
+
+int mentions_follow(struct request *r, const struct mentioned *from,
+                    const struct mentioned *to, struct err *err)
+{
+    struct follow f = {.request = r,
+                       .name = {from->row, to != NULL ? to->row : NULL}};
+    char unused[ACCESS_ARN_MAX];
+    int rc = arns_of(r->store, from, f.from[0], f.from[1], err);
+
+    if (rc == 0 && to != NULL) { /* a role cannot be renamed */
+        rc = arns_of(r->store, to, f.to, unused, err);
+    }
+    f.arns[0] = (struct iam_rename){f.from[0], to != NULL ? f.to : NULL};
+    f.arns[1] = (struct iam_rename){f.from[1], NULL};
+    f.count = f.from[1][0] != '\0' && to == NULL ? 2 : 1;
+    if (rc == 0) {
+        rc = follow_in_buckets(&f, err);
+    }
+    return rc == 0 ? follow_in_roles(&f, from->row, err) : rc;
+}

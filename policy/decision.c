@@ -1,0 +1,375 @@
+#include "policy/decision.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "policy/acl.h"
+#include "policy/store_policy.h"
+
+#define ACTION_MAX 64 /* the longest has 45 bytes */
+
+struct question {
+    const struct decision_principal *who;
+    const struct decision_resource *what;
+    const struct iam_request *context;
+    const char *action;
+    struct iam_verdict identity, resource; /* what these policies say */
+};
+
+static struct decision allow(enum decision_rule rule, const char *statement)
+{
+    return (struct decision){
+        .allow = true, .rule = rule, .statement = statement};
+}
+
+static struct decision refuse(enum decision_rule rule, const char *statement)
+{
+    return (struct decision){.rule = rule, .statement = statement};
+}
+
+/* ---- actions ---- */
+
+static bool is_action(const struct question *q, const char *name)
+{
+    return strcmp(q->action, name) == 0;
+}
+
+/* What an action needs of the bucket's ACL, or else of the object's. */
+static const struct needs {
+    const char *action;
+    unsigned of_bucket, of_object;
+    const char *besides; /* an action that must be allowed as well */
+} needs[] = {
+    {"s3:GetObject", 0, ACL_READ, NULL},
+    {"s3:PutObject", ACL_WRITE, 0, NULL},
+    {"s3:DeleteObject", ACL_WRITE, 0, NULL},
+    {"s3:ListBucket", ACL_READ, 0, NULL},
+    {"s3:GetObjectVersion", 0, ACL_READ, NULL},
+    {"s3:GetObjectAttributes", 0, ACL_READ, "s3:GetObject"},
+    {"s3:GetObjectVersionAttributes", 0, ACL_READ, "s3:GetObjectVersion"},
+    {"s3:GetObjectAcl", 0, ACL_READ_ACP, NULL},
+    {"s3:GetObjectVersionAcl", 0, ACL_READ_ACP, NULL},
+    {"s3:PutObjectAcl", 0, ACL_WRITE_ACP, NULL},
+    {"s3:PutObjectVersionAcl", 0, ACL_WRITE_ACP, NULL},
+    {"s3:ListBucketVersions", ACL_READ, 0, NULL},
+    {"s3:ListBucketMultipartUploads", ACL_READ, 0, NULL},
+    {"s3:AbortMultipartUpload", ACL_WRITE, 0, NULL},
+    {"s3:ListMultipartUploadParts", ACL_WRITE, 0, NULL},
+    {"s3:GetBucketAcl", ACL_READ_ACP, 0, NULL},
+    {"s3:PutBucketAcl", ACL_WRITE_ACP, 0, NULL},
+};
+
+static struct needs needs_of(const char *action)
+{
+    for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++) {
+        if (strcmp(needs[i].action, action) == 0) {
+            return needs[i];
+        }
+    }
+    return (struct needs){.action = action};
+}
+
+static bool is_about_policy(const struct question *q)
+{
+    return is_action(q, "s3:GetBucketPolicy") ||
+           is_action(q, "s3:PutBucketPolicy") ||
+           is_action(q, "s3:DeleteBucketPolicy");
+}
+
+/* ---- policies ---- */
+
+static struct iam_verdict ask(const struct question *q,
+                              const struct iam_policy *policy)
+{
+    struct iam_request request;
+    char action[ACTION_MAX];
+
+    if (policy == NULL) {
+        return (struct iam_verdict){IAM_NOTHING, NULL};
+    }
+    snprintf(action, sizeof action, "%s", q->action);
+    text_lower(action);
+    request = *q->context;
+    request.action = action;
+    request.unbacked = q->who->member && q->identity.effect != IAM_ALLOW;
+    return iam_explain(policy, &request);
+}
+
+/* Asks all policies, and leaves in @q what can grant. Returns true, and sets
+ * @out, if one of the principal's own policies refuses. */
+static bool is_restricted(struct question *q, struct decision *out)
+{
+    const struct decision_principal *who = q->who;
+    const struct {
+        const struct iam_policy *policy;
+        enum decision_rule rule;
+    } limits[] = {{who->account, DECISION_BY_ACCOUNT_POLICY},
+                  {who->key, DECISION_BY_KEY_POLICY},
+                  {who->session, DECISION_BY_SESSION_POLICY}};
+
+    q->identity = ask(q, who->identity);
+    if (q->identity.effect == IAM_DENY) {
+        *out = refuse(DECISION_BY_IDENTITY_POLICY, q->identity.statement);
+        return true;
+    }
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        struct iam_verdict v = ask(q, limits[i].policy);
+        if (v.effect == IAM_DENY ||
+            (v.effect == IAM_NOTHING && limits[i].policy != NULL &&
+             q->what->kind != DECISION_SELF)) {
+            *out = refuse(limits[i].rule, v.statement);
+            return true;
+        }
+    }
+    q->resource = ask(q, q->what->policy);
+    return false;
+}
+
+static bool belongs_to(const struct decision_principal *who, const char *owner)
+{
+    return who->owner != NULL && owner != NULL &&
+           strcmp(who->owner, owner) == 0;
+}
+
+static struct decision by_identity(const struct question *q)
+{
+    return q->identity.effect == IAM_ALLOW
+               ? allow(DECISION_BY_IDENTITY_POLICY, q->identity.statement)
+               : refuse(DECISION_BY_NOTHING, NULL);
+}
+
+/* What the principal may do with things of its own account. */
+static struct decision as_owner(const struct question *q)
+{
+    return q->who->identity != NULL ? by_identity(q)
+           : q->who->root           ? allow(DECISION_BY_ROOT, NULL)
+                                    : allow(DECISION_BY_OWNER, NULL);
+}
+
+/* ---- buckets and objects ---- */
+
+static bool acl_gives(const struct question *q, const struct acl *acl,
+                      unsigned permission)
+{
+    const struct decision_principal *who = q->who;
+    const char *grantee =
+        who->member && !who->confined ? who->name : who->owner;
+
+    return permission != 0 && q->what->acl != NULL &&
+           (acl_permissions(acl, grantee,
+                            (q->what->block & ACCESS_IGNORE_ACLS) != 0) &
+            permission) != 0;
+}
+
+/* What the bucket's owner grants, by ownership, its policy or its ACL. */
+static struct decision by_bucket(const struct question *q, unsigned permission)
+{
+    const struct decision_principal *who = q->who;
+    const struct decision_resource *what = q->what;
+    bool own = belongs_to(who, what->owner);
+    bool granted = q->resource.effect == IAM_ALLOW;
+    bool blocked = granted && !own && what->policy_public &&
+                   (what->block & ACCESS_RESTRICT) != 0;
+
+    if (own && q->identity.effect == IAM_ALLOW) {
+        return by_identity(q);
+    }
+    if (granted && !blocked) {
+        return allow(DECISION_BY_BUCKET_POLICY, q->resource.statement);
+    }
+    if (own) {
+        return as_owner(q);
+    }
+    return acl_gives(q, what->acl, permission)
+               ? allow(DECISION_BY_BUCKET_ACL, NULL)
+               : refuse(
+                     blocked ? DECISION_BY_PUBLIC_BLOCK : DECISION_BY_NOTHING,
+                     NULL);
+}
+
+/* The bucket's owner can grant only the objects that it owns. */
+static struct decision by_object(const struct question *q, struct decision d,
+                                 unsigned permission)
+{
+    const struct acl *acl = q->what->object_acl;
+
+    if (acl == NULL) {
+        d.provisional = true;
+        return d;
+    }
+    if (d.allow && strcmp(acl->owner, q->what->owner) == 0) {
+        return d;
+    }
+    if (belongs_to(q->who, acl->owner)) {
+        return as_owner(q);
+    }
+    return acl_gives(q, acl, permission)
+               ? allow(DECISION_BY_OBJECT_ACL, NULL)
+               : refuse(d.allow ? DECISION_BY_OBJECT_ACL : d.rule, NULL);
+}
+
+static bool is_denied_by_bucket(const struct question *q)
+{
+    return q->resource.effect == IAM_DENY || q->what->unreadable;
+}
+
+static struct decision on_s3(struct question *q, struct needs need)
+{
+    const struct decision_principal *who = q->who;
+    bool own = belongs_to(who, q->what->owner);
+    struct decision d;
+
+    if (is_restricted(q, &d)) {
+        return d;
+    }
+    if (is_denied_by_bucket(q)) { /* but an account cannot lock itself out */
+        return (own || who->root) && !who->member && is_about_policy(q)
+                   ? as_owner(q)
+                   : refuse(DECISION_BY_BUCKET_POLICY, q->resource.statement);
+    }
+    if (who->root || (!who->confined && q->identity.effect == IAM_ALLOW)) {
+        return as_owner(q);
+    }
+    d = by_bucket(q, need.of_bucket);
+    if (who->member && who->confined && q->identity.effect != IAM_ALLOW &&
+        !(own && d.allow)) { /* its account has not passed the grant on */
+        return refuse(DECISION_BY_NOTHING, NULL);
+    }
+    if (d.allow && !own && is_about_policy(q)) {
+        return refuse(DECISION_BY_OTHER_ACCOUNT, NULL);
+    }
+    return need.of_object != 0 && q->what->acl != NULL
+               ? by_object(q, d, need.of_object)
+               : d;
+}
+
+/* Whoever lets an object or bucket be made may be silent about its ACL. */
+static struct decision on_new_acl(struct question *q)
+{
+    struct decision d;
+
+    if (is_restricted(q, &d)) {
+        return d;
+    }
+    if (q->resource.effect == IAM_DENY) {
+        return refuse(DECISION_BY_BUCKET_POLICY, q->resource.statement);
+    }
+    d = as_owner(q);
+    if (!d.allow && !q->who->confined && q->what->key != NULL) {
+        q->action = "s3:PutObject";
+        if (!is_restricted(q, &d)) {
+            q->identity.effect = IAM_NOTHING;
+            d = by_bucket(q, ACL_WRITE);
+        }
+    }
+    return d;
+}
+
+static struct decision on_bucket(struct question *q,
+                                 const struct decision_action *action)
+{
+    const struct decision_resource *what = q->what;
+    struct needs need = needs_of(q->action);
+    struct decision d;
+
+    if (action->with_upload &&
+        (is_action(q, "s3:PutObjectAcl") || is_action(q, "s3:PutBucketAcl"))) {
+        return on_new_acl(q);
+    }
+    if (action->with_upload) { /* whoever uploads owns the object */
+        need.of_bucket = ACL_WRITE;
+    }
+    d = on_s3(q, need);
+    if (action->opens && what->rules != NULL && (d.allow || d.provisional) &&
+        store_policy_closed(what->rules, what->key,
+                            q->context != NULL && q->context->all_keys,
+                            q->who->name) != NULL) {
+        return refuse(DECISION_BY_MAY_OPEN, NULL);
+    }
+    if (need.besides != NULL && (d.allow || d.provisional)) {
+        struct decision other;
+        q->action = need.besides;
+        other = on_s3(q, need);
+        if (!other.allow && (d.allow || !other.provisional)) {
+            return other;
+        }
+        d.provisional = d.provisional || other.provisional;
+    }
+    return d;
+}
+
+/* ---- everything else ---- */
+
+/* Within one account, it is enough that the trust policy names a user. */
+static struct decision on_role(const struct question *q)
+{
+    const struct decision_principal *who = q->who;
+
+    if (who->key != NULL) { /* which would not bind the role */
+        return refuse(DECISION_BY_KEY_POLICY, NULL);
+    }
+    if (q->resource.effect != IAM_ALLOW) {
+        return refuse(DECISION_BY_TRUST_POLICY, q->resource.statement);
+    }
+    return as_owner(q).allow || (who->member && belongs_to(who, q->what->owner))
+               ? allow(DECISION_BY_TRUST_POLICY, q->resource.statement)
+               : refuse(DECISION_BY_NOTHING, NULL);
+}
+
+struct decision decide(const struct decision_principal *who,
+                       const struct decision_action *action,
+                       const struct decision_resource *what,
+                       const struct iam_request *context)
+{
+    struct question q = {
+        .who = who, .what = what, .context = context, .action = action->name};
+    struct decision d;
+
+    if (what->kind == DECISION_S3) {
+        return on_bucket(&q, action);
+    }
+    if (is_restricted(&q, &d)) {
+        return d;
+    }
+    if (what->kind == DECISION_ROLE) {
+        return on_role(&q);
+    }
+    if (who->name == NULL) {
+        return refuse(DECISION_BY_NOTHING, NULL);
+    }
+    if (what->kind == DECISION_SELF) {
+        return allow(who->root ? DECISION_BY_ROOT : DECISION_BY_OWNER, NULL);
+    }
+    if (what->kind == DECISION_ACCOUNT || who->root) {
+        return as_owner(&q);
+    }
+    return who->confined ? refuse(DECISION_BY_OTHER_ACCOUNT, NULL)
+                         : by_identity(&q);
+}
+
+bool decision_needs_context(const struct decision_principal *who,
+                            const struct decision_resource *what)
+{
+    return who->identity != NULL || who->account != NULL || who->key != NULL ||
+           who->session != NULL || what->policy != NULL;
+}
+
+bool decision_needs_tags(const struct decision_principal *who,
+                         const struct decision_resource *what)
+{
+    return iam_asks_for_tags(who->identity) ||
+           iam_asks_for_tags(who->account) || iam_asks_for_tags(who->key) ||
+           iam_asks_for_tags(who->session) || iam_asks_for_tags(what->policy);
+}
+
+const char *decision_rule_name(enum decision_rule rule)
+{
+    static const char *const names[] = {
+#define X(name, text) text,
+        DECISION_RULES(X)
+#undef X
+    };
+
+    return names[rule];
+}
