@@ -82,6 +82,7 @@ extern const struct cli_command cli_class;
 extern const struct cli_command cli_clock;
 extern const struct cli_command cli_cluster;
 extern const struct cli_command cli_job;
+extern const struct cli_command cli_access;
 extern const struct cli_command cli_simulate;
 extern const struct cli_command cli_identity;
 extern const struct cli_command cli_seal;

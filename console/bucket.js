@@ -3,12 +3,13 @@
 import { admin, adminMaybe, all, may, pathOf, s3, send, text, xml, xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
 import { ask, badge, button, card, changed, choice, facts, field, h, hint, notice, pageOf, panel,
-  say, small, told } from "./dom.js";
+  say, small, table, told } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
 import { cors, lifecycle, tags } from "./rules.js";
 
+const PRINCIPALS_SHOWN = 100; // a fleet can have thousands of devices
 const GIB = 2 ** 30;
 const MODES = [["GOVERNANCE", "Governance: users with a special permission can bypass it"],
   ["COMPLIANCE", "Compliance: nobody can bypass it, not even root"]];
@@ -162,6 +163,21 @@ function publicNotice(bucket, { public_policy, public_acl }) {
         button("Make the ACL private…", close, "small")]] });
 }
 
+async function access(bucket, signal) {
+  const who = await adminMaybe("AdminAccessWho", "access/who", { resource: `s3://${bucket}` }, signal);
+  const cell = (right) => !right ? "No" : [
+    right.some_keys ? "Some keys" : "All keys", right.conditional && ", on conditions",
+    hint(right.rule, right.statement && `: ${right.statement}`)];
+  const columns = [["Who", "long"], ["Read", "long"], ["Write", "long"], ["Delete", "long"]];
+
+  return who && card("Who has access",
+    table("Who has access", columns, who.principals.slice(0, PRINCIPALS_SHOWN).map((p) =>
+      [[p.name, hint(p.kind)], cell(p.read), cell(p.write), cell(p.delete)])),
+    who.principals.length > PRINCIPALS_SHOWN && hint(`${who.principals.length - PRINCIPALS_SHOWN
+    } more have access. The command godwit access who lists them all.`),
+    who.object_acls && hint("ACLs are enabled, so a single object can have other readers."));
+}
+
 // ---- the page ----
 
 export async function show([bucket], signal) {
@@ -180,6 +196,7 @@ export async function show([bucket], signal) {
     part("Default encryption", encryption(bucket, isSet("encryption"))),
     b && storage(bucket, b)]), Promise.all([
     part("Bucket policy", policy(bucket, isSet("policy"))),
+    part("Who has access", access(bucket, signal)),
     part("Lifecycle rules", lifecycle(bucket, isSet("lifecycle"))),
     part("CORS rules", cors(bucket, isSet("cors"))),
     part("Event notifications", notifications(bucket)),
