@@ -173,6 +173,9 @@ void access_user_free(struct access_user *u); /* accepts NULL */
  * lacks it. Any other error means that the lookup failed. */
 int access_bucket(struct store *store, const char *bucket,
                   struct access_bucket **out, struct err *err);
+/* The same, past the cache. */
+int access_bucket_read(const struct store *store, const char *bucket,
+                       struct access_bucket **out, struct err *err);
 void access_bucket_free(struct access_bucket *b); /* accepts NULL */
 
 /* Computes the 12-digit account id of the user @name. */
