@@ -47,7 +47,8 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "master-key-command", STRING, master_key_command,
             NULL, 0, 0, "CMD", "Read the root key from the output of CMD."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "restore: move an existing catalogue in DIR aside."),
+            "restore: move an existing catalogue in DIR aside. resume: give up "
+            "small objects that have not been found again."),
     CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
             "recover, rejoin, resume: confirm that you want to proceed."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
@@ -338,6 +339,7 @@ static int rejoin(const struct options *o, struct err *err)
 
 static int resume(const struct options *o, struct err *err)
 {
+    static const char *const force[] = {"force", "", NULL};
     struct buf json = {0};
     int rc;
 
@@ -350,8 +352,8 @@ static int resume(const struct options *o, struct err *err)
             "no other catalogue can be put back. godwit status shows "
             "what is kept. Add --yes to confirm");
     }
-    rc = cli_ask(&o->common, o->data, "POST", "/-/catalogue/resume", NULL,
-                 &json, err);
+    rc = cli_ask(&o->common, o->data, "POST", "/-/catalogue/resume",
+                 o->force ? force : NULL, &json, err);
     if (rc == 0) {
         puts(json_true((const char *)json.data, "resumed")
                  ? "deletion has resumed; the kept shards are freed once they "

@@ -138,6 +138,8 @@ paths:
       operationId: AdminCatalogueResume
       tags: [cluster]
       summary: Accept the catalogue, resume deletion, and free the shards that were kept in doubt
+      parameters:
+        - {name: force, in: query, allowEmptyValue: true, description: Give up small objects that have not been found again, schema: {type: string}}
       responses:
         "200":
           description: resumed is false if nothing was in doubt

@@ -7,6 +7,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_timeline.h"
+#include "store/jobs/backups.h"
 #include "store/jobs/witness.h"
 #include "store/store.h"
 
@@ -27,6 +28,13 @@ void admin_catalogue_resume(struct request *r)
             "this catalogue was rolled back, and would give out version "
             "ids again: put the newest one back, or stop the server and "
             "run godwit catalogue recover");
+        return;
+    }
+    if (request_param(r, "force") == NULL && backups_are_searching(store)) {
+        reply_error(r, S3_PreconditionFailed,
+                    "small objects are still being looked for among the kept "
+                    "shards: start all servers and drives and wait, or give "
+                    "those objects up with --force");
         return;
     }
     rc = meta_doubts_get(store->meta, true, &doubts, &err);

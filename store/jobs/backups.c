@@ -1,6 +1,7 @@
 #include "store/jobs/backups.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alarm.h"
 #include "base/buf.h"
@@ -8,6 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/cluster.h"
 #include "meta/command/command.h"
 #include "meta/command/command_backup.h"
 #include "meta/format.h"
@@ -36,7 +38,7 @@ static const struct alarm_kind rescue_unfinished = {
         "The catalogue has lost track of small objects that are still on "
         "the drives.",
     .todo =
-        "Start all servers and drives, and wait. Do not resume deletion "
+        "Start all servers and drives, and wait. Deletion cannot be resumed "
         "until this alarm has ended."};
 
 static const struct alarm_kind backup_needed = {
@@ -132,8 +134,13 @@ static void search(struct backups *b, uint64_t until_ms)
     for (size_t i = 0; i < drives_count(b->work.store->drives); i++) {
         struct err err = {{0}};
         bool owed = false;
-        b->searched[i] = b->searched[i] ||
-                         bundle_rescue(&b->work, i, until_ms, &owed, &err) == 0;
+        int rc = b->searched[i]
+                     ? 0
+                     : bundle_rescue(&b->work, i, until_ms, &owed, &err);
+        b->searched[i] = rc == 0;
+        /* Deletion must not resume before the search is through. */
+        owed = owed ||
+               (rc == ERR_TIMEOUT && !store_may_delete(b->work.store, NULL));
         why = owed ? err : why;
         any = any || owed;
     }
@@ -145,6 +152,19 @@ static void search(struct backups *b, uint64_t until_ms)
     b->search_at_ms = clock_mono_ms() + b->again_ms;
     b->again_ms = b->again_ms < AGAIN_MAX_MS / 2 ? 2 * b->again_ms + ROUND_MS
                                                  : AGAIN_MAX_MS;
+}
+
+bool backups_are_searching(struct store *store)
+{
+    struct alarms alarms = {0};
+    bool searching = false;
+
+    cluster_alarms(store->cluster, &alarms);
+    for (size_t i = 0; i < alarms.count && !searching; i++) {
+        searching = strcmp(alarms.items[i].name, rescue_unfinished.name) == 0;
+    }
+    alarms_free(&alarms);
+    return searching;
 }
 
 static uint64_t backups_round(void *state)

@@ -9,11 +9,15 @@
 #ifndef GODWIT_STORE_BACKUPS_H
 #define GODWIT_STORE_BACKUPS_H
 
+#include <stdbool.h>
+
 struct meta_backup;
 struct store;
 
 /* Records that the backup @b has been sent whole. A failure is only logged,
  * because the backup itself is good. */
 void backups_record(struct store *store, const struct meta_backup *b);
+/* Returns true if a server that answers has not finished its search. */
+bool backups_are_searching(struct store *store);
 
 #endif

@@ -430,6 +430,7 @@ def test_garbage_is_collected_while_much_waits_to_be_rebuilt(make_server):
                       Metadata={"snowball-auto-extract": "true"})
     s.stop()
     shutil.rmtree(s.drive(0))  # nothing can be rebuilt, which takes minutes
+    s.flags.append("--accept-new-drives")
     s.start()
 
     def waiting():

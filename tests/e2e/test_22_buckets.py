@@ -223,6 +223,7 @@ def test_each_policy_bears_what_it_promises(six):
         client.create_bucket(Bucket=bucket)
         six.cli("bucket", "set", bucket, "--ec", ec)
         client.put_object(Bucket=bucket, Key=ec, Body=blob(5 * MIB))
+    six.flags.append("--accept-new-drives")
     for ec, may in (("1+2", 2), ("3+3", 3), ("4+1", 1)):
         six.stop()
         for drive in range(may):

@@ -3,6 +3,7 @@ nobody can tell: each reads, is copied, deleted, encrypted and erased by itself,
 whatever becomes of the others. Method: many threads at once; explain says who
 shares; drives are lost and damaged; deletes beside reads until chunks are
 emptied; verify at the end."""
+import os
 import random
 import shutil
 import threading
@@ -135,6 +136,21 @@ def test_an_old_chunk_is_freed_at_once_and_an_index_goes_with_its_chunk(make_ser
     s.verify()
 
 
+def resume_is_refused_without(s, drives, tmp_path):
+    """The moved objects are found, but too few drives are left to copy them."""
+    for i in drives:
+        shutil.move(s.drive(i), tmp_path / f"drive{i}")
+        open(s.drive(i), "w").close()
+    s.flags.append("--accept-new-drives")
+    s.start()
+    said = s.cli("catalogue", "resume", "--yes", check=False)
+    assert said.returncode == 1 and b"small objects" in said.stderr, s.log()
+    s.stop()
+    for i in drives:
+        os.remove(s.drive(i))
+        shutil.move(tmp_path / f"drive{i}", s.drive(i))
+
+
 @pytest.mark.parametrize("more", ((), ("--partitions", "2")))
 def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path, more):
     """The objects move twice, their old chunks are freed, and the catalogue
@@ -153,11 +169,14 @@ def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path, 
     key = leave_one(s, chunk_of(s, next(iter(bodies))), bodies)
     eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
                what="the old chunks are deleted")
+    slots = explain(s, key)["chunks"][0]["shards"]  # the first has the index
     s.stop()
     shutil.rmtree(f"{s.data}/meta")
     restored = run_godwit("catalogue", "restore", "--data", s.data, "--from",
                           str(tmp_path / "backup"))
     assert restored.returncode == 0, restored
+    if not more:
+        resume_is_refused_without(s, set(range(6)) - {slots[0]["drive"]}, tmp_path)
     s.start()
     found = eventually(lambda: chunk_of(s, key) != chunk and chunk_of(s, key),
                        timeout=120, what="the object is found")
