@@ -213,9 +213,10 @@ def test_an_older_change_from_minio_undoes_none_that_is_on_its_way_there(store, 
         assert s3.get_object_tagging(**where)["TagSet"] == [{"Key": "a", "Value": "second"}]
         store.cli("link", "rm", "cross")
     # Nothing will correct MinIO now, so its word counts even if its clock is slow.
-    assert from_minio(store, "cross", name, {
-        "x-amz-copy-source": "cross/k", stamp("tagging"): TIME}) == 200
-    assert s3.get_object_tagging(**where)["TagSet"] == []
+    # The backlog of a removed link is discarded in the background.
+    eventually(lambda: from_minio(store, "cross", name, {
+        "x-amz-copy-source": "cross/k", stamp("tagging"): TIME}) == 200 and
+        s3.get_object_tagging(**where)["TagSet"] == [])
 
 
 def test_a_retention_that_minio_refuses_holds_up_no_legal_hold(store, tmp_path):
