@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/upload.h"
 #include "client/s3_about.h"
+#include "policy/metadata.h"
 
 #define ERR_LARGE 1001 /* not an error: it is read in parts */
 
@@ -53,6 +54,11 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     }
     s->tagged = tags != NULL && strcmp(tags, "0") != 0;
     s3_about_take(r, &s->about);
+    for (size_t i = 0; i < s->about.count; i++) {
+        char *name = (char *)s->about.headers[i].name;
+        s->about.headers[i].name = metadata_escape(name);
+        free(name);
+    }
     if (s->size >= s->whole_max) {
         return ERR_LARGE;
     }

@@ -533,7 +533,8 @@ static void sign_hash(const uint8_t key[32], const char *time, const char *date,
 /* ---- judging ---- */
 
 /* Host and every x-amz-* header must be signed: an unsigned one could have been
- * added on the way. */
+ * added on the way. So must the headers that make an upload a replica of MinIO.
+ */
 static enum sigv4_status check_signed(const struct sigv4_request *r,
                                       const struct sigv4_auth *a,
                                       struct err *err)
@@ -544,7 +545,8 @@ static enum sigv4_status check_signed(const struct sigv4_request *r,
     }
     for (size_t i = 0; i < r->header_count; i++) {
         const char *name = r->headers[i].name;
-        if (strncasecmp(name, "x-amz-", 6) == 0 &&
+        if ((strncasecmp(name, "x-amz-", 6) == 0 ||
+             strncasecmp(name, "x-minio-source-", 15) == 0) &&
             strcasecmp(name, "x-amz-content-sha256") != 0 &&
             !is_signed(a->signed_headers, name)) {
             err_set(err, 0,

@@ -28,4 +28,13 @@ bool metadata_name_ok(const char *name);
  * check is used for metadata values and for content types. */
 bool metadata_value_ok(const char *value);
 
+/* Godwit and MinIO unpack an upload that has the metadata
+ * snowball-auto-extract. So an object that has it is copied to another store
+ * with METADATA_OWN before that name, and before any name that could be
+ * mistaken for the result. Returns the header name under which to send
+ * @header, which is in lower case. The caller frees it. */
+char *metadata_escape(const char *header);
+/* Undoes metadata_escape in place. */
+void metadata_unescape(char *header);
+
 #endif

@@ -333,6 +333,17 @@ static bool landed(struct flight *f, int code, const struct uplink_answer *a,
 
 /* ---- create ---- */
 
+static void escape_name(char **name)
+{
+    char *header = mem_printf(METADATA_HEADER "%s", *name);
+    char *escaped = metadata_escape(header);
+
+    free(*name);
+    *name = mem_strdup(escaped + strlen(METADATA_HEADER));
+    free(escaped);
+    free(header);
+}
+
 void sync_put_meta(struct sync *s, const struct spool_object *o,
                    struct buf *out)
 {
@@ -342,6 +353,9 @@ void sync_put_meta(struct sync *s, const struct spool_object *o,
     if (intake_meta_read(o, &meta, NULL) == 0) {
         if (meta.content_type != NULL) {
             buf_printf(out, "Content-Type: %s\r\n", meta.content_type);
+        }
+        for (size_t i = 0; s->store != NULL && i < meta.count; i++) {
+            escape_name(&meta.pairs[2 * i]);
         }
         intake_meta_fields(&meta, out);
         intake_meta_free(&meta);

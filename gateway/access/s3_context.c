@@ -6,6 +6,8 @@
 
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "store/documents/minio_replica.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"
 #include "store/identity/web_token.h"
@@ -58,6 +60,12 @@ bool s3_is_put(enum s3_op op)
 {
     return op == S3_OP_PutObject || op == S3_OP_PostObject ||
            op == S3_OP_CopyObject || op == S3_OP_CreateMultipartUpload;
+}
+
+bool s3_is_replica(const struct request *r)
+{
+    return request_header(r, REPLICA_HEADER) != NULL ||
+           request_header(r, MINIO_REPLICATION) != NULL;
 }
 
 /* A key for each tag, s3:ExistingObjectTag/KEY. */

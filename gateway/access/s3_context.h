@@ -23,5 +23,8 @@ struct decision s3_judge(struct request *r, struct access_question *q);
 
 /* Does the operation make an object (or begin one) as its headers say? */
 bool s3_is_put(enum s3_op op);
+/* Returns true if the request claims to come from the replication of another
+ * Godwit or of a MinIO. */
+bool s3_is_replica(const struct request *r);
 
 #endif

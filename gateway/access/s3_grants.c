@@ -8,11 +8,11 @@
 #include "base/err.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_acl.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_user.h"
 #include "store/documents/owner_id.h"
-#include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
@@ -218,14 +218,11 @@ bool s3_grants_bucket(struct request *r, const char *owner, bool enforced,
 
 /* ---- of an object that is put ---- */
 
-/* Who will own it. A device fills the bucket for its owner, singly or by
- * batches. */
+/* Who will own it. Devices and replication fill the bucket for its owner. */
 static const char *owner_of_put(const struct request *r,
                                 const struct access_bucket *b)
 {
-    /* A replica in a bucket that is linked both ways is its owner's. */
-    bool own = r->user != NULL && r->user->device == 0 &&
-               request_header(r, REPLICA_LINK_HEADER) == NULL;
+    bool own = r->user != NULL && r->user->device == 0 && !s3_is_replica(r);
     const char *canned = request_header(r, "x-amz-acl");
     bool given_up = b->ownership == ACCESS_OWNER_PREFERRED && canned != NULL &&
                     strcmp(canned, FULL_CONTROL_OF_OWNER) == 0;
@@ -242,6 +239,10 @@ bool s3_grants_put(struct request *r, struct buf *attrs)
     struct place p;
     bool good;
 
+    if (s3_is_replica(r) &&
+        !s3_require(r, "s3:ReplicateObject", r->bucket, r->key)) {
+        return false;
+    }
     if (s3_grants_asked(r) && (!s3_target_wait(r) || !s3_require_acl(r))) {
         return false;
     }

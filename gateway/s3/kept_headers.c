@@ -8,10 +8,12 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_sse.h"
 #include "meta/command/command.h"
+#include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/storage_class.h"
@@ -186,6 +188,9 @@ static void keep_meta(const struct request *r, size_t first, struct buf *out)
 
     for (char *p = name; *p != '\0'; p++) {
         *p = (char)tolower((unsigned char)*p);
+    }
+    if (s3_is_replica(r)) {
+        metadata_unescape(name);
     }
     join(r, first, &value);
     s3_attrs_add(out, name, (const char *)value.data);

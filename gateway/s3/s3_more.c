@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_replica.h"
 #include "store/documents/s3_tags.h"
@@ -84,7 +85,7 @@ static bool take_retention(struct request *r, struct s3_more *m)
                     "format");
         return false;
     }
-    if (m->more.retain_ms <= r->time_ms && s3_replica_asked(r)) {
+    if (m->more.retain_ms <= r->time_ms && s3_is_replica(r)) {
         m->more.lock = META_LOCK_NONE; /* it has ended since it was set */
         m->more.retain_ms = 0;
     } else if (m->more.retain_ms <= r->time_ms) {

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
@@ -98,7 +99,7 @@ void s3_put_object(struct request *r)
         }
         return;
     }
-    if ((s3_grants_block(r) || s3_replica_asked(r)) && request_on_loop(r)) {
+    if ((s3_grants_block(r) || s3_is_replica(r)) && request_on_loop(r)) {
         request_in_worker(r, s3_put_object);
         return;
     }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "crypto/sigv4.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/read/meta_link.h"
@@ -22,11 +23,6 @@
 #include "store/store.h"
 
 /* ---- the name ---- */
-
-bool s3_replica_asked(const struct request *r)
-{
-    return request_header(r, REPLICA_HEADER) != NULL || s3_minio_asked(r);
-}
 
 /* A link that goes both ways ends when either side removes it. In a site group,
  * two owners' buckets of one name must never exchange objects. */
@@ -107,7 +103,7 @@ bool s3_replica_judge_time(struct request *r, const char *field, uint64_t ms)
 const char *s3_replica_etag(const struct request *r, const char *computed)
 {
     const char *etag =
-        !s3_replica_asked(r)
+        !s3_is_replica(r)
             ? NULL
             : request_header(
                   r, s3_minio_asked(r) ? MINIO_ETAG : REPLICA_ETAG_HEADER);
@@ -167,7 +163,7 @@ bool s3_replica_checksum(const struct request *r, struct buf *attrs)
     const char *text = request_header(r, REPLICA_CHECKSUM_HEADER), *value;
     enum digest_kind kind;
 
-    if (text == NULL || !s3_replica_asked(r) ||
+    if (text == NULL || !s3_is_replica(r) ||
         !sse_part_check(text, &kind, &value)) {
         return false;
     }
@@ -180,7 +176,7 @@ bool s3_replica_checksum(const struct request *r, struct buf *attrs)
 bool s3_replica_take(struct request *r, const char *minio_id,
                      struct command_more *more)
 {
-    if (!s3_replica_asked(r)) {
+    if (!s3_is_replica(r)) {
         return true;
     }
     if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
@@ -196,7 +192,7 @@ bool s3_replica_take(struct request *r, const char *minio_id,
 
 bool s3_replica_reply_known(struct request *r, int rc)
 {
-    if (rc != ERR_EXISTS || !s3_replica_asked(r)) {
+    if (rc != ERR_EXISTS || !s3_is_replica(r)) {
         return false;
     }
     reply_error(r, S3_PreconditionFailed,
@@ -315,6 +311,14 @@ static void set_retention(struct request *r, struct command_more *more)
     }
 }
 
+/* The request can name any version, so it needs what DeleteObject would. */
+static void delete_for_good(struct request *r, struct command_more *more)
+{
+    if (s3_require(r, "s3:DeleteObjectVersion", r->bucket, r->key)) {
+        delete_one(r, more);
+    }
+}
+
 /* s3_authorize has already required s3:ReplicateObject. */
 static const struct change {
     const char *name, *action;
@@ -323,8 +327,8 @@ static const struct change {
 } changes[] = {
     {"ask", NULL, 0, ask},
     {"marker", "s3:ReplicateDelete", REPLICA_MARKER, delete_one},
-    {"remove", "s3:ReplicateDelete", REPLICA_REMOVE, delete_one},
-    {"erase", "s3:ReplicateDelete", REPLICA_ERASE, delete_one},
+    {"remove", "s3:ReplicateDelete", REPLICA_REMOVE, delete_for_good},
+    {"erase", "s3:ReplicateDelete", REPLICA_ERASE, delete_for_good},
     {"tags", "s3:ReplicateTags", 0, set_tags},
     {"hold", "s3:PutObjectLegalHold", 0, set_hold},
     {"retention", "s3:PutObjectRetention", 0, set_retention},

@@ -18,8 +18,6 @@ struct buf;
 struct meta_upload;
 struct request;
 
-/* Returns true if the request has the header. Any thread may ask. */
-bool s3_replica_asked(const struct request *r);
 /* Sets @more->replica from the headers, if the request has them and may write
  * replicas. @minio_id is the id that a MinIO has named, or NULL. Returns false
  * if an error reply was sent. */

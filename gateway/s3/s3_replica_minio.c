@@ -26,8 +26,14 @@ bool s3_minio_asked(const struct request *r)
 }
 
 /* Returns false if an error reply was sent. */
-static bool judge_encryption(struct request *r)
+static bool judge_headers(struct request *r)
 {
+    if (r->by_version_2 && (s3_minio_asked(r) || s3_minio_is_marker(r))) {
+        reply_error(r, S3_AccessDenied,
+                    "a replica needs signature version 4, because version 2 "
+                    "does not cover the headers x-minio-source-*");
+        return false;
+    }
     if (request_header(r, MINIO_SEALED_KEY) != NULL) {
         reply_error(r, S3_NotImplemented,
                     "objects that MinIO has encrypted with SSE-C cannot be "
@@ -42,7 +48,7 @@ bool s3_minio_take(struct request *r, const char *id, struct command_more *more)
     const char *time = request_header(r, MINIO_TIME);
     uint64_t ms = 0, here;
 
-    if (!judge_encryption(r) || !s3_replica_site(r, &here)) {
+    if (!judge_headers(r) || !s3_replica_site(r, &here)) {
         return false;
     }
     if (time == NULL || !text_parse_iso8601(time, &ms) ||
@@ -62,14 +68,13 @@ bool s3_minio_upload_begin(struct request *r, struct buf *attrs)
     const char *id = request_param(r, "versionId");
     uint64_t name;
 
-    if (!judge_encryption(r)) {
+    if (!judge_headers(r)) {
         return false;
     }
     if (id == NULL || id[0] == '\0' || !s3_minio_asked(r)) {
         return true;
     }
-    if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
-        !s3_version_param(r, &name)) {
+    if (!s3_version_param(r, &name)) {
         return false;
     }
     s3_attrs_add(attrs, UPLOAD_ID_ATTR, id);
@@ -219,7 +224,8 @@ void s3_minio_copy(struct request *r)
     int rc;
 
     if (!s3_require(r, "s3:ReplicateObject", r->bucket, r->key) ||
-        !s3_version_param(r, &which) || !s3_more_from(r, &more)) {
+        !judge_headers(r) || !s3_version_param(r, &which) ||
+        !s3_more_from(r, &more)) {
         return;
     }
     rc = meta_version_get(r->store->meta, r->bucket, r->key,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/err.h"
 #include "base/latch.h"
@@ -11,6 +12,7 @@
 #include "fleet/tar.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/kept_headers.h"
@@ -74,7 +76,8 @@ static bool is_on(const char *option)
 
 bool s3_snowball_asked(const struct request *r)
 {
-    return r->op == S3_OP_PutObject && is_on(OPTION(r, "auto-extract"));
+    return r->op == S3_OP_PutObject && is_on(OPTION(r, "auto-extract")) &&
+           !s3_is_replica(r) && request_header(r, "x-godwit-sequence") == NULL;
 }
 
 /* ---- the tar's bytes ---- */
@@ -238,9 +241,12 @@ static int prepare(struct snowball *s, const struct tar_member *m,
 {
     struct request *r = s->r;
     struct buf attrs = {0};
+    char *tar_key = r->key;
     int rc;
 
+    r->key = item->key; /* a rule for its prefix may name the master key */
     *replied = !s3_sse_new(r, &item->move.sse);
+    r->key = tar_key;
     if (*replied) {
         return ERR_PRECONDITION;
     }
@@ -260,6 +266,34 @@ static int prepare(struct snowball *s, const struct tar_member *m,
     r->command = (struct buf){0};
     buf_free(&attrs);
     return 0;
+}
+
+/* Do the members get what the request's header @name says? */
+static bool reaches_members(const char *name)
+{
+    return strncasecmp(name, "x-amz-meta-", 11) != 0 &&
+           !text_ieq(name, "x-amz-storage-class") &&
+           !text_ieq(name, "x-amz-website-redirect-location");
+}
+
+/* A header that a member does not get must not satisfy a policy's condition. */
+static bool may_put(struct request *r, const char *key)
+{
+    struct sigv4_header all[REQUEST_HEADERS_MAX];
+    size_t count = r->header_count;
+    bool good;
+
+    memcpy(all, r->headers, count * sizeof all[0]);
+    r->header_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (reaches_members(all[i].name)) {
+            r->headers[r->header_count++] = all[i];
+        }
+    }
+    good = s3_may_put(r, key, s3_grants_asked(r));
+    memcpy(r->headers, all, count * sizeof all[0]);
+    r->header_count = count;
+    return good;
 }
 
 /* Its key (free()), or why it can have none. */
@@ -285,7 +319,7 @@ static int judge(struct snowball *s, const struct tar_member *m, char **out,
         free(name);
         return err_set(err, ERR_BAD_INPUT, "%.200s: %s", m->path, why);
     }
-    good = s3_may_put(s->r, name, s3_grants_asked(s->r));
+    good = may_put(s->r, name);
     audit_key(s->r, "PutObject", s->r->bucket, name, 0, !good);
     if (!good) {
         free(name);
@@ -370,10 +404,10 @@ static bool read_asked(struct snowball *s)
     }
     conditional = held.if_match != NULL || held.if_none_match != NULL;
     s3_put_conditions_free(&held);
-    if (conditional || request_header(r, "x-godwit-sequence") != NULL) {
+    if (conditional) {
         reply_error(r, S3_NotImplemented,
                     "snowball-auto-extract cannot be used in conditional "
-                    "requests or in deliveries from devices");
+                    "requests");
         return false;
     }
     return kept_headers_from(r, &s->acl) && s3_more_from(r, &s->more);

@@ -28,7 +28,7 @@ struct request;
 
 #define S3_SNOWBALL_MEMBERS_MAX 100000 /* of one tar; AWS has 10,000 */
 
-/* Is it such a PutObject? */
+/* Is it such a PutObject? A replica or a device's delivery never is. */
 bool s3_snowball_asked(const struct request *r);
 /* Instead of s3_put_object: makes the reply, and request_done. */
 void s3_snowball_extract(struct request *r);

@@ -9,6 +9,7 @@
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "meta/read/meta_link.h"
+#include "policy/metadata.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
@@ -183,7 +184,7 @@ static void say_text(struct said *s, const char *name, char *value)
         free(value);
         return;
     }
-    s->texts[s->text_count++] = mem_strdup(name);
+    s->texts[s->text_count++] = metadata_escape(name);
     s->texts[s->text_count++] = value;
     say(s, s->texts[s->text_count - 2], value);
 }

@@ -469,6 +469,9 @@ def test_a_delivery_that_comes_again_changes_nothing(server, tmp_path, size):
     assert gone.status == 204
     assert gone.headers["x-godwit-repeated"] == "true"
     assert stored(server, key) == first
+    assert d.put(key + "5", first, 12, 9, headers={
+        "x-amz-meta-snowball-auto-extract": "true"}).status == 200
+    assert stored(server, key + "5") == first  # a delivery is never unpacked
 
 
 def test_odd_sequences_are_refused(server, tmp_path):

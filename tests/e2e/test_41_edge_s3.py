@@ -116,6 +116,14 @@ def test_all_arrives_as_it_was(make, store, flags):
     assert o["Metadata"]["site"] == "north  west"
 
 
+def test_metadata_cannot_make_the_store_unpack_an_object(make, store):
+    agent = make()
+    agent.give("k", b"1", x_amz_meta_snowball_auto_extract="true")
+    agent.flush()
+    body, answer = read(store, agent, "k")
+    assert body == b"1" and answer["Metadata"]["godwit-snowball-auto-extract"] == "true"
+
+
 def test_many_small_ones_go_in_few_tars(make, store):
     agent = make("--snowball", "--hours", util.distant_hours())
     for i in range(500):

@@ -9,10 +9,12 @@ either side. After each round both must list the same ids, times and ETags.
 """
 import argparse
 import datetime
+import io
 import os
 import pathlib
 import subprocess
 import sys
+import tarfile
 import tempfile
 import urllib.request
 
@@ -81,6 +83,23 @@ def change(s3, name, stores):
     agree(stores, f"deleted in {name}")
 
 
+def send_archive(stores):
+    """MinIO would unpack a replica that came with this metadata."""
+    tar = io.BytesIO()
+    with tarfile.open(fileobj=tar, mode="w") as archive:
+        archive.addfile(tarfile.TarInfo("unpacked"), io.BytesIO())
+    stores[0].put_object(**BUCKET, Key="a.tar", Body=tar.getvalue())
+    stores[0].copy_object(**BUCKET, Key="b.tar", CopySource="both/a.tar",
+                          MetadataDirective="REPLACE", Metadata={"snowball-auto-extract": "true"})
+
+    def keys():
+        return {row["Key"] for row in stores[1].list_objects_v2(**BUCKET)["Contents"]}
+
+    eventually(lambda: keys() & {"b.tar", "unpacked"}, timeout=60)
+    assert "unpacked" not in keys()
+    print("an archive stays whole")
+
+
 def is_up(url):
     try:
         return urllib.request.urlopen(url + "/minio/health/cluster", timeout=5).status == 200
@@ -105,6 +124,7 @@ def try_both(options, folder, godwit, url):
     mc("replicate", "add", "minio/both", "--remote-bucket", "godwit/both")
     change(stores[0], "Godwit", stores)
     change(stores[1], "MinIO", stores)
+    send_archive(stores)
     eventually(lambda: godwit.metrics()["godwit_link_owed"] == 0)
 
 
