@@ -274,7 +274,9 @@ static void print_row(const char *d, uint64_t now_ms)
            version[0] != '\0' ? version : "-",
            (unsigned long long)json_u64(d, "report.rejected"),
            (unsigned long long)json_u64(d, "report.damaged"));
-    fputs(print_update("  ", d) ? "\n" : "  -\n", stdout);
+    fputs(print_update("  ", d) ? "" : "  -", stdout);
+    print_reported("  source down: ", d, "report.source_error");
+    printf("\n");
     free(name);
     free(state);
     free(version);
@@ -368,6 +370,12 @@ static void print_device(const char *d, uint64_t now_ms)
     }
     if (print_update("update        ", d)) {
         print_reported(": ", d, "report.update_error");
+        printf("\n");
+    }
+    if (json_u64(d, "report.sources_down") > 0) {
+        printf("sources down  %llu",
+               (unsigned long long)json_u64(d, "report.sources_down"));
+        print_reported(": ", d, "report.source_error");
         printf("\n");
     }
     print_report(d);

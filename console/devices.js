@@ -18,6 +18,7 @@ function state(d, now) {
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "silent for longer than usual"];
+  if (r.sources_down > 0) return ["warn", `${some(r.sources_down, "source")} down`];
   if (r.update === "failed") return ["warn", `update to ${r.update_version} failed`];
   if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
     : "data budget used up"];
@@ -89,7 +90,8 @@ async function one(name, signal) {
         ["Rejected by the device", count(r.rejected ?? 0)],
         ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
         ["Lost to damage", count(r.damaged ?? 0)],
-        ["Encrypted without redaction", count(r.unredacted ?? 0)]], "counts")),
+        ["Encrypted without redaction", count(r.unredacted ?? 0)]], "counts"),
+      r.source_error && facts([["Sources that are down", r.source_error]])),
       card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],

@@ -1377,7 +1377,7 @@ paths:
                     items:
                       type: object
                       required: [name, defaults, policy, code_expires_ms, code_uses, devices, overdue,
-                                 updating, update_failed,
+                                 source_down, updating, update_failed,
                                  backlog_objects, backlog_bytes, delivered_objects, shed_objects,
                                  rejected_objects, damaged_objects, data_month_bytes]
     post:
@@ -2124,6 +2124,8 @@ components:
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
         unredacted: {$ref: "#/components/schemas/Count"}
+        sources_down: {$ref: "#/components/schemas/Count"}
+        source_error: {type: string, description: "Which sources are down, and why"}
         data_day: {$ref: "#/components/schemas/Count"}
         data_month: {$ref: "#/components/schemas/Count"}
         arch: {enum: [x86_64, arm64, armhf], description: "Absent unless the device takes updates"}

@@ -30,6 +30,7 @@
 #include "edge-agent/local/local_s3.h"
 #include "edge-agent/local/mqtt.h"
 #include "edge-agent/local/watch.h"
+#include "edge-agent/source/outage.h"
 #include "edge-agent/source/sources.h"
 #include "edge-agent/sync/orders.h"
 #include "edge-agent/sync/rules.h"
@@ -59,6 +60,7 @@ struct agent {
     struct fetch *fetch;
     struct mqtt *mqtt;
     struct sources *sources;
+    struct outages_told outages_told;
     size_t gathered; /* objects that wait for a commit */
     uint64_t
         commit_ms; /* with --commit-delay: when they wait no longer; or 0 */
@@ -386,9 +388,22 @@ static int listen_all(struct agent *a, const struct agent_config *c,
     return code;
 }
 
+static struct outages find_outages(const struct agent *a)
+{
+    struct outages o = {0};
+
+    if (a->mqtt != NULL) {
+        mqtt_outages(a->mqtt, &o);
+    }
+    watch_outages(a->watch, &o);
+    sources_outages(a->sources, &o);
+    return o;
+}
+
 static void on_status(void *arg, struct buf *out)
 {
     struct agent *a = arg;
+    const struct outages outages = find_outages(a);
     struct watch_status st;
 
     if (a->sync != NULL) {
@@ -408,6 +423,7 @@ static void on_status(void *arg, struct buf *out)
     if (a->mqtt != NULL) {
         mqtt_status(a->mqtt, out);
     }
+    outages_put(&outages, out);
     buf_printf(out, ",\"lines_waiting\":%llu",
                (unsigned long long)sources_waiting(a->sources));
     watch_status(a->watch, &st);
@@ -556,9 +572,18 @@ static void on_settings(void *arg, const struct buf *json)
     }
 }
 
+static bool has_news(void *arg)
+{
+    const struct agent *a = arg;
+    const struct outages outages = find_outages(a);
+
+    return outages_are_news(&a->outages_told, &outages, clock_elapsed_ms());
+}
+
 static void on_report(void *arg, struct buf *out)
 {
     struct agent *a = arg;
+    const struct outages outages = find_outages(a);
     struct spool_status st;
     struct watch_status watched;
 
@@ -567,6 +592,8 @@ static void on_report(void *arg, struct buf *out)
     watch_status(a->watch, &watched);
     buf_printf(out, ",\"watch_waiting\":%llu",
                (unsigned long long)watched.waiting);
+    outages_put(&outages, out);
+    outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
     intake_status(a->intake, out);
     orders_report(a->orders, out);
 }
@@ -586,6 +613,7 @@ static int start_sync(struct agent *a, struct err *err)
         .names = a->settings.names ? &a->names : NULL,
         .settings = on_settings,
         .report = on_report,
+        .has_news = has_news,
         .arg = a,
     };
     struct sync_store store = {&a->keys, c->s3_ca, c->snowball};

@@ -26,6 +26,7 @@
 #include "edge-agent/link/resolve.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/local/mqtt_wire.h"
+#include "edge-agent/source/outage.h"
 #include "edge-agent/sync/sync_plan.h"
 
 #define READ_SIZE (16U * 1024)
@@ -808,4 +809,9 @@ void mqtt_status(const struct mqtt *m, struct buf *out)
                "\"mqtt_refused\":%llu",
                m->phase == UP ? "up" : "down", (unsigned long long)m->taken,
                (unsigned long long)m->repeats, (unsigned long long)m->refused);
+}
+
+void mqtt_outages(const struct mqtt *m, struct outages *out)
+{
+    outages_add(out, "mqtt", m->url.authority, m->error);
 }

@@ -31,6 +31,7 @@ struct err;
 struct intake;
 struct loop;
 struct mqtt;
+struct outages;
 
 #define MQTT_KEEP_ALIVE_S 60
 #define MQTT_MESSAGE_MAX (1024U * 1024)
@@ -53,5 +54,6 @@ int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
 void mqtt_free(struct mqtt *m); /* NULL is nothing */
 /* Append JSON members that each begin with a comma. */
 void mqtt_status(const struct mqtt *m, struct buf *out);
+void mqtt_outages(const struct mqtt *m, struct outages *out);
 
 #endif

@@ -17,6 +17,7 @@
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_tree.h"
+#include "edge-agent/source/outage.h"
 
 #define READ_SIZE (64U * 1024)
 #define TURN (1024U * 1024) /* bytes read in one turn of the loop */
@@ -35,8 +36,9 @@ struct watched {
     uint64_t due_ms;
     uint64_t changed_ms; /* when we saw that it had changed */
     struct stat seen;    /* as it was then, or when it was opened */
-    bool closed;    /* it was renamed to its name, or its writer closed it */
-    bool delivered; /* as it is in @seen: only its deletion is left */
+    bool closed;       /* it was renamed to its name, or its writer closed it */
+    bool delivered;    /* as it is in @seen: only its deletion is left */
+    const char *stuck; /* why it stays, unless the spool is just full */
     int fd;
     struct intake_put *put;
 };
@@ -230,6 +232,7 @@ static void refused(struct watched *f, int code, const char *why)
     bool room = code == ERR_FULL || code == ERR_BUSY;
 
     w->status.refused++;
+    f->stuck = room ? NULL : "a file cannot be stored; see the agent's log";
     tell(f, "could not accept a watched file; trying again later",
          err_name(code), why);
     wait_again(f, room ? WATCH_RETRY_MS : WATCH_RESCAN_MS);
@@ -274,6 +277,7 @@ static void delete_step(struct watched *f, int dir, const char *last,
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
         let_go(f);
     } else {
+        f->stuck = "a file cannot be deleted; see the agent's log";
         tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
         wait_again(f, WATCH_RESCAN_MS);
@@ -293,6 +297,7 @@ static void on_done(void *arg, int code, const char *why)
         w->status.taken++;
         w->without_room = 0;
         f->delivered = true;
+        f->stuck = NULL;
         wait_again(f, 0);
     }
     soon(w);
@@ -489,6 +494,21 @@ void watch_status(const struct watch *w, struct watch_status *out)
 {
     *out = w->status;
     out->waiting = w->count;
+}
+
+void watch_outages(const struct watch *w, struct outages *out)
+{
+    const char *stuck[WATCH_DIRS_MAX] = {NULL};
+
+    LIST_EACH (node, &w->files) {
+        const struct watched *f = LIST_OF(node, struct watched, node);
+        stuck[f->root] = f->stuck != NULL ? f->stuck : stuck[f->root];
+    }
+    for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
+        int error = watch_tree_error(w->tree, i);
+        outages_add(out, "watch", watch_tree_dir(w->tree, i),
+                    error != 0 ? strerror(error) : stuck[i]);
+    }
 }
 
 void watch_free(struct watch *w)

@@ -25,6 +25,7 @@
 struct err;
 struct intake;
 struct loop;
+struct outages;
 struct watch;
 
 #define WATCH_FILES_MAX \
@@ -45,5 +46,8 @@ void watch_free(struct watch *w);
 /* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched. ERR_LIMIT. */
 int watch_add(struct watch *w, const char *dir, struct err *err);
 void watch_status(const struct watch *w, struct watch_status *out);
+/* Adds the folders that cannot be read, or in which a file is stuck for another
+ * reason than a full spool. */
+void watch_outages(const struct watch *w, struct outages *out);
 
 #endif

@@ -34,7 +34,7 @@ struct branch {
 
 struct root {
     char *dir;
-    bool missing; /* and it was said */
+    int error; /* the errno of the last scan */
 };
 
 struct watch_tree {
@@ -172,15 +172,16 @@ static bool scan_root(struct watch_tree *t, unsigned i)
 {
     struct root *r = &t->roots[i];
     int fd = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int error = fd < 0 ? errno : 0;
 
-    if (fd < 0 && !r->missing) {
+    if (error != 0 && r->error == 0) {
         log_line(LOG_WARN, "a watched folder cannot be read", "dir", r->dir,
-                 "err", strerror(errno), NULL);
-    } else if (fd >= 0 && r->missing) {
+                 "err", strerror(error), NULL);
+    } else if (error == 0 && r->error != 0) {
         log_line(LOG_INFO, "a watched folder is available again", "dir", r->dir,
                  NULL);
     }
-    r->missing = fd < 0;
+    r->error = error;
     t->path[0] = '\0';
     return fd < 0 || scan_folder(t, i, fd, 0);
 }
@@ -297,6 +298,16 @@ int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err)
     t->root_count++;
     watch_tree_scan(t);
     return 0;
+}
+
+unsigned watch_tree_count(const struct watch_tree *t)
+{
+    return t->root_count;
+}
+
+int watch_tree_error(const struct watch_tree *t, unsigned root)
+{
+    return t->roots[root].error;
 }
 
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root)

@@ -35,7 +35,10 @@ struct watch_tree *watch_tree_new(struct loop *loop, bool below,
 void watch_tree_free(struct watch_tree *t);
 /* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched. ERR_LIMIT. */
 int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err);
+unsigned watch_tree_count(const struct watch_tree *t);
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root);
+/* Returns why the last scan could not read the folder, as an errno, or 0. */
+int watch_tree_error(const struct watch_tree *t, unsigned root);
 /* Read all folders. */
 void watch_tree_scan(struct watch_tree *t);
 

@@ -90,6 +90,7 @@ static bool take_lines(struct line_stream *s)
         line.split = goes_on || s->in_line || s->in_document;
         s->in_line = goes_on;
         s->frame_left -= s->frame_left > 0 ? used : 0;
+        s->has_lines = true;
         s->take(s->lines, &line);
         at += used;
     }

@@ -34,6 +34,7 @@ struct line_stream {
     void (*ended)(struct line_stream *s);
 
     bool open, paused, at_end;
+    bool has_lines;      /* at least one was taken */
     bool in_line;        /* the last line taken goes on */
     bool in_document;    /* these are the lines of a large JSON value */
     uint64_t frame_left; /* bytes of a counted message that are still to come */

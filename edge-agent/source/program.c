@@ -28,6 +28,7 @@ struct program {
     struct line_stream output;
     struct loop_timer timer;
     struct tally failures;
+    char failure[64]; /* of the last run, or "" */
 };
 
 /* Returns 0 or an errno. The agent's signal settings are not inherited. */
@@ -66,6 +67,7 @@ static int spawn(char *command, int output, pid_t *pid)
 
 static void note_failure(struct program *p, const char *why)
 {
+    snprintf(p->failure, sizeof p->failure, "%s", why);
     tally_add(&p->failures, p->name, strlen(p->name), why);
 }
 
@@ -138,6 +140,7 @@ static bool reap(struct program *p)
     }
     kill(-p->pid, SIGKILL);
     waitpid(p->pid, NULL, 0);
+    p->failure[0] = '\0';
     if (info.si_status != 0) {
         snprintf(
             why, sizeof why, "%s %d",
@@ -205,4 +208,13 @@ void program_free(struct program *p)
     free(p->name);
     free(p->command);
     free(p);
+}
+
+const char *program_outage(const struct program *p)
+{
+    bool recovered = p->every_ms == 0 && p->output.open &&
+                     (p->output.has_lines ||
+                      clock_mono_ms() - p->started_ms >= PROGRAM_PATIENCE_MS);
+
+    return p->failure[0] != '\0' && !recovered ? p->failure : NULL;
 }

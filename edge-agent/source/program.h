@@ -28,5 +28,9 @@ struct program *program_new(struct loop *loop, struct lines *lines,
                             uint64_t every_ms);
 /* Takes the output so far, and sends SIGTERM to the command. Accepts NULL. */
 void program_free(struct program *p);
+/* Returns why the last run failed, or NULL. A command that should run for ever
+ * has recovered once it has written a line, or has run for
+ * PROGRAM_PATIENCE_MS. */
+const char *program_outage(const struct program *p);
 
 #endif

@@ -10,6 +10,7 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/source/lines.h"
+#include "edge-agent/source/outage.h"
 #include "edge-agent/source/program.h"
 #include "edge-agent/source/syslog_server.h"
 #include "edge-agent/source/tail.h"
@@ -211,4 +212,18 @@ uint64_t sources_waiting(const struct sources *s)
             s->items[i].lines != NULL ? lines_waiting(s->items[i].lines) : 0;
     }
     return count;
+}
+
+void sources_outages(const struct sources *s, struct outages *out)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        const struct source *it = &s->items[i];
+        if (it->tail != NULL) {
+            outages_add(out, "tail", it->name, tail_outage(it->tail));
+        } else if (it->program != NULL) {
+            outages_add(out, "command", it->name, program_outage(it->program));
+        } else {
+            syslog_server_outages(it->syslog, out);
+        }
+    }
 }

@@ -10,6 +10,7 @@
 struct err;
 struct intake;
 struct loop;
+struct outages;
 struct sources;
 struct sources_config;
 
@@ -29,5 +30,6 @@ void sources_free(struct sources *s);
 void sources_flush(struct sources *s);
 /* Returns how many lines are only in memory. */
 uint64_t sources_waiting(const struct sources *s);
+void sources_outages(const struct sources *s, struct outages *out);
 
 #endif

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "edge-agent/link/address.h"
 #include "edge-agent/source/line_stream.h"
+#include "edge-agent/source/outage.h"
 #include "edge-agent/source/syslog_message.h"
 
 #define SCHEME_LEN (sizeof "udp://" - 1)
@@ -29,7 +30,8 @@ struct syslog_server {
     struct lines *lines;
     struct loop_fd fd;
     bool tcp;
-    char *path; /* of the socket file, or NULL */
+    char *address;
+    ino_t inode; /* of the socket file; 0 if there is none */
     struct list_node connections;
     size_t connection_count;
 };
@@ -182,7 +184,7 @@ static int bind_path(struct syslog_server *s, const char *path, struct err *err)
                ? 0
                : err_errno(err, "bind");
     umask(mask);
-    s->path = code == 0 ? mem_strdup(path) : NULL;
+    s->inode = code == 0 && lstat(path, &st) == 0 ? st.st_ino : 0;
     return code;
 }
 
@@ -263,9 +265,29 @@ int syslog_server_new(struct loop *loop, struct lines *lines,
         free(s);
         return code;
     }
+    s->address = mem_strdup(address);
     loop_add_fd(loop, &s->fd, EPOLLIN);
     *out = s;
     return 0;
+}
+
+static bool owns_path(const struct syslog_server *s)
+{
+    struct stat st;
+
+    return s->inode != 0 && lstat(s->address, &st) == 0 &&
+           st.st_ino == s->inode;
+}
+
+void syslog_server_outages(const struct syslog_server *s, struct outages *out)
+{
+    if (s->inode != 0 && !owns_path(s)) {
+        outages_add(
+            out, "syslog", s->address,
+            "the socket file was deleted or replaced; restart the agent");
+    } else if (s->connection_count == SYSLOG_CONNECTIONS_MAX) {
+        outages_add(out, "syslog", s->address, "too many connections");
+    }
 }
 
 void syslog_server_free(struct syslog_server *s)
@@ -280,10 +302,10 @@ void syslog_server_free(struct syslog_server *s)
         connection_free(LIST_OF(node, struct connection, node));
     }
     loop_remove_fd(s->loop, &s->fd);
-    close(s->fd.fd);
-    if (s->path != NULL) {
-        unlink(s->path);
+    if (owns_path(s)) {
+        unlink(s->address);
     }
-    free(s->path);
+    close(s->fd.fd);
+    free(s->address);
     free(s);
 }

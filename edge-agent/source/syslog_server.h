@@ -16,6 +16,7 @@
 struct err;
 struct lines;
 struct loop;
+struct outages;
 struct syslog_server;
 
 #define SYSLOG_CONNECTIONS_MAX 64 /* each may hold 32 KiB of memory */
@@ -28,5 +29,7 @@ int syslog_server_new(struct loop *loop, struct lines *lines,
                       struct syslog_server **out, struct err *err);
 /* Takes what has arrived, and closes everything. Accepts NULL. */
 void syslog_server_free(struct syslog_server *s);
+/* Adds the server if no new sender can reach it. */
+void syslog_server_outages(const struct syslog_server *s, struct outages *out);
 
 #endif

@@ -78,15 +78,22 @@ static struct candidate open_file(int folder, const char *name)
     return c;
 }
 
+const char *tail_outage(const struct tail *t)
+{
+    return t->error == 0        ? NULL
+           : t->error == EINVAL ? "not a regular file"
+                                : strerror(t->error);
+}
+
 static void note_error(struct tail *t, int error)
 {
-    if (error != 0 && error != t->error) {
-        log_line(LOG_WARN, "cannot read a followed file; trying again", "path",
-                 t->path, "err",
-                 error == EINVAL ? "not a regular file" : strerror(error),
-                 NULL);
-    }
+    bool changed = error != t->error;
+
     t->error = error;
+    if (error != 0 && changed) {
+        log_line(LOG_WARN, "cannot read a followed file; trying again", "path",
+                 t->path, "err", tail_outage(t), NULL);
+    }
 }
 
 /* ---- finding the file ---- */
@@ -214,10 +221,11 @@ static void locate(struct tail *t)
 }
 
 /* Returns the file after the open one, once its writer has moved on to it. */
-static struct candidate find_next(const struct tail *t)
+static struct candidate find_next(struct tail *t)
 {
     struct candidate live = open_file(AT_FDCWD, t->path), next;
 
+    note_error(t, live.fd < 0 ? errno : 0);
     if (live.fd >= 0 && live.inode == t->at.inode) {
         drop(&live);
         return live;

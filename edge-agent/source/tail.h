@@ -24,5 +24,7 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
                       const char *data, const char *name, const char *path);
 /* Stores the waiting lines first. Accepts NULL. */
 void tail_free(struct tail *t);
+/* Returns why the file cannot be read, or NULL. */
+const char *tail_outage(const struct tail *t);
 
 #endif

@@ -707,6 +707,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     set_rate(s, o->rate);
     s->on_settings = o->settings;
     s->on_report = o->report;
+    s->has_news = o->has_news;
     s->arg = o->arg;
     if (o->names != NULL) {
         s->sealed_names = true;

@@ -72,6 +72,8 @@ struct sync_options {
      * report, as JSON members that each begin with a comma. May be NULL. */
     void (*settings)(void *arg, const struct buf *json);
     void (*report)(void *arg, struct buf *out);
+    /* Returns true if @report has something new to tell. May be NULL. */
+    bool (*has_news)(void *arg);
     void *arg;
 };
 

@@ -314,7 +314,8 @@ bool sync_care_start(struct flight *f, bool busy)
     if (s->renew_ms <= now && renew(f)) {
         return true;
     }
-    if (!s->reports.news && count_events(s) != s->reported_events) {
+    if (!s->reports.news && (count_events(s) != s->reported_events ||
+                             (s->has_news != NULL && s->has_news(s->arg)))) {
         report_plan_news(&s->reports, now);
     }
     if (report_plan_due(&s->reports, busy) <= now) {

@@ -83,6 +83,7 @@ struct sync {
     uint64_t report_ms; /* between reports, while the budget lasts */
     void (*on_settings)(void *arg, const struct buf *json);
     void (*on_report)(void *arg, struct buf *out);
+    bool (*has_news)(void *arg);
     void *arg;
     struct sync_plan plan;
     struct flight flights[SYNC_FLIGHTS];

@@ -23,6 +23,7 @@ static const struct {
 } figures[FLEET_FIGURE_COUNT] = {
     {"devices", NULL, "Devices."},
     {"overdue", NULL, "Devices that have been silent for longer than usual."},
+    {"source_down", NULL, "Devices that report a source as down."},
     {"updating", NULL,
      "Devices that are downloading an update or running one on trial."},
     {"update_failed", NULL, "Devices that refused or rolled back an update."},
@@ -69,6 +70,7 @@ static void read_flags(const struct meta_device *d, uint64_t now_ms,
 
     out[FLEET_DEVICES] = 1;
     out[FLEET_OVERDUE] = fleet_is_overdue(d, now_ms);
+    out[FLEET_SOURCE_DOWN] = reports && json_u64(d->report, "sources_down") > 0;
     out[FLEET_UPDATING] =
         strcmp(update, "downloading") == 0 || strcmp(update, "trial") == 0;
     out[FLEET_UPDATE_FAILED] = strcmp(update, "failed") == 0;

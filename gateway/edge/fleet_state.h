@@ -32,6 +32,7 @@ bool fleet_is_overdue(const struct meta_device *d, uint64_t now_ms);
 enum fleet_figure {
     FLEET_DEVICES,
     FLEET_OVERDUE,
+    FLEET_SOURCE_DOWN,
     FLEET_UPDATING,
     FLEET_UPDATE_FAILED,
 #define X(name, field, help) FLEET_##name,
@@ -58,7 +59,8 @@ void fleet_groups_free(struct fleet_group *groups, size_t count);
 const struct fleet_group *fleet_group_find(const struct fleet_group *groups,
                                            size_t count, const char *name);
 
-/* Appends godwit_devices_overdue, _updating and _update_failed and, with
+/* Appends godwit_devices_overdue, _source_down, _updating and _update_failed
+ * and, with
  * --device-metrics, the metrics of groups and devices. They come from the local
  * copy of the catalogue, and are up to 5 seconds old. */
 void fleet_metrics(struct store *store, struct buf *out);

@@ -40,6 +40,7 @@ struct jobs;
     X(move_bytes) \
     X(move_proof) \
     X(rates)      \
+    X(devices)    \
     X(access_log) \
     X(audit)      \
     X(root_key)   \

@@ -719,7 +719,7 @@ def test_what_devices_say_of_themselves_is_shown(axe):
         report = {"backlog_objects": 7, "backlog_bytes": 3 << 20, "oldest_ms": 1700000000000,
                   "flash_bytes": 5 << 30, "delivered": 9000, "version": "0.1.0"}
         gate = {"skew_ms": 12, "shed": 3, "rejected": 4001, "unredacted": 4002,
-                "watch_waiting": 4003}
+                "watch_waiting": 4003, "sources_down": 1, "source_error": "tail app: No such file"}
         for name, more in {"buoy": {"skew_ms": -400000}, "gate": gate,
                            "lamp": {"skew_ms": 0}}.items():
             device = Device(s, name, "sensors")
@@ -738,7 +738,7 @@ def test_what_devices_say_of_themselves_is_shown(axe):
                 assert words in shown, words
             assert re.search(r"just now|\d s ago", shown)
             assert page.look_at("devices/gate", "tls", axe) == []
-            for words in "9,000", "4,001", "4,002", "4,003", "Lost to damage":
+            for words in "9,000", "4,001", "4,002", "4,003", "Lost to damage", "tail app: No such":
                 page.sees(words)
             assert page.complaints() == []
         finally:

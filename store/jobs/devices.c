@@ -1,0 +1,129 @@
+/* devices.c: raises an alarm for each kind of trouble that devices report. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alarm.h"
+#include "base/buf.h"
+#include "base/json.h"
+#include "meta/read/meta_device.h"
+#include "store/jobs/jobs.h"
+#include "store/store.h"
+
+#define PAGE 1000
+#define PAUSE_MS 2000
+#define PAUSE_PER_DEVICE_MS 5 /* a round reads every device */
+#define DEVICES_NAMED 3       /* more do not fit into an alarm */
+#define REASON_MAX 120
+
+static const struct trouble {
+    /* Members of the report: a number that is above 0, and its reason. */
+    const char *count, *reason;
+    struct alarm_kind alarm;
+} troubles[] = {
+    {"sources_down",
+     "source_error",
+     {"device-source-down", "A device reports that one of its sources is down.",
+      "Run godwit edge ls and godwit edge show DEVICE. Repair the source, or "
+      "remove it from the agent's options."}},
+};
+
+#define TROUBLES (sizeof troubles / sizeof troubles[0])
+
+/* The devices that have one kind of trouble. */
+struct affected {
+    size_t count;
+    struct buf text;
+};
+
+static void note_device(const struct trouble *t, const struct meta_device *d,
+                        struct affected *a)
+{
+    char reason[REASON_MAX + 1];
+
+    if (d->state != META_DEVICE_ENROLLED || d->report == NULL ||
+        json_u64(d->report, t->count) == 0 || ++a->count > DEVICES_NAMED) {
+        return;
+    }
+    json_copy(d->report, t->reason, reason, sizeof reason);
+    for (char *p = reason; *p != '\0'; p++) { /* a device may send any bytes */
+        *p = *p >= ' ' && *p <= '~' ? *p : '?';
+    }
+    buf_printf(&a->text, "%s%s (%s)", a->count > 1 ? ", " : "", d->name,
+               reason);
+}
+
+/* Adds the number of devices to *@total. */
+static int read_reports(struct store *store, struct affected *affected,
+                        uint64_t *total)
+{
+    char after[META_DEVICE_MAX + 1] = "";
+
+    for (size_t count = PAGE; count == PAGE; *total += count) {
+        struct meta_device *list = NULL;
+        int rc =
+            meta_devices_local(store->meta, after, PAGE, &list, &count, NULL);
+        if (rc != 0) {
+            return rc;
+        }
+        for (size_t i = 0; i < count; i++) {
+            for (size_t t = 0; t < TROUBLES; t++) {
+                note_device(&troubles[t], &list[i], &affected[t]);
+            }
+            memcpy(after, list[i].name, sizeof after);
+            meta_device_free(&list[i]);
+        }
+        free(list);
+    }
+    return 0;
+}
+
+static void show(const struct alarm_kind *alarm, struct affected *a)
+{
+    if (a->count > DEVICES_NAMED) {
+        buf_printf(&a->text, " and %zu more", a->count - DEVICES_NAMED);
+    }
+    if (a->count > 0) {
+        alarm_raise(alarm, 0, "This concerns %s.", (const char *)a->text.data);
+    } else {
+        alarm_clear(alarm, 0);
+    }
+}
+
+static uint64_t devices_round(void *store)
+{
+    struct affected affected[TROUBLES] = {{0}};
+    uint64_t total = 0;
+    int rc = read_reports(store, affected, &total);
+
+    for (size_t t = 0; t < TROUBLES; t++) {
+        if (rc == 0) {
+            show(&troubles[t].alarm, &affected[t]);
+        }
+        buf_free(&affected[t].text);
+    }
+    return PAUSE_MS + total * PAUSE_PER_DEVICE_MS;
+}
+
+static void *devices_open(void *store, struct job *job)
+{
+    (void)job;
+    return store;
+}
+
+static void devices_close(void *store)
+{
+    (void)store;
+    for (size_t t = 0; t < TROUBLES; t++) {
+        alarm_clear(&troubles[t].alarm, 0);
+    }
+}
+
+const struct job_kind devices_job = {
+    JOB_NAME("devices"),
+    .purpose = "raises alarms for the trouble that devices report",
+    .place = JOB_EVERY_SERVER,
+    .always = true,
+    .open = devices_open,
+    .round = devices_round,
+    .close = devices_close,
+};
