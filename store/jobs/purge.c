@@ -119,9 +119,11 @@ static int rewrite_page(struct purge *p, struct err *err)
         rc = bundle_empty(&p->work, p->partition, list, count, &unread, err);
     }
     rc = rc == 0 && unread != ERR_NOT_FOUND ? unread : rc;
-    if (rc == 0) {
-        p->search = search.ended ? (struct meta_gap_search){0} : search;
-        p->partition += search.ended;
+    if (rc == 0 && search.ended) {
+        p->search = (struct meta_gap_search){0};
+        p->partition++;
+    } else if (rc == 0) {
+        p->search = search;
     }
     return rc;
 }
