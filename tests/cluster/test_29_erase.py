@@ -40,7 +40,9 @@ def show(member):
 
 
 def test_no_server_keeps_a_trace():
-    with Cluster(3, flags=["--drives", "2", "--ec", "2+1",
+    # Garbage that is collected while a server is away leaves orphans there,
+    # and the receipt would wait an hour for those.
+    with Cluster(3, flags=["--drives", "2", "--ec", "2+1", "--gc-delay", "1h",
                            "--segment-bytes", "16MiB"]) as c:
         raw = c.raw(0)
         assert raw.request("PUT", "bucket").status == 200

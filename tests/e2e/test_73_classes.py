@@ -275,6 +275,7 @@ def test_a_backup_reads_what_was_deleted_and_an_erasure_leaves_no_key(
     store.s3 = server.client()
     assert store.get("k") == blob(SIZE) and files_with(server.data, wrapped)
 
+    server.cli("catalogue", "resume", "--yes")
     vault.down = True  # the remote's bytes stay, but nothing can decrypt them
     server.cli("erase", "s3://photos/k", "--wait")
     assert vault.objects and not files_with(server.data, wrapped)
