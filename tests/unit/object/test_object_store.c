@@ -448,6 +448,12 @@ static bool known_is(void *arg, uint64_t hi, uint64_t lo)
     return hi == known[0] && lo == known[1];
 }
 
+static bool agrees(void *arg, const struct object_orphans *found)
+{
+    (void)arg;
+    return found != NULL;
+}
+
 static void orphans_go_and_named_and_open_runs_stay(void **state)
 {
     struct world *w = *state;
@@ -467,15 +473,13 @@ static void orphans_go_and_named_and_open_runs_stay(void **state)
     manifest_free(&decoded);
     clock_sleep_ms(3);
     assert_int_equal(
-        object_collect_orphans(w->objects, known_is, world_may_delete, known),
-        6);
+        object_collect_orphans(w->objects, known_is, agrees, known), 6);
     assert_int_equal(get(w, &named, 1, 0, MIB, NULL), 0);
     assert_int_equal(get(w, &orphan, 2, 0, MIB, NULL), ERR_UNAVAILABLE);
     assert_int_equal(get(w, &open_manifest, 3, 0, MIB, NULL), 0);
     object_put_close(open, 1);
     assert_int_equal(
-        object_collect_orphans(w->objects, known_is, world_may_delete, known),
-        6);
+        object_collect_orphans(w->objects, known_is, agrees, known), 6);
     world_close(w);
     buf_free(&named);
     buf_free(&orphan);
@@ -491,9 +495,8 @@ static void young_orphans_stay(void **state)
     w->orphan_age_ms = 3600000;
     world_open(w, 0);
     m = put(w, 1, MIB, MIB);
-    assert_int_equal(
-        object_collect_orphans(w->objects, known_is, world_may_delete, none),
-        0);
+    assert_int_equal(object_collect_orphans(w->objects, known_is, agrees, none),
+                     0);
     assert_int_equal(get(w, &m, 1, 0, MIB, NULL), 0);
     world_close(w);
     buf_free(&m);
