@@ -17,6 +17,7 @@ import pytest
 import yaml
 
 from server import GODWIT
+from util import same_clock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MANIFEST = os.path.join(HERE, "../../packaging/kubernetes/godwit.yaml")
@@ -97,7 +98,7 @@ class Pod:
     def start(self, token):
         env = {"GODWIT": GODWIT, "DATA": self.data, "LISTEN": self.address,
                "SERVICE": "godwit-servers", "TOKEN": token, "POD": self.name,
-               "NODE": f"Node.{self.name}", "PATH": "/usr/bin:/bin:/usr/sbin"}
+               "NODE": f"Node.{self.name}", "PATH": "/usr/bin:/bin:/usr/sbin", **same_clock()}
         with open(os.path.join(self.tmp, self.name + ".log"), "ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "-m", "sh", "-c",

@@ -13,7 +13,7 @@ import pytest
 
 from s3http import S3
 from sigv4 import STREAMING
-from util import MIB, blob, need, refused, run
+from util import MIB, blob, need, refused, run, same_clock
 
 REGIONS = ("auto", "eu-central-1", "garage", "us-east-1")
 
@@ -113,7 +113,7 @@ def s3cmd(store, region, home):
 @pytest.mark.parametrize("program", (awscli, s3cmd))
 def test_tools_work_with_odd_regions(server, tmp, region, program):
     command, env = program(server, region, tmp)
-    env = {"PATH": os.environ["PATH"], "HOME": tmp, "LC_ALL": "C.UTF-8", **env}
+    env = {"PATH": os.environ["PATH"], "HOME": tmp, "LC_ALL": "C.UTF-8", **same_clock(), **env}
     bucket = f"s3://{program.__name__}-{region}"
     source, back = os.path.join(tmp, "in"), os.path.join(tmp, "out")
     data = blob(20 * MIB)

@@ -13,7 +13,7 @@ import urllib.parse
 import boto3
 import pytest
 
-from util import eventually
+from util import eventually, same_clock
 
 
 def fetch(link, method="GET", body=None):
@@ -79,7 +79,7 @@ def test_the_commands_of_a_start_need_no_other_program(make_server, tmp, flags):
     store = make_server(*flags, data=os.path.join(tmp, "it's $my data"))
     eventually(lambda: " ls s3://" in store.log())
     shown = "".join(re.findall(r"^  .*\n", store.log(), re.M))
-    done = subprocess.run(["/bin/sh", "-ec", shown], env={"PATH": tmp}, cwd=tmp,
-                          capture_output=True, timeout=120)
+    done = subprocess.run(["/bin/sh", "-ec", shown], env={"PATH": tmp, **same_clock()},
+                          cwd=tmp, capture_output=True, timeout=120)
     assert done.returncode == 0, (shown, done.stderr)
     assert done.stdout.splitlines()[-1].endswith(b"first.txt")

@@ -141,6 +141,12 @@ def need(program):
     return pytest.skip(f"{program} is not installed")
 
 
+def same_clock():
+    """The variables that give a child with an environment of its own this process's date."""
+    return {name: os.environ[name] for name in ("LD_PRELOAD", "CLOCK_SHIM_SECONDS", "ASAN_OPTIONS")
+            if name in os.environ}
+
+
 def preload(library):
     """The value of LD_PRELOAD that adds @library to those of this process."""
     return f"{library} {os.environ.get('LD_PRELOAD', '')}"
