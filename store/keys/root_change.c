@@ -162,8 +162,7 @@ static int take_ours(struct store *store, const struct master_roots *old,
     return rc;
 }
 
-/* Step 1. @keys holds the new key, followed by the current one. */
-static int take(void *arg, const uint8_t *keys, struct err *err)
+int root_change_take(void *arg, const uint8_t *keys, struct err *err)
 {
     struct master_roots old;
     int rc;
@@ -182,7 +181,7 @@ void root_change_serve(struct store *store)
     cluster_use_root_keys(
         store->cluster, &(struct cluster_root_keys){.arg = store,
                                                     .give = give,
-                                                    .take = take,
+                                                    .take = root_change_take,
                                                     .has = has,
                                                     .give_stored = give_stored,
                                                     .save = save});
@@ -306,7 +305,7 @@ static int change_to(struct store *store, const uint8_t keys[2 * ROOT_KEY],
                      struct err *err)
 {
     bool moved = true;
-    int rc = take(store, keys, err);
+    int rc = root_change_take(store, keys, err);
 
     for (int i = 0; i < TRIES && moved && (rc == 0 || i > 0); i++) {
         moved = false;

@@ -41,6 +41,9 @@ struct store;
  * the new key is missing from the key source of some server, and
  * ERR_UNAVAILABLE if a server does not answer. */
 int root_change(struct store *store, struct err *err);
+/* Accepts a new root key on this server (step 1 above). @keys holds the new
+ * key, followed by the current one. @arg is the struct store. */
+int root_change_take(void *arg, const uint8_t *keys, struct err *err);
 /* Returns ERR_PRECONDITION, or another error, unless root_replace_lost may be
  * called: all servers must answer, and none may have the root key. It blocks.
  */
