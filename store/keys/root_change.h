@@ -33,6 +33,8 @@
 #ifndef GODWIT_STORE_ROOT_CHANGE_H
 #define GODWIT_STORE_ROOT_CHANGE_H
 
+#include <stdint.h>
+
 struct err;
 struct store;
 
