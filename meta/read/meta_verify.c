@@ -314,6 +314,7 @@ static const char *const dumps[] = {
     "SELECT 'audit_checkpoint', * FROM audit_checkpoint ORDER BY number",
     "SELECT 'audit_state', * FROM audit_state",
     "SELECT 'account', * FROM account ORDER BY number",
+    "SELECT 'account_terms', * FROM account_terms ORDER BY name",
     "SELECT 'erasure', * FROM erasure ORDER BY id",
     "SELECT 'erased', * FROM erased ORDER BY request, n",
     "SELECT 'erase_clean', * FROM erase_clean ORDER BY server",
