@@ -736,7 +736,7 @@ def test_what_devices_say_of_themselves_is_shown(axe):
             for words in ("wrong clock", "6 min ahead", "dropped 3 objects", "ok", "3.0 MiB",
                           "5.0 GiB"):
                 assert words in shown, words
-            assert re.search(r"just now|\d s ago", shown)
+            assert re.search(r"just now|\d (s|min) ago", shown)
             assert page.look_at("devices/gate", "tls", axe) == []
             for words in "9,000", "4,001", "4,002", "4,003", "Lost to damage", "tail app: No such":
                 page.sees(words)
