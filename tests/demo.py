@@ -268,23 +268,27 @@ def whole(d):
     return "MISSING" not in text.upper() and "SILENT" not in text.upper()
 
 
+def put_locked(d, name, duration):
+    """Returns the version's id."""
+    (d.folder / name).write_text("2026: 42\n")
+    until = datetime.datetime.now(datetime.timezone.utc) + duration
+    return json.loads(d.run(
+        f"{d.aws} s3api put-object --bucket books --key {name} --body {name} "
+        "--server-side-encryption AES256 --object-lock-mode COMPLIANCE "
+        f"--object-lock-retain-until-date {until:%Y-%m-%dT%H:%M:%SZ}"))["VersionId"]
+
+
 def retention(d):
     d.chapter("An object that nobody may delete, root neither")
     d.run(f"{d.aws} s3api create-bucket --bucket books "
           "--object-lock-enabled-for-bucket", quiet=True)
-    (d.folder / "ledger").write_text("2026: 42\n")
-    until = (datetime.datetime.now(datetime.timezone.utc) +
-             datetime.timedelta(seconds=25)).strftime("%Y-%m-%dT%H:%M:%SZ")
-    put = json.loads(d.run(
-        f"{d.aws} s3api put-object --bucket books --key ledger --body ledger "
-        "--server-side-encryption AES256 --object-lock-mode COMPLIANCE "
-        f"--object-lock-retain-until-date {until}"))
-    refused = d.run(f"{d.aws} s3api delete-object --bucket books --key ledger "
-                    f"--version-id {put['VersionId']} "
-                    "--bypass-governance-retention", ok=False)
+    version = put_locked(d, "contract", datetime.timedelta(days=365))
+    refused = d.run(f"{d.aws} s3api delete-object --bucket books --key contract "
+                    f"--version-id {version} --bypass-governance-retention", ok=False)
     d.expect("AccessDenied" in refused, "the deletion is refused")
     d.say("Not by root's keys, not by a clock that jumps: the time of retention "
-          "is voted on. An order to erase it waits:")
+          "is voted on. An order to erase a locked object waits:")
+    put_locked(d, "ledger", datetime.timedelta(seconds=25))
     d.run("godwit erase s3://books/ledger --reason 'Art. 17 GDPR'")
     d.run("godwit erase ls")
 
