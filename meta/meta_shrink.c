@@ -17,6 +17,7 @@
 #include "meta/db/db_files.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
+#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/meta_damage.h"
 #include "meta/meta_repair.h"
@@ -409,13 +410,13 @@ struct extent {
 static int measure(struct meta_shrink *s, struct extent *out, struct err *err)
 {
     struct meta_db *db = &s->m->checkpoint_db;
-    int rc = meta_db_number(db, "PRAGMA page_count", &out->pages, err);
+    int rc = query_number(db, "PRAGMA page_count", &out->pages, err);
 
     if (rc == 0) {
-        rc = meta_db_number(db, "PRAGMA freelist_count", &out->free_pages, err);
+        rc = query_number(db, "PRAGMA freelist_count", &out->free_pages, err);
     }
     if (rc == 0) {
-        rc = meta_db_number(db, "PRAGMA page_size", &out->page_bytes, err);
+        rc = query_number(db, "PRAGMA page_size", &out->page_bytes, err);
     }
     if (rc == 0) {
         pthread_mutex_lock(&s->m->apply_mutex);

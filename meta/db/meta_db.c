@@ -114,18 +114,6 @@ static int pragma_number(struct meta_db *db, const char *text, int64_t *out,
     return rc;
 }
 
-int meta_db_number(struct meta_db *db, const char *text, uint64_t *out,
-                   struct err *err)
-{
-    int64_t number = 0;
-    int rc = pragma_number(db, text, &number, err);
-
-    if (rc == 0) {
-        *out = (uint64_t)number;
-    }
-    return rc;
-}
-
 int meta_db_rollback(struct meta_db *db, struct err *err)
 {
     for (int i = 0; i < STMT_COUNT; i++) {

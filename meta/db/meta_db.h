@@ -516,9 +516,6 @@ int meta_db_failure(sqlite3 *db, int code, const char *what, struct err *err);
  * those of meta_db_error. */
 int meta_db_check(sqlite3 *db, struct err *err);
 
-/* Runs @sql, such as a PRAGMA, whose result is one number. */
-int meta_db_number(struct meta_db *db, const char *sql, uint64_t *out,
-                   struct err *err);
 /* Ends all statements, and the transaction unless an error has ended it. */
 int meta_db_rollback(struct meta_db *db, struct err *err);
 
