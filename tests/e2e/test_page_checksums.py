@@ -59,6 +59,9 @@ def test_a_flipped_bit_is_found_and_never_served(make_server, tmp_path):
     eventually(lambda: "catalogue-damaged" in alarms(status(s)))
     assert s.raw().get("bkt", "large").body == blob(50000)
     assert s.stop() == 0
+    flip(path, 200)  # without its first page, nothing can be served
+    with pytest.raises(AssertionError, match="page 1 .* catalogue restore"):
+        s.start()
     s.cli("catalogue", "restore", "--data", s.data, "--from",
           str(tmp_path / "good"), "--force")
     s.start()

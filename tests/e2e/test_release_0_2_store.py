@@ -194,6 +194,8 @@ def test_the_backup_of_the_catalogue_is_restored(estate, expect):
     shutil.rmtree(estate.folder / "one/meta")
     estate.cli("one", "catalogue restore --data one --from backup")
     estate.start("far", "one")
+    eventually(lambda: json.loads(estate.attempt("one", "status --json").stdout)
+               ["catalogue"]["checksums"])
     buckets = "small", "tiers", "packed", "linked"
     check_contents(estate.contents("one", *buckets), {
         path: facts for path, facts in expect["contents"]["one"].items() if path.startswith(buckets)})

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/rng.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
@@ -387,5 +388,6 @@ int main(void)
         TEST(an_interrupted_replacement_is_finished),
     };
 
+    log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
