@@ -447,6 +447,16 @@ def bench_consensus():
         ROUNDS, DEFAULTS)
 
 
+def bench_checksums():
+    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
+    import of_checksums
+    import release
+    of_checksums.measure(
+        Result("checksums", "Checksums of the catalogue's pages"),
+        os.environ.get("BENCH_RELEASE") or release.V0_2.program("godwit", "-O2"),
+        ROUNDS, DEFAULTS)
+
+
 def bench_compression():
     """The same bytes into and out of buckets that compress and do not."""
     import of_compression
@@ -629,7 +639,8 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links,
-           "moves": bench_moves, "ceilings": bench_ceilings}
+           "moves": bench_moves, "ceilings": bench_ceilings,
+           "checksums": bench_checksums}
 
 
 def main():

@@ -4,7 +4,7 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves peers peers-cluster
-# ceilings;
+# ceilings checksums;
 # none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load, bench_send, bench_wire) are built by `make bench`.
@@ -14,7 +14,8 @@
 # BENCH_SECONDS (5; of ceilings, cores, bundles, links, peers and peers-cluster 2) is
 # the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
-# uploads sends for the memory figure.
+# uploads sends for the memory figure. BENCH_RELEASE names a build of release 0.2.0
+# for checksums, which otherwise builds one; it also needs perf.
 set -eu
 cd "$(dirname "$0")/.."
 : "${GODWIT:=$(pwd)/build/godwit}"
