@@ -22,6 +22,10 @@
  * time. It bounds the work under load, and how many of the last changes before
  * a crash can be rolled back unnoticed. */
 #define WRITE_EVERY_MS 50
+/* The same after BUSY_ROUNDS rounds in a row with changes. Twenty rounds a
+ * second would cost a tenth of the processor time of small PUTs. */
+#define BUSY_WRITE_EVERY_MS 500
+#define BUSY_ROUNDS 40
 #define SYNC_EVERY_MS 2000 /* the same for a power cut */
 #define LOOK_EVERY_MS 1000 /* for drives that come back */
 
@@ -41,6 +45,7 @@ struct witness {
     struct store *store;
     struct job *job;
     atomic_bool waits; /* the job wants to be woken by the next change */
+    unsigned busy_rounds; /* only the job uses it */
     atomic_bool rolled_back;
     atomic_bool
         recorded; /* the catalogue has every doubt that the drives raise */
@@ -443,9 +448,11 @@ static uint64_t witness_round(void *state)
     struct witness *w = state;
 
     witness_look(w);
-    job_rest(w->job, WRITE_EVERY_MS);
+    job_rest(w->job, w->busy_rounds < BUSY_ROUNDS ? WRITE_EVERY_MS
+                                                  : BUSY_WRITE_EVERY_MS);
     atomic_store(&w->waits, true);
-    return has_moved(w) ? 0 : LOOK_EVERY_MS;
+    w->busy_rounds = has_moved(w) ? w->busy_rounds + 1 : 0;
+    return w->busy_rounds > 0 ? 0 : LOOK_EVERY_MS;
 }
 
 static void *witness_open(void *arg, struct job *job)
