@@ -463,21 +463,6 @@ int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct err *err);
 void meta_garbage_free(struct meta_garbage *g);
 
-/* Returns true if an object, a part or the garbage list refers to the given
- * run. A run is the set of chunks that one upload wrote. @hi and @lo are the
- * run's id, which is the id of any of its chunks with the low 24 bits cleared.
- * The function also returns true on an error, so that the caller deletes
- * nothing. */
-bool meta_run_known(struct meta *m, uint64_t hi, uint64_t lo);
-/* Like meta_run_known, but reports an error. Unless @current is set, it reads
- * this server's copy without a read barrier. */
-int meta_run_find(struct meta *m, bool current, uint64_t hi, uint64_t lo,
-                  bool *known, struct err *err);
-/* Returns true if the bytes of a run (the chunks of one upload) are still
- * needed. The function works like meta_run_known, except that a reference from
- * the garbage list does not count. */
-bool meta_run_named(struct meta *m, uint64_t hi, uint64_t lo);
-
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn
  * returns false. @part is 0 unless the manifest belongs to a part of a
  * multipart object or upload. `godwit verify` uses this function. */

@@ -2,38 +2,73 @@
 
 #include "meta/read/meta_internal.h"
 
-static int find_in(struct meta *one, struct meta_run *runs, size_t count,
-                   struct err *err)
+static int find_in(struct meta *one, bool current, struct meta_run *runs,
+                   size_t count, struct err *err)
 {
-    struct meta_db *db = NULL;
-    int rc = meta_read_begin(one, &db, err);
+    struct meta_db *db;
+    int rc = current ? meta_read_begin(one, &db, err)
+                     : meta_readers_take(meta_readers_of(one), &db, err);
 
+    if (rc != 0) {
+        return rc;
+    }
     for (struct meta_run *r = runs; r < runs + count && rc == 0; r++) {
         sqlite3_stmt *s;
         if (r > runs && r->hi == r[-1].hi && r->lo == r[-1].lo) {
             *r = r[-1];
-        } else if (!r->known) {
+        } else if (!r->named) {
             s = meta_db_stmt(db, STMT_RUN_GET);
             bind_u64(s, 1, r->hi);
             bind_u64(s, 2, r->lo);
-            r->known = meta_read_step(db, s, &rc, err) == 1;
-            r->named = r->known && column_u64(s, 0) > 0;
+            if (meta_read_step(db, s, &rc, err) == 1) {
+                r->known = true;
+                r->named = column_u64(s, 0) > 0;
+            }
         }
     }
     meta_read_end(one, db);
     return rc;
 }
 
-int meta_runs_find(struct meta *m, struct meta_run *runs, size_t count,
-                   struct err *err)
+static bool all_named(const struct meta_run *runs, size_t count)
+{
+    while (count > 0 && runs[count - 1].named) {
+        count--;
+    }
+    return count == 0;
+}
+
+static void set_all(struct meta_run *runs, size_t count, bool value)
+{
+    for (size_t i = 0; i < count; i++) {
+        runs[i].known = runs[i].named = value;
+    }
+}
+
+static int find(struct meta *m, bool current, struct meta_run *runs,
+                size_t count, struct err *err)
 {
     int rc = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        runs[i].known = runs[i].named = false;
-    }
-    for (unsigned i = 0; i < meta_partitions(m) && count > 0 && rc == 0; i++) {
-        rc = find_in(meta_partition(m, i), runs, count, err);
+    set_all(runs, count, false);
+    for (unsigned i = 0; i < meta_partitions(m) && !all_named(runs, count);
+         i++) {
+        rc = find_in(meta_partition(m, i), current, runs, count, err);
+        if (rc != 0) {
+            set_all(runs, count, true);
+        }
     }
     return rc;
+}
+
+int meta_runs_find(struct meta *m, struct meta_run *runs, size_t count,
+                   struct err *err)
+{
+    return find(m, true, runs, count, err);
+}
+
+int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
+                           struct err *err)
+{
+    return find(m, false, runs, count, err);
 }

@@ -1,5 +1,5 @@
-/* meta_runs.h: looks up many runs at once. A run is the set of chunks that one
- * upload wrote.
+/* meta_runs.h: what the catalogue knows of runs. A run is the set of chunks
+ * that one upload wrote.
  *
  * Threads: any that may wait for the catalogue.
  */
@@ -14,13 +14,17 @@ struct err;
 struct meta;
 
 struct meta_run {
-    uint64_t hi, lo;
-    bool known; /* as in meta_run_known */
-    bool named; /* as in meta_run_named */
+    uint64_t hi, lo; /* the id of any of its chunks, without the low 24 bits */
+    bool known;      /* an object, a part or the garbage list refers to it */
+    bool named;      /* an object or a part does, so its bytes are needed */
 };
 
-/* Sets @known and @named in each of the @count @runs. */
+/* Sets @known and @named in each of the @count @runs. An error sets both, so
+ * that the caller deletes nothing. */
 int meta_runs_find(struct meta *m, struct meta_run *runs, size_t count,
                    struct err *err);
+/* The same in this server's copy, without a read barrier. */
+int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
+                           struct err *err);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "meta/read/meta_runs.h"
 #include "meta/read/meta_timeline.h"
 #include "object/object_gc.h"
 #include "store/jobs/job.h"
@@ -15,32 +16,31 @@ struct orphans {
     bool unsure;        /* of a shard of the present drive */
 };
 
-static int find_run(struct store *store, uint64_t hi, uint64_t lo, bool *known)
+static int find_run(struct store *store, struct meta_run *run)
 {
     /* Nearly all runs are in the local copy, which needs no leader. */
-    int rc = meta_run_find(store->meta, false, hi, lo, known, NULL);
+    int rc = meta_runs_find_locally(store->meta, run, 1, NULL);
 
-    if (rc != 0 || *known || store->cluster == NULL) {
+    if (rc != 0 || run->known || store->cluster == NULL) {
         return rc;
     }
     /* In this order: a put that had ended when its server was asked is in the
      * catalogue by then. */
-    rc = cluster_put_in_flight(store->cluster, hi, lo, known);
-    return rc != 0 || *known
-               ? rc
-               : meta_run_find(store->meta, true, hi, lo, known, NULL);
+    rc = cluster_put_in_flight(store->cluster, run->hi, run->lo, &run->known);
+    return rc != 0 || run->known ? rc
+                                 : meta_runs_find(store->meta, run, 1, NULL);
 }
 
 static bool is_known(void *arg, uint64_t hi, uint64_t lo)
 {
     struct orphans *o = arg;
-    bool known = true;
+    struct meta_run run = {.hi = hi, .lo = lo};
 
     /* One question without an answer ends the search, because each further one
      * could take as long. */
-    o->unsure = o->unsure || !job_goes_on(o->job) ||
-                find_run(o->store, hi, lo, &known) != 0;
-    return known || o->unsure;
+    o->unsure =
+        o->unsure || !job_goes_on(o->job) || find_run(o->store, &run) != 0;
+    return run.known || o->unsure;
 }
 
 static bool may_delete(void *arg, const struct object_orphans *found)

@@ -44,7 +44,7 @@ struct seen_drive {
 struct witness {
     struct store *store;
     struct job *job;
-    atomic_bool waits; /* the job wants to be woken by the next change */
+    atomic_bool waits;    /* the job wants to be woken by the next change */
     unsigned busy_rounds; /* only the job uses it */
     atomic_bool rolled_back;
     atomic_bool

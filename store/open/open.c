@@ -23,6 +23,7 @@
 #include "meta/format.h"
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
+#include "meta/read/meta_runs.h"
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "store/identity/access.h"
@@ -337,8 +338,10 @@ static int open_meta(struct store *store, struct err *err)
 static bool is_wanted(void *arg, uint64_t hi, uint64_t lo)
 {
     struct store *store = arg;
+    struct meta_run run = {.hi = hi, .lo = lo};
 
-    return meta_run_named(store->meta, hi, lo);
+    meta_runs_find(store->meta, &run, 1, NULL);
+    return run.named;
 }
 
 static int open_objects(struct store *store, const struct map_list *maps,

@@ -17,6 +17,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "meta/meta.h"
+#include "meta/read/meta_runs.h"
 
 #define STORE_SEGMENT (256 << 10)
 #define STORE_WAIT_MS 60000
@@ -114,6 +115,14 @@ static inline void loose_done(struct meta_proposal *p)
         ++*l->other;
     }
     latch_signal(l->latch);
+}
+
+static inline struct meta_run find_run(struct meta *m, uint64_t hi, uint64_t lo)
+{
+    struct meta_run run = {.hi = hi, .lo = lo};
+
+    meta_runs_find(m, &run, 1, NULL);
+    return run;
 }
 
 /* Propose all of them at once and wait; gives how many were refused. */

@@ -212,8 +212,8 @@ static void no_damaged_page_gives_a_wrong_answer(void **state)
         rc = meta_open(&look, &s->m, NULL);
         if (rc == 0) {
             failed += failing(s->m);
-            kept += meta_run_known(s->m, 1, 1 << 24) &&
-                    meta_run_named(s->m, 1, 1 << 24);
+            kept += find_run(s->m, 1, 1 << 24).known &&
+                    find_run(s->m, 1, 1 << 24).named;
             scrub(s->m);
             assert_true(meta_damaged(s->m));
             stop(s);

@@ -249,7 +249,7 @@ static void garbage_and_uploads_are_found_by_their_ids(void **state)
         assert_int_equal(meta_part_at(s.m, p.body, 3, &part, NULL), 0);
         assert_memory_equal(part.manifest, manifest, sizeof manifest);
         meta_part_free(&part);
-        assert_true(meta_run_known(s.m, i + 1, 0));
+        assert_true(find_run(s.m, i + 1, 0).known);
         assert_int_equal(put(s.m, key, "instead"), 0);
     }
     assert_int_equal(meta_uploads_older(s.m, 1000, 100, &uploads, &count, NULL),

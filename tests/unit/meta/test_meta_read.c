@@ -281,9 +281,9 @@ static void runs_are_known_until_their_garbage_is_done(void **state)
     hi = load_u64(manifest + 8);
     lo = load_u64(manifest + 16);
     bucket_create(m, "b");
-    assert_false(meta_run_known(m, hi, lo));
+    assert_false(find_run(m, hi, lo).known);
     make_multipart(m, id, 100);
-    assert_true(meta_run_known(m, hi, lo));
+    assert_true(find_run(m, hi, lo).known);
     assert_int_equal(meta_each_manifest(m, walk_one, &w, NULL), 0);
     assert_int_equal(w.count, 4); /* part 1 was not listed: garbage */
     assert_int_equal(w.parts, 4);
@@ -292,7 +292,7 @@ static void runs_are_known_until_their_garbage_is_done(void **state)
     assert_int_equal(w.count, 2);
     command_object_delete(&b, "b", "big", NULL, 70);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
-    assert_true(meta_run_known(m, hi, lo));
+    assert_true(find_run(m, hi, lo).known);
     assert_int_equal(meta_garbage_list(m, 70, 9, &g, &n, NULL), 0);
     assert_int_equal(n, 1); /* the part that was dropped at time 6 */
     meta_garbage_free(&g[0]);
@@ -306,7 +306,7 @@ static void runs_are_known_until_their_garbage_is_done(void **state)
         meta_garbage_free(&g[i]);
     }
     free(g);
-    assert_false(meta_run_known(m, hi, lo));
+    assert_false(find_run(m, hi, lo).known);
     verify(m);
     buf_free(&b);
     meta_close(m);
