@@ -602,6 +602,9 @@ def test_accounts(machines):
     assert "old key ends" in m.run("ACCOUNTS.md", "godwit key rotate", key)
     assert key["GWOLD"] in m.run("ACCOUNTS.md", "godwit key ls")
     m.run("ACCOUNTS.md", "godwit key rm", key)
+    m.sh("godwit mb s3://photos")
+    assert "root" in m.run("ACCESS.md", "godwit access who")
+    assert m.run("ACCESS.md", "godwit access can").startswith("yes")
 
 
 def test_nothing_is_left():

@@ -648,7 +648,7 @@ def test_a_bucket_tells_a_target(page, store):
     page.press("Add notification")
     page.fill(prefix="in/", suffix=".jpg")
     page.press("Add")
-    page.sees(".jpg", "table")
+    page.sees(".jpg", '[aria-label="Event notifications"]')
     rule, = s3.get_bucket_notification_configuration(Bucket="loud")["QueueConfigurations"]
     assert rule["QueueArn"].endswith(":hook") and rule["Events"] == ["s3:ObjectCreated:*"]
     page.go("#/events")
