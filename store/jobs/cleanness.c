@@ -50,7 +50,8 @@ int cleanness_read(struct store *store, struct cleanness *c, struct err *err)
         rc = find_aside(store, &c->aside, err);
     }
     c->own = store->cluster != NULL ? cluster_server(store->cluster) : 1;
-    c->root_entry = root.entry;
+    /* Until then the old key stays in its file (root_change_end). */
+    c->root_entry = store_may_delete(store, NULL) ? root.entry : 0;
     c->partitions = meta_partitions(store->meta);
     c->servers = mem_calloc(count + 1, sizeof *c->servers);
     for (size_t i = 0; i < count; i++) {

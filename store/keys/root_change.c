@@ -187,7 +187,8 @@ void root_change_serve(struct store *store)
                                                     .save = save});
 }
 
-/* A file that cannot be replaced has an alarm, or holds the operator's keys. */
+/* A file that cannot be replaced has an alarm, or holds the operator's keys.
+ * While deletion is paused, a catalogue that was set aside may need the key. */
 void root_change_end(struct store *store)
 {
     struct master_roots own;
@@ -201,7 +202,8 @@ void root_change_end(struct store *store)
         own.keys.count--;
     }
     if (own.keys.count < count && !is_provided(store) &&
-        atomic_load(&changing) == 0 && root_file_may_write(store, NULL) == 0) {
+        atomic_load(&changing) == 0 && root_file_may_write(store, NULL) == 0 &&
+        (store->witness == NULL || store_may_delete(store, NULL))) {
         if (root_file_write(store, &own.keys, &err) == 0) {
             log_line(LOG_INFO, "the old root key was removed", NULL);
         } else {
@@ -237,16 +239,6 @@ int root_save(struct store *store, struct err *err)
     return rc;
 }
 
-/* Gets a new key, or the one that is left from a change that was cut off. */
-static void draw(const struct master_roots *own, uint8_t out[ROOT_KEY])
-{
-    if (own->keys.count > 0 && !(own->in_use & 1)) {
-        memcpy(out, own->keys.key[0], ROOT_KEY);
-    } else {
-        rng_bytes(out, ROOT_KEY);
-    }
-}
-
 /* The new key and the present one. */
 static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
                   struct err *err)
@@ -261,7 +253,7 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
     if (!own.has_current) {
         rc = err_set(err, ERR_PRECONDITION, "this server has no root key");
     } else if (!is_provided(store)) {
-        draw(&own, keys);
+        rng_bytes(keys, ROOT_KEY);
     } else if ((rc = root_source_read(store, &theirs, err)) == 0) {
         memcpy(keys, theirs.key[0], ROOT_KEY);
     } else {
@@ -367,19 +359,16 @@ int root_may_replace_lost(struct store *store, struct err *err)
 int root_replace_lost(struct store *store, struct err *err)
 {
     uint8_t keys[2 * ROOT_KEY];
-    struct master_roots own;
     int rc;
 
     atomic_fetch_add(&changing, 1);
-    master_keys_roots(store, &own);
-    draw(&own, keys);
+    rng_bytes(keys, ROOT_KEY);
     memcpy(keys + ROOT_KEY, keys, ROOT_KEY);
     rc = change_to(store, keys, err);
     if (rc == 0) {
         rc = master_keys_renew(store, keys, err);
     }
     mem_wipe(keys, sizeof keys);
-    mem_wipe(&own, sizeof own);
     atomic_fetch_sub(&changing, 1);
     root_file_watch(store);
     return rc;

@@ -10,10 +10,10 @@
  *      so that the files keep no trace of them (meta/meta_wipe.c).
  *
  * A crash between two steps does no harm, because the server then has both
- * keys, and the catalogue says which one is current. A rotation that stopped
- * before step 2 restarts with the same new key. Each wrapped master key records
- * which root key wrapped it, so the catalogue refuses a master key from a
- * server that missed the rotation.
+ * keys, and the catalogue says which one is current. Every rotation draws its
+ * own key: an unused one in the file may have encrypted a later backup. Each
+ * wrapped master key records which root key wrapped it, so the catalogue
+ * refuses a master key from a server that missed the rotation.
  *
  * The steps are the same for every key source (store/keys/root_source.h). But
  * if the source is not DATA/master.key, the operator must add the new key and

@@ -116,10 +116,29 @@ def test_the_newer_root_key_outlives_a_restore(store):
     store.cli("kms", "root", "rotate")
     new = fill(store, "new", headers=SSE)
     restore(store, "--force", "--master-key", store.backup + ".key")
-    let_jobs_run(store.start())
+    store.start().cli("kms", "root", "rotate")
+    let_jobs_run(store)
     store.stop()
     undo_restore(store.data)
     assert_has(store.start(), new)
+
+
+def test_a_rotation_after_a_restore_makes_a_key_that_no_backup_has(store):
+    def keys():
+        with open(store.data + "/master.key") as file:
+            return set(file.read().split())
+
+    back_up(store)
+    shutil.copy(store.data + "/master.key", store.backup + ".key")
+    store.cli("kms", "root", "rotate")
+    restore(store, "--force", "--master-key", store.backup + ".key")
+    earlier = keys()
+    number = erase(store.start(), "s3://bkt/k")
+    store.cli("kms", "root", "rotate")
+    assert earlier < keys() and erasures(store)[number]["in_backups"]
+    store.cli("catalogue", "resume", "--yes")
+    eventually(lambda: not earlier & keys())
+    assert len(keys()) == 1 and not erasures(store)[number]["in_backups"]
 
 
 def test_resume_lets_rules_and_garbage_collection_run(store):
