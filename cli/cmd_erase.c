@@ -236,7 +236,9 @@ static void print_state(const char *e)
     char time[40];
 
     printf("%s", state);
-    if (strcmp(state, "blocked") == 0) {
+    if (strcmp(state, "blocked") == 0 && held + retained == 0) {
+        printf(": it goes on when deletion is not paused");
+    } else if (strcmp(state, "blocked") == 0) {
         printf(": %llu on hold, %llu retained", (unsigned long long)held,
                (unsigned long long)retained);
         if (until > 0) {

@@ -118,7 +118,7 @@ int lost_erasures_list(struct lost_erasures *l, size_t first,
         struct lost_erasure *e = &l->items[i];
         sqlite3_reset(q.row);
         bind_u64(q.row, 1, e->request.id);
-        while (!lost_erasure_is_whole(e) && query_next(&q)) {
+        while (query_next(&q)) {
             struct meta_erased *v = add_version(e);
             v->key = meta_column_text(q.row, 0);
             v->version = column_u64(q.row, 1);

@@ -21,7 +21,7 @@ struct lost_erasure {
     uint64_t era; /* of the catalogue that had it */
     /* Its number, state, time, and the fields of struct command_erase. */
     struct meta_erase request;
-    /* The versions that it had erased, unless lost_erasure_is_whole. */
+    /* The versions that it had erased, as far as it lists them. */
     struct meta_erased *erased;
     size_t erased_count;
 };

@@ -89,6 +89,21 @@ static int add_request(struct store *store, const struct lost_erasure *lost,
     return rc;
 }
 
+/* Gets the version @v. Returns ERR_NOT_FOUND if the catalogue lacks it. */
+static int get_version(struct meta *m, const char *bucket,
+                       const struct meta_erased *v, struct meta_object *o,
+                       struct err *err)
+{
+    int rc = meta_version_get(m, bucket, v->key, v->version, false, o, err);
+    bool other = rc == 0 && (o->size_bytes != v->size_bytes ||
+                             strcmp(o->etag, v->etag) != 0);
+
+    return other || rc == ERR_NO_BUCKET || rc == ERR_NO_KEY ||
+                   rc == ERR_NO_VERSION
+               ? ERR_NOT_FOUND
+               : rc;
+}
+
 /* Adds the version @v to @items, if the catalogue has it. */
 static int find_version(struct meta *m, const char *bucket,
                         const struct meta_erased *v,
@@ -96,17 +111,49 @@ static int find_version(struct meta *m, const char *bucket,
                         struct err *err)
 {
     struct meta_object o = {0};
-    int rc = meta_version_get(m, bucket, v->key, v->version, false, &o, err);
+    int rc = get_version(m, bucket, v, &o, err);
 
-    if (rc == 0 && o.size_bytes == v->size_bytes &&
-        strcmp(o.etag, v->etag) == 0) {
+    if (rc == 0) {
         items[(*count)++] = (struct command_erased){
             v->key, v->version, o.modified_ms, o.size_bytes,
             v->how == META_ERASED_SHARED ? META_ERASED_BYTES : v->how};
     }
     meta_object_free(&o);
-    return rc == ERR_NO_BUCKET || rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0
-                                                                           : rc;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int lift(struct meta *m, enum command_type type, const char *bucket,
+                const struct meta_erased *v, struct err *err)
+{
+    const struct command_more more = {.version = v->version, .bypass = true};
+    struct buf command = {0};
+
+    command_object_set(&command, type, bucket, v->key, &more, clock_real_ms());
+    return propose(m, &command, err);
+}
+
+/* That a version was erased proves that its legal hold and its governance
+ * retention had been lifted, even if the backup still has them. */
+static int unlock_listed(struct meta *m, const struct lost_erasure *lost,
+                         struct err *err)
+{
+    const char *bucket = lost->request.bucket;
+    int rc = 0;
+
+    for (size_t i = 0; i < lost->erased_count && rc == 0; i++) {
+        const struct meta_erased *v = &lost->erased[i];
+        struct meta_object o = {0};
+        rc = get_version(m, bucket, v, &o, err);
+        if (rc == 0 && o.hold) {
+            rc = lift(m, COMMAND_OBJECT_HOLD, bucket, v, err);
+        }
+        if (rc == 0 && o.lock == META_LOCK_GOVERNANCE) {
+            rc = lift(m, COMMAND_OBJECT_RETAIN, bucket, v, err);
+        }
+        rc = rc == ERR_NOT_FOUND || rc == ERR_RETAINED ? 0 : rc;
+        meta_object_free(&o);
+    }
+    return rc;
 }
 
 /* Erases the versions that the request had erased, and ends it if it had ended.
@@ -153,7 +200,9 @@ static int repeat(struct store *store, const struct lost_erasure *lost,
     if (rc != 0 || state == META_ERASE_DONE || state == META_ERASE_CANCELLED) {
         return rc;
     }
-    if (state == 0 && (rc = add_request(store, lost, id, err)) == 0) {
+    rc = unlock_listed(store->meta, lost, err);
+    if (rc == 0 && state == 0 &&
+        (rc = add_request(store, lost, id, err)) == 0) {
         log_errf(LOG_INFO,
                  "an erasure from before the restore is applied again",
                  "number %llu", (unsigned long long)id);

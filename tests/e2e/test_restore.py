@@ -302,3 +302,23 @@ def test_the_files_that_the_manual_lists_are_enough(make_server, tmp, cluster):
     restore(s)
     assert_has(s.start(), bodies)
     assert s.raw().put("bkt", "more", blob(LARGE)).status == 200
+
+
+def test_a_lock_that_was_lifted_for_an_erasure_does_not_come_back(store):
+    s3 = store.s3
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    hold = {"ObjectLockLegalHoldStatus": "ON"}
+    for key, lock in {"p/held": hold, "p/stays": hold, "p/retained": {
+            "ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": FOR_EVER}}.items():
+        s3.put_object(Bucket="locked", Key=key, Body=b"x", **lock)
+    back_up(store)
+    s3.put_object_legal_hold(Bucket="locked", Key="p/held", LegalHold={"Status": "OFF"})
+    erase(store, "s3://locked/p/held")
+    s3.put_object_retention(Bucket="locked", Key="p/retained", Retention={},
+                            BypassGovernanceRetention=True)
+    erase(store, "s3://locked/p/", "--recursive")
+    restore(store, "--force")
+    store.start()
+    assert [v["Key"] for v in s3.list_object_versions(Bucket="locked")["Versions"]] == [
+        "p/stays"]
+    assert s3.head_object(Bucket="locked", Key="p/stays")["ObjectLockLegalHoldStatus"] == "ON"
