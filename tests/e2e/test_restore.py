@@ -3,6 +3,7 @@ until it is confirmed, gives out no identifier twice, and can be undone.
 
 Method: a single server whose flags make it delete at once what it thinks it
 may."""
+import base64
 import json
 import os
 import shutil
@@ -322,3 +323,28 @@ def test_a_lock_that_was_lifted_for_an_erasure_does_not_come_back(store):
     assert [v["Key"] for v in s3.list_object_versions(Bucket="locked")["Versions"]] == [
         "p/stays"]
     assert s3.head_object(Bucket="locked", Key="p/stays")["ObjectLockLegalHoldStatus"] == "ON"
+
+
+def test_a_receipt_does_not_confirm_replicas_that_a_restore_has_forgotten(store, make_server, tmp):
+    remote = make_server()
+    for s in store, remote:
+        s.client().create_bucket(Bucket="linked")
+        s.client().put_bucket_versioning(Bucket="linked",
+                                         VersioningConfiguration={"Status": "Enabled"})
+    with open(tmp + "/secret", "w") as file:
+        file.write(remote.credentials[1])
+    store.cli("remote", "add", "dr", remote.endpoint, "--access-key", remote.credentials[0],
+              "--secret-key-file", tmp + "/secret")
+    store.cli("link", "add", "linked", "dr")
+    back_up(store)
+    store.s3.put_object(Bucket="linked", Key="ann", Body=b"x")
+    eventually(lambda: remote.raw().get("linked", "ann").status == 200)
+    remote.stop()
+    number = erase(store, "s3://linked/ann")
+    restore(store, "--force")
+    for aside in asides(store.data):
+        shutil.rmtree(aside)
+    store.start().cli("catalogue", "resume", "--yes")
+    eventually(lambda: store.cli("receipt", "get", str(number), check=False).returncode == 0)
+    payload = store.cli("receipt", "get", str(number)).stdout.split(b".")[1]
+    assert json.loads(base64.urlsafe_b64decode(payload + b"=="))["replicas"] == "unknown"
