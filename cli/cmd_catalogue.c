@@ -215,6 +215,11 @@ static int confirm_restore(const struct meta_rebuild *r, const char *report,
     printf("The backup is of %s UTC, log entry %llu.\n",
            cli_time(r->made_ms, made), (unsigned long long)r->applied);
     print_report(*report != '\0' ? report : "No later change is known here.");
+    if (r->member) {
+        printf(
+            "Other servers may know of later changes, such as legal holds. "
+            "Run this with --dry-run on each of them before you resume.\n");
+    }
     return o->dry_run ? ERR_CLOSED : 0;
 }
 
