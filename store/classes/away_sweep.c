@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -209,6 +210,23 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
     }
 }
 
+static void show_missing(uint64_t count)
+{
+    static const struct alarm_kind alarm = {
+        "class-data-missing",
+        "A remote store has lost data of a storage class.",
+        "godwit class ls names the class, and godwit explain --lost the "
+        "objects. Put the data back and run godwit class check, or delete "
+        "those objects."};
+
+    if (count > 0) {
+        alarm_raise(&alarm, 0, "Objects and parts that are missing: %llu.",
+                    (unsigned long long)count);
+    } else {
+        alarm_clear(&alarm, 0);
+    }
+}
+
 static uint64_t sweep_round(void *state)
 {
     struct sweep *s = state;
@@ -229,6 +247,7 @@ static uint64_t sweep_round(void *state)
         metric_set(s->bytes, (int64_t)count.bytes);
         metric_set(s->missing, (int64_t)count.missing);
         metric_set(s->to_delete, (int64_t)count.unused);
+        show_missing(count.missing);
     }
     return interval < ROUND_MS ? interval : ROUND_MS;
 }

@@ -20,6 +20,7 @@ import time
 import botocore.exceptions
 import pytest
 
+from mistakes import alarms
 from receiver import Receiver
 from server import PARTITIONS, run_godwit
 from traces import files_with
@@ -333,8 +334,10 @@ def test_a_loss_at_the_remote_is_noticed(store, vault):
     wait(lambda: store.server.metrics()["godwit_away_missing"] == 1)
     with refused(503):
         store.get("lost")
+    wait(lambda: alarms(store.server) == {"class-data-missing"})
     vault.objects[piece] = stored
     assert store.compare()["missing"] == 0
+    wait(lambda: not alarms(store.server))
     assert set(vault.objects) == kept
 
 
