@@ -134,7 +134,7 @@ def test_a_rotation_after_a_restore_makes_a_key_that_no_backup_has(store):
     store.cli("kms", "root", "rotate")
     restore(store, "--force", "--master-key", store.backup + ".key")
     earlier = keys()
-    number = erase(store.start(), "s3://bkt/k")
+    number = erase(store.start(), "s3://bkt/k", "--recursive")
     store.cli("kms", "root", "rotate")
     assert earlier < keys() and erasures(store)[number]["in_backups"]
     store.cli("catalogue", "resume", "--yes")
@@ -333,8 +333,8 @@ def test_a_receipt_does_not_confirm_replicas_that_a_restore_has_forgotten(store,
                                          VersioningConfiguration={"Status": "Enabled"})
     with open(tmp + "/secret", "w") as file:
         file.write(remote.credentials[1])
-    store.cli("remote", "add", "dr", remote.endpoint, "--access-key", remote.credentials[0],
-              "--secret-key-file", tmp + "/secret")
+    store.cli("remote", "add", "dr", "--url", remote.endpoint,
+              "--access-key", remote.credentials[0], "--secret-file", tmp + "/secret")
     store.cli("link", "add", "linked", "dr")
     back_up(store)
     store.s3.put_object(Bucket="linked", Key="ann", Body=b"x")

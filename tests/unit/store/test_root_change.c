@@ -184,15 +184,15 @@ static void keys_of_the_operator_are_his_to_change(void **state)
     assert_int_equal(start(w), 0);
     assert_int_equal(root_change(&w->g, &err), ERR_PRECONDITION);
     assert_non_null(strstr(err.text, "put the new key on a line above"));
-    write_keys(w, w->own, 9, NULL);
-    assert_int_equal(root_change(&w->g, &err), ERR_PRECONDITION);
-    assert_non_null(strstr(err.text, "the current key on the second"));
-    assert_opens(w);
     write_keys(w, w->own, 9, old.key[0]);
     assert_int_equal(root_change(&w->g, NULL), 0);
     assert_opens(w);
     assert_int_equal(file(w).count, 2); /* nor is it ours to take away */
     write_keys(w, w->own, 9, NULL);
+    assert_int_equal(start(w), 0);
+    assert_opens(w);
+    write_keys(w, w->own, 10, NULL); /* the current key was lost */
+    assert_int_equal(root_change(&w->g, NULL), 0);
     assert_int_equal(start(w), 0);
     assert_opens(w);
     w->options.master_key = NULL;
