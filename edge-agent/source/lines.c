@@ -15,7 +15,6 @@
 #include "policy/json_tree.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
-#define REPLACEMENT "\xef\xbf\xbd"
 
 _Static_assert(3 * LINES_TEXT_MAX + WRAPPING_MAX <= INTAKE_SMALL,
                "any line fits into an object of one record");
@@ -60,7 +59,27 @@ size_t lines_cut(const char *p, size_t len, bool at_end, struct line *out)
     return out->len;
 }
 
-void lines_put_string(struct buf *out, const char *p, size_t len)
+static bool is_control(unsigned char c)
+{
+    return c < ' ' && c != '\n' && c != '\t';
+}
+
+/* JSON needs six bytes for a control character. With a quarter of them, a text
+ * still grows at most threefold. */
+bool lines_need_percent(const char *p, size_t len)
+{
+    size_t controls = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (p[i] == '\0') {
+            return true; /* many parsers refuse it, and so does redaction */
+        }
+        controls += is_control((unsigned char)p[i]);
+    }
+    return controls > len / 4 || !text_utf8(p, len);
+}
+
+void lines_put_string(struct buf *out, const char *p, size_t len, bool percent)
 {
     buf_char(out, '"');
     for (size_t at = 0, n; at < len; at += n) {
@@ -71,12 +90,12 @@ void lines_put_string(struct buf *out, const char *p, size_t len)
         } else if (c == '"' || c == '\\') {
             buf_char(out, '\\');
             buf_char(out, (char)c);
-        } else if (c >= ' ' && c < 0x80) {
+        } else if (c >= ' ' && c < 0x80 && !(percent && c == '%')) {
             buf_char(out, (char)c);
         } else if (c >= 0x80 && n <= len - at && text_utf8(p + at, n)) {
             buf_append(out, p + at, n);
         } else {
-            buf_str(out, REPLACEMENT);
+            buf_printf(out, percent ? "%%%02X" : "\\u%04x", c);
             n = 1;
         }
     }
@@ -202,12 +221,12 @@ static void add_record(struct lines *l, bool timed, const void *rest,
     }
 }
 
-void lines_add_members(struct lines *l, const struct buf *members)
+void lines_add_members(struct lines *l, const struct buf *members, bool percent)
 {
     struct buf rest = {0};
 
     buf_append(&rest, members->data, members->len);
-    buf_char(&rest, '}');
+    buf_str(&rest, percent ? ",\"encoding\":\"percent\"}" : "}");
     add_record(l, true, rest.data, rest.len);
     buf_wipe(&rest);
 }
@@ -243,21 +262,21 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
 }
 
 static void put_member(struct buf *members, const char *name,
-                       const struct buf *text, bool split)
+                       const struct buf *text, bool split, bool percent)
 {
     buf_printf(members, ",\"%s\":", name);
-    lines_put_string(members, (const char *)text->data, text->len);
+    lines_put_string(members, (const char *)text->data, text->len, percent);
     buf_str(members, split ? ",\"split\":true" : "");
 }
 
 bool lines_put_text(struct lines *l, const char *name, const struct line *text,
-                    struct buf *members)
+                    bool percent, struct buf *members)
 {
     struct buf kept = {0};
     bool allowed = redact(l, text, &kept);
 
     if (allowed) {
-        put_member(members, name, &kept, text->split);
+        put_member(members, name, &kept, text->split, percent);
     }
     buf_wipe(&kept);
     return allowed;
@@ -296,8 +315,9 @@ void lines_add(struct lines *l, const struct line *line)
 
     if (line->len > 0 && redact(l, line, &kept) &&
         (line->split || !add_object(l, &kept))) {
-        put_member(&members, "line", &kept, line->split);
-        lines_add_members(l, &members);
+        bool percent = lines_need_percent((const char *)kept.data, kept.len);
+        put_member(&members, "line", &kept, line->split, percent);
+        lines_add_members(l, &members, percent);
     }
     buf_wipe(&kept);
     buf_wipe(&members);

@@ -8,6 +8,8 @@
  * A line that is a JSON object is kept, and gets a member "time" if it has
  * none. Any other becomes {"time":...,"line":"..."}. The rules for redaction
  * apply to each line before it is wrapped, so a refused line costs no other.
+ * If the bytes of a line are not text, its strings are percent-encoded, and it
+ * gets the member "encoding":"percent".
  *
  * Threads: the agent's loop.
  */
@@ -24,7 +26,7 @@ struct lines;
 struct loop;
 
 /* Longer lines are split. Three times as much must fit into one record of the
- * spool, because an invalid byte becomes U+FFFD. */
+ * spool, because a percent-encoded byte takes three. */
 #define LINES_TEXT_MAX (16U * 1024)
 #define LINES_RETRY_MS 2000 /* after the spool refused an object */
 
@@ -60,12 +62,13 @@ void lines_on_store(struct lines *l, void (*fn)(void *arg, uint64_t id),
 bool lines_room(struct lines *l, size_t len);
 void lines_add(struct lines *l, const struct line *line);
 /* Adds the JSON object with "time" and then the @members, which each begin with
- * a comma. */
-void lines_add_members(struct lines *l, const struct buf *members);
+ * a comma. @percent says that their strings are percent-encoded. */
+void lines_add_members(struct lines *l, const struct buf *members,
+                       bool percent);
 /* Appends ,"NAME":"TEXT" to @members, with the text redacted. Returns false,
  * and counts the line as rejected, if the rules refuse the text. */
 bool lines_put_text(struct lines *l, const char *name, const struct line *text,
-                    struct buf *members);
+                    bool percent, struct buf *members);
 /* Counts a line that was dropped. */
 void lines_reject(struct lines *l, const char *why);
 
@@ -81,8 +84,11 @@ uint64_t lines_waiting(const struct lines *l);
  * out->split is set. Returns how many bytes that takes, or 0 if more are
  * needed. With @at_end the last line needs no newline. */
 size_t lines_cut(const char *p, size_t len, bool at_end, struct line *out);
-/* Appends a JSON string. Invalid UTF-8 and control characters other than tab
- * and newline become U+FFFD. */
-void lines_put_string(struct buf *out, const char *p, size_t len);
+/* Returns true unless the bytes are text: valid UTF-8 without NUL, of which at
+ * most a quarter is control characters other than tab and newline. */
+bool lines_need_percent(const char *p, size_t len);
+/* Appends a JSON string. With @percent, %XX stands for each '%', each such
+ * control character and each byte of invalid UTF-8. */
+void lines_put_string(struct buf *out, const char *p, size_t len, bool percent);
 
 #endif

@@ -50,9 +50,12 @@ static void take_message(struct lines *lines, const struct line *line)
         "timestamp", "host", "app", "procid", "msgid", "data", "message"};
     struct syslog_message m;
     struct buf members = {0};
-    bool allowed = true;
+    bool allowed = true, percent = false;
 
     syslog_parse(line->text, line->len, &m);
+    for (int f = 0; f < SYSLOG_FIELDS; f++) {
+        percent |= lines_need_percent(m.fields[f].text, m.fields[f].len);
+    }
     if (m.priority >= 0) {
         buf_printf(&members, ",\"facility\":%d,\"severity\":%d", m.priority / 8,
                    m.priority % 8);
@@ -61,14 +64,15 @@ static void take_message(struct lines *lines, const struct line *line)
         const struct line field = {m.fields[f].text, m.fields[f].len,
                                    line->split && f == SYSLOG_MESSAGE};
         if (field.len > 0 && f >= SYSLOG_DATA) { /* free text */
-            allowed = lines_put_text(lines, names[f], &field, &members);
+            allowed =
+                lines_put_text(lines, names[f], &field, percent, &members);
         } else if (field.len > 0) {
             buf_printf(&members, ",\"%s\":", names[f]);
-            lines_put_string(&members, field.text, field.len);
+            lines_put_string(&members, field.text, field.len, percent);
         }
     }
     if (allowed && members.len > 0) {
-        lines_add_members(lines, &members);
+        lines_add_members(lines, &members, percent);
     }
     buf_wipe(&members);
 }

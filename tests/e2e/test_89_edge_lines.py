@@ -10,6 +10,7 @@ import shutil
 import socket
 import subprocess
 import time
+import urllib.parse
 
 import pytest
 
@@ -161,8 +162,23 @@ def test_syslog_by_udp_tcp_and_a_socket(make_device, tmp_path):
         s.sendall(b"<4>last")
     lines = wait_for(d, "syslog", 7)[1:]
     assert [line["message"] for line in lines] == [
-        "su: \ufffd", "a\nbc", "plain", "x" * 16381, "x" * 3619, "last"]
+        "su: %FF", "a\nbc", "plain", "x" * 16381, "x" * 3619, "last"]
     assert [line.get("split") for line in lines[3:]] == [True, True, None]
+
+
+def test_lines_keep_their_bytes(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}", "--command", r"c@1h=printf '\344%%\n'")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})  # it parses each record again
+    lines = ["5% Tür".encode("latin-1"), "あい".encode("shift_jis"), "Tür".encode("utf-16"),
+             b"10AB\x1d21CD 5%", b"\1" * 16384, bytes(range(11, 256))]
+    append(log, b"\n".join(lines) + b"\n")
+    got = wait_for(d, "f", len(lines))
+    assert got[0] == {"line": "5%25 T%FCr", "encoding": "percent"}
+    assert got[3] == {"line": "10AB\x1d21CD 5%"}
+    assert [urllib.parse.unquote_to_bytes(line["line"]) if "encoding" in line
+            else line["line"].encode() for line in got] == lines
+    assert wait_for(d, "c", 1) == [{"line": "%E4%25", "encoding": "percent"}]
 
 
 def test_commands_run_for_ever_or_on_a_timer(make_device):

@@ -15,6 +15,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/syslog_message.h"
 #include "edge-agent/source/tail_place.h"
@@ -42,21 +43,48 @@ static void lines_are_cut_between_characters(void **state)
     free(long_line);
 }
 
+/* Returns the JSON string for the bytes, having checked that it has them all.
+ */
+static const char *encode(const char *p, size_t len, struct buf *b)
+{
+    bool percent = lines_need_percent(p, len);
+    struct buf back = {0};
+    struct json_tree *tree;
+    const char *text;
+
+    buf_clear(b);
+    lines_put_string(b, p, len, percent);
+    assert_in_range(b->len, 2, 3 * len + 2);
+    assert_int_equal(json_tree_read(b->data, b->len, &tree, NULL), 0);
+    text = json_tree_root(tree)->text;
+    for (; *text != '\0'; text++) {
+        char c = *text;
+        if (percent && c == '%') {
+            assert_true(text_unhex(text + 1, 2, &c, 1));
+            text += 2;
+        }
+        buf_char(&back, c);
+    }
+    assert_int_equal(back.len, len);
+    assert_memory_equal(back.data, p, len);
+    json_tree_free(tree);
+    buf_free(&back);
+    return (const char *)b->data;
+}
+
 static void any_bytes_make_a_json_string(void **state)
 {
     struct buf b = {0};
 
     (void)state;
-    lines_put_string(&b, "\"\\\t\xc3\xa4\xc3", 6);
-    assert_string_equal(b.data, "\"\\\"\\\\\\t\xc3\xa4\xef\xbf\xbd\"");
-    for (unsigned i = 0; i < 65536; i += 7) {
-        const char bytes[] = {(char)(i >> 8), (char)i, (char)0x80};
-        struct json_tree *tree;
-        buf_clear(&b);
-        lines_put_string(&b, bytes, sizeof bytes);
-        assert_in_range(b.len, 2, 3 * sizeof bytes + 2);
-        assert_int_equal(json_tree_read(b.data, b.len, &tree, NULL), 0);
-        json_tree_free(tree);
+    assert_string_equal(encode("\"\\\t\xc3\xa4%\x1d", 7, &b),
+                        "\"\\\"\\\\\\t\xc3\xa4%\\u001d\"");
+    assert_string_equal(encode("\xc3\xa4%\x1d\xc3", 5, &b),
+                        "\"\xc3\xa4%25%1D%C3\"");
+    for (unsigned i = 0; i < 65536; i++) {
+        const char bytes[] = {'"', '"', (char)(i >> 8), (char)i, (char)0x80};
+        encode(bytes, 4, &b);
+        encode(bytes + 2, 3, &b);
     }
     buf_free(&b);
 }
