@@ -41,6 +41,31 @@ static size_t cut_frame(const struct line_stream *s, const char *p, size_t len,
     return out->len == want || s->at_end ? out->len : 0;
 }
 
+/* As lines_cut, for a syslog message without a count. A NUL ends it unless more
+ * of it follows. A sender that uses NUL may have newlines in its messages, such
+ * as Python in its tracebacks. */
+static size_t cut_message(struct line_stream *s, const char *p, size_t len,
+                          struct line *out)
+{
+    size_t look = len > LINES_TEXT_MAX ? LINES_TEXT_MAX + 1 : len;
+    const char *nul = memchr(p, '\0', look);
+
+    while (nul != NULL && nul + 1 < p + len && nul[1] != '<') {
+        nul = memchr(nul + 1, '\0', look - (size_t)(nul + 1 - p));
+    }
+    s->uses_nul |= nul != NULL;
+    look = nul != NULL ? (size_t)(nul - p) : look;
+    if (!s->uses_nul || memmem(p, look, "\n<", 2) != NULL) {
+        return lines_cut(p, len, s->at_end, out);
+    }
+    if (nul != NULL) {
+        *out = (struct line){.text = p, .len = look};
+        return look + 1;
+    }
+    return s->at_end || len > LINES_TEXT_MAX ? lines_cut(p, len, s->at_end, out)
+                                             : 0;
+}
+
 /* Decides whether the stream is one JSON value. Returns false if more bytes are
  * needed for that. */
 static bool settle_document(struct line_stream *s)
@@ -82,6 +107,8 @@ static bool take_lines(struct line_stream *s)
         }
         used = s->frame_left > 0
                    ? cut_frame(s, p + at, s->bytes.len - at, &line)
+               : s->framing == FRAMING_SYSLOG
+                   ? cut_message(s, p + at, s->bytes.len - at, &line)
                    : lines_cut(p + at, s->bytes.len - at, s->at_end, &line);
         if (used == 0 || !(room = lines_room(s->lines, line.len))) {
             break;

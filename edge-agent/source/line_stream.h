@@ -19,7 +19,7 @@ enum line_framing {
     FRAMING_LINES,
     /* The same, but if the whole stream is one JSON value, that is one line. */
     FRAMING_DOCUMENT,
-    /* Lines, or "LENGTH SP MESSAGE" (RFC 6587, octet counting). */
+    /* Lines, messages that end in NUL, or "LENGTH SP MESSAGE" (RFC 6587). */
     FRAMING_SYSLOG,
 };
 
@@ -34,6 +34,7 @@ struct line_stream {
     void (*ended)(struct line_stream *s);
 
     bool open, paused, at_end;
+    bool uses_nul;       /* the sender has ended a message with NUL */
     bool has_lines;      /* at least one was taken */
     bool in_line;        /* the last line taken goes on */
     bool in_document;    /* these are the lines of a large JSON value */

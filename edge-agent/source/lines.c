@@ -249,6 +249,32 @@ static bool is_member(const struct line *line)
            memmem(line->text, line->len, "\":", 2) != NULL;
 }
 
+/* Redacts the JSON in a line such as `12:00 app[7]: {"gps":5}`. The line as a
+ * whole has passed as unreadable, so it stays as it is if this fails. */
+static void redact_ending(struct lines *l, struct buf *text)
+{
+    const char *p = (const char *)text->data;
+    const char *json = memchr(p, '{', text->len);
+    struct buf kept = {0};
+    size_t before;
+
+    while (json != NULL && json[1 + strspn(json + 1, " ")] != '"') {
+        json = memchr(json + 1, '{', text->len - (size_t)(json + 1 - p));
+    }
+    before = json != NULL ? (size_t)(json - p) : 0;
+    if (before == 0 || p[text->len - 1] != '}') {
+        return;
+    }
+    buf_append(&kept, p, before);
+    if (intake_redact_text(l->o.intake, l->folder, json, text->len - before,
+                           true, &kept) == 0) {
+        buf_wipe(text);
+        *text = kept;
+    } else {
+        buf_wipe(&kept);
+    }
+}
+
 /* Nobody can tell what the piece of a split line or a lone member belongs to,
  * so they are treated like broken JSON. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
@@ -258,6 +284,7 @@ static bool redact(struct lines *l, const struct line *line, struct buf *out)
         lines_reject(l, "a line cannot be redacted: it is not valid JSON");
         return false;
     }
+    redact_ending(l, out);
     return true;
 }
 

@@ -1,8 +1,8 @@
 /* syslog_message.h: parses one syslog message.
  *
- * Source: RFC 5424, section 6. Of an older message (RFC 3164), which the C
- * library still sends, only the priority is parsed. Whatever does not parse is
- * left in the message, so nothing is lost.
+ * Source: RFC 5424, section 6, and RFC 3164, section 4.1, with the variants
+ * that the C libraries, BusyBox, Go and rsyslog send. Whatever does not parse
+ * is left in the message, so nothing is lost.
  *
  * Pure functions. Threads: any.
  */

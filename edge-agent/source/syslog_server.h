@@ -5,7 +5,7 @@
  * has. While the spool is full, TCP senders wait; datagrams are dropped and
  * counted, because a program must not hang on its log.
  *
- * Source: RFC 5424, RFC 5426 (UDP), RFC 6587 (TCP).
+ * Source: RFC 5424, RFC 3164, RFC 5426 (UDP), RFC 6587 (TCP).
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_SYSLOG_SERVER_H

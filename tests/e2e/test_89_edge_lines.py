@@ -4,6 +4,7 @@ and, from files, exactly once; a device keeps to its data budget.
 Method: agents at a real store that opens what they seal.
 """
 import json
+import logging.handlers
 import os
 import re
 import shutil
@@ -164,6 +165,26 @@ def test_syslog_by_udp_tcp_and_a_socket(make_device, tmp_path):
     assert [line["message"] for line in lines] == [
         "su: %FF", "a\nbc", "plain", "x" * 16381, "x" * 3619, "last"]
     assert [line.get("split") for line in lines[3:]] == [True, True, None]
+
+
+def test_syslog_as_real_senders_write_it(make_device, tmp_path):
+    path = str(tmp_path / "s")
+    d = make_device("--syslog", path, "--syslog", "tcp://127.0.0.1:0")
+    port = int(re.findall(r'for syslog".*port=(\d+)', d.text())[0])
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    for form in [], ["--rfc3164"]:
+        util.run(util.need("logger"), "-u", path, "-t", "app", "--id=7", *form,
+                 '{"gps":1,"a":2}')
+    local, remote = wait_for(d, "syslog", 2)
+    assert local.pop("timestamp") and remote.pop("timestamp") and remote.pop("host")
+    assert local == remote == {"facility": 1, "severity": 5, "app": "app", "procid": "7",
+                               "message": '{"a":2}'}
+    python = logging.handlers.SysLogHandler(("127.0.0.1", port), socktype=socket.SOCK_STREAM)
+    for text in "one", "two\n  lines", 'app: @cee: {"gps": 1}', "a\0b":
+        python.emit(logging.makeLogRecord({"msg": text, "levelname": "INFO"}))
+    assert [line["message"] for line in wait_for(d, "syslog", 6)[2:]] == [
+        "one", "two\n  lines", "app: @cee: {}", "a%00b"]
+    python.close()
 
 
 def test_lines_keep_their_bytes(make_device, tmp_path):

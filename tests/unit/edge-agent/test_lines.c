@@ -119,8 +119,16 @@ static void syslog_messages_are_parsed_or_kept_whole(void **state)
     assert_parsed("<0>1 - - - 7 - [a x=\"\\\"] \"][b]",
                   "0||||7||[a x=\"\\\"] \"][b]|");
     assert_parsed("<13>1 - - - - - [open", "13|||||||1 - - - - - [open");
-    assert_parsed("<13>Oct 11 22:14:15 su: x",
-                  "13|||||||Oct 11 22:14:15 su: x");
+    assert_parsed("<13>Oct 11 22:14:15 su: x", "13|Oct 11 22:14:15||su||||x");
+    assert_parsed("<13>Oct  1 22:14:15 ::1 a/b[7]: x: y",
+                  "13|Oct  1 22:14:15|::1|a/b|7|||x: y");
+    assert_parsed("<13>2003-10-11T22:14:15+02:00 box go[7]:",
+                  "13|2003-10-11T22:14:15+02:00|box|go|7|||");
+    assert_parsed("<13>Oct 1 22:14:15 no tag here",
+                  "13|Oct 1 22:14:15||||||no tag here");
+    assert_parsed("<13>Oct 11 22:14:15 {\"gps\": 1}",
+                  "13|Oct 11 22:14:15||||||{\"gps\": 1}");
+    assert_parsed("<13>error: x", "13|||||||error: x");
     assert_parsed("<192>x", "-1|||||||<192>x");
     assert_parsed("><>x", "-1|||||||><>x");
 }
