@@ -1,17 +1,15 @@
 #include "edge-agent/source/tail.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/source/rotated.h"
 #include "edge-agent/source/tail_place.h"
 
 /* A file is recognized by so many bytes before the offset. Inode numbers are
@@ -19,6 +17,8 @@
 #define CHECK_BYTES 256
 #define COPY_NS ((uint64_t)60 * 1000000000) /* see holds_place */
 #define READ_BYTES (2 * LINES_TEXT_MAX)
+/* So many NULs in place of a line are a hole. No encoding of text has them. */
+#define HOLE_MIN 16
 
 struct tail {
     struct loop *loop;
@@ -31,52 +31,11 @@ struct tail {
     struct tail_place stored; /* after the last line that is in the spool */
     struct tail_place before; /* the same before the latest object */
     uint64_t left_inode;      /* of the previous file */
-    bool leaving;             /* the next file has begun */
-    int error;                /* the errno that was logged last */
+    struct old_files old;
+    char style;   /* of the name that the file was seen to get when rotated */
+    bool leaving; /* the next file has begun */
+    int error;    /* the errno that was logged last */
 };
-
-/* An open file that may be the one to read. */
-struct candidate {
-    int fd; /* -1 if there is none */
-    uint64_t inode, size, changed_ns;
-};
-
-static bool describe(int fd, struct candidate *out)
-{
-    struct stat st;
-
-    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
-        return false;
-    }
-    *out = (struct candidate){fd, st.st_ino, (uint64_t)st.st_size,
-                              (uint64_t)st.st_mtim.tv_sec * 1000000000 +
-                                  (uint64_t)st.st_mtim.tv_nsec};
-    return true;
-}
-
-static void drop(struct candidate *c)
-{
-    if (c->fd >= 0) {
-        close(c->fd);
-    }
-    c->fd = -1;
-}
-
-/* Sets errno if there is no regular file. Only the configured path may be a
- * link: whoever can write to its folder must not choose what is uploaded. */
-static struct candidate open_file(int folder, const char *name)
-{
-    int flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC;
-    struct candidate c = {
-        .fd = openat(folder, name,
-                     folder == AT_FDCWD ? flags : flags | O_NOFOLLOW)};
-
-    if (c.fd >= 0 && !describe(c.fd, &c)) {
-        drop(&c);
-        errno = EINVAL;
-    }
-    return c;
-}
 
 const char *tail_outage(const struct tail *t)
 {
@@ -115,98 +74,117 @@ static bool continues(int fd, const struct tail_place *place)
            spool_hash(bytes, len) == place->check;
 }
 
-static bool is_rotated(const char *name, const char *base)
-{
-    size_t len = strlen(base);
+/* A search among the rotated files. */
+struct search {
+    struct tail *tail;
+    bool went_back; /* the clock did, since the file of t->at last changed */
+    struct log_file best;
+};
 
-    return strncmp(name, base, len) == 0 &&
-           (name[len] == '.' || name[len] == '-') && name[len + 1] != '\0' &&
-           name[len + strspn(name + len, "0123456789.-_")] == '\0';
+static void choose(struct search *s, struct log_file *f)
+{
+    log_file_close(&s->best);
+    s->best = *f;
+    f->fd = -1;
 }
 
-/* Returns true if the rotated file @c holds t->at, and is a better choice than
- * @best. A copy may be older than the last line that was read, if the log grew
- * between logrotate's copying and its truncating. */
-static bool holds_place(const struct tail *t, const struct candidate *c,
-                        const struct candidate *best)
+/* Chooses the file that holds t->at. A copy may be older than the last line
+ * that was read, if the log grew between logrotate's copying and truncating. */
+static void holds_place(void *arg, struct log_file *f, char style)
 {
-    return continues(c->fd, &t->at) &&
-           c->changed_ns + COPY_NS >= t->at.changed_ns &&
-           (best->fd < 0 || c->inode == t->at.inode ||
-            (best->changed_ns < t->at.changed_ns &&
-             best->inode != t->at.inode && c->changed_ns > best->changed_ns));
-}
+    struct search *s = arg;
+    const struct tail_place *at = &s->tail->at;
+    bool same = f->inode == at->inode;
 
-/* Returns true if @c was written after the file of t->at, and before @best. */
-static bool comes_next(const struct tail *t, const struct candidate *c,
-                       const struct candidate *best)
-{
-    return c->changed_ns > t->at.changed_ns && c->inode != t->left_inode &&
-           (t->fd < 0 || c->inode != t->at.inode) &&
-           (best->fd < 0 || c->changed_ns < best->changed_ns);
-}
-
-static struct candidate find_rotated(const struct tail *t,
-                                     bool (*better)(const struct tail *,
-                                                    const struct candidate *,
-                                                    const struct candidate *))
-{
-    const char *base = strrchr(t->path, '/') + 1;
-    char *folder = mem_strndup(t->path, (size_t)(base - t->path));
-    struct candidate best = {.fd = -1};
-    DIR *dir = opendir(folder);
-
-    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
-        struct candidate c = {.fd = -1};
-        if (is_rotated(e->d_name, base)) {
-            c = open_file(dirfd(dir), e->d_name);
-        }
-        if (c.fd >= 0 && better(t, &c, &best)) {
-            drop(&best);
-            best = c;
-        } else {
-            drop(&c);
-        }
+    if (continues(f->fd, at) &&
+        (same || f->changed_ns + COPY_NS >= at->changed_ns) &&
+        (same || s->best.fd < 0 ||
+         (s->best.changed_ns < at->changed_ns && s->best.inode != at->inode &&
+          f->changed_ns > s->best.changed_ns))) {
+        s->tail->style = style;
+        choose(s, f);
     }
-    if (dir != NULL) {
-        closedir(dir);
-    }
-    free(folder);
-    return best;
 }
 
-static void go_to(struct tail *t, const struct candidate *c, bool from_start)
+static void learn_style(void *arg, struct log_file *f, char style)
 {
+    struct tail *t = arg;
+
+    t->style = f->inode == t->at.inode ? style : t->style;
+}
+
+/* Chooses the first file that was written after the file of t->at. A name such
+ * as worker-2.log may belong to another log, so it counts only if this log was
+ * seen to get such a name. The subtraction wraps around, which puts files from
+ * after a step back of the clock last. */
+static void comes_next(void *arg, struct log_file *f, char style)
+{
+    struct search *s = arg;
+    const struct tail *t = s->tail;
+    uint64_t since = t->at.changed_ns;
+
+    if ((style == ROTATED_SUFFIX || style == t->style) &&
+        (f->changed_ns > since || s->went_back) && f->inode != t->left_inode &&
+        (t->fd < 0 || f->inode != t->at.inode) &&
+        (s->best.fd < 0 ||
+         f->changed_ns - since < s->best.changed_ns - since) &&
+        !old_files_have(&t->old, f)) {
+        choose(s, f);
+    }
+}
+
+static struct log_file find_rotated(struct tail *t, const struct log_file *live,
+                                    void (*fn)(void *, struct log_file *, char))
+{
+    struct search s = {
+        t, live->fd >= 0 && live->changed_ns < t->at.changed_ns, {.fd = -1}};
+
+    rotated_each(t->path, fn, &s);
+    return s.best;
+}
+
+/* Leaves the open file, all of whose lines must be in the spool. */
+static void go_to(struct tail *t, const struct log_file *f, bool from_start)
+{
+    struct log_file live = log_file_open(t->path);
+
+    if (live.fd >= 0 && live.inode == f->inode) {
+        old_files_renew(&t->old, t->path, UINT64_MAX);
+    } else if (t->fd >= 0) {
+        old_files_add(&t->old, t->fd);
+    }
     if (t->fd >= 0) {
         close(t->fd);
         t->left_inode = t->at.inode;
     }
-    t->fd = c->fd;
+    log_file_close(&live);
+    t->fd = f->fd;
     t->leaving = false;
     if (from_start) {
         t->at = (struct tail_place){0};
     }
-    t->at.inode = c->inode;
-    t->at.changed_ns = c->changed_ns;
+    t->at.inode = f->inode;
+    t->at.changed_ns = f->changed_ns;
 }
 
 /* No file is open: opens the one that holds t->at, or else the next one. */
 static void locate(struct tail *t)
 {
-    struct candidate live = open_file(AT_FDCWD, t->path), c = {.fd = -1};
+    struct log_file live = log_file_open(t->path), f = {.fd = -1};
+    int error = live.fd < 0 ? errno : 0;
     bool holds = live.fd >= 0 && continues(live.fd, &t->at);
 
-    note_error(t, live.fd < 0 ? errno : 0);
+    note_error(t, error);
     if (t->at.offset > 0 && (!holds || live.inode != t->at.inode)) {
-        c = find_rotated(t, holds_place);
-        holds = holds || c.fd >= 0;
+        f = find_rotated(t, &live, holds_place);
+        holds = holds || f.fd >= 0;
     }
     if (t->at.offset > 0 && !holds) {
-        c = find_rotated(t, comes_next);
+        f = find_rotated(t, &live, comes_next);
     }
-    if (c.fd >= 0) {
-        drop(&live);
-        live = c;
+    if (f.fd >= 0) {
+        log_file_close(&live);
+        live = f;
     }
     if (live.fd < 0) {
         return;
@@ -221,18 +199,19 @@ static void locate(struct tail *t)
 }
 
 /* Returns the file after the open one, once its writer has moved on to it. */
-static struct candidate find_next(struct tail *t)
+static struct log_file find_next(struct tail *t)
 {
-    struct candidate live = open_file(AT_FDCWD, t->path), next;
+    struct log_file live = log_file_open(t->path), next;
 
     note_error(t, live.fd < 0 ? errno : 0);
     if (live.fd >= 0 && live.inode == t->at.inode) {
-        drop(&live);
+        log_file_close(&live);
         return live;
     }
-    next = find_rotated(t, comes_next);
+    rotated_each(t->path, learn_style, t);
+    next = find_rotated(t, &live, comes_next);
     if (next.fd >= 0 || live.size == 0) {
-        drop(&live);
+        log_file_close(&live);
         return next;
     }
     return live;
@@ -240,7 +219,53 @@ static struct candidate find_next(struct tail *t)
 
 /* ---- reading ---- */
 
-enum progress { READ_MORE, READ_ALL, READ_BLOCKED, READ_LOST };
+enum progress { READ_MORE, READ_ALL, READ_BLOCKED, READ_LOST, READ_HOLE };
+
+static size_t count_nuls(const char *p, size_t len)
+{
+    size_t n = 0;
+
+    while (n < len && p[n] == '\0') {
+        n++;
+    }
+    return n;
+}
+
+static bool begins_line(const char *bytes, size_t at)
+{
+    return at == 0 || bytes[at - 1] == '\n' ||
+           (at >= HOLE_MIN &&
+            count_nuls(bytes + at - HOLE_MIN, HOLE_MIN) == HOLE_MIN);
+}
+
+/* A writer without O_APPEND leaves a hole when its log is truncated, and a
+ * power cut may leave one too. A hole at the end is not passed, because it may
+ * be room that the writer has reserved. @bytes has room for READ_BYTES. */
+static enum progress pass_hole(struct tail *t, char *bytes)
+{
+    off_t end = (off_t)t->at.offset;
+    size_t back;
+    ssize_t n, nuls;
+
+    do {
+        off_t data = lseek(t->fd, end, SEEK_DATA);
+        if (data < 0 && errno == ENXIO) {
+            return READ_ALL;
+        }
+        end = data > end ? data : end;
+        n = pread(t->fd, bytes, READ_BYTES, end);
+        nuls = n > 0 ? (ssize_t)count_nuls(bytes, (size_t)n) : 0;
+        end += nuls;
+    } while (n > 0 && nuls == n);
+    back = check_len((uint64_t)end);
+    if (n <= 0 ||
+        pread(t->fd, bytes, back, end - (off_t)back) != (ssize_t)back) {
+        return n == 0 ? READ_ALL : READ_BLOCKED;
+    }
+    t->at.offset = (uint64_t)end;
+    t->at.check = spool_hash(bytes, back);
+    return READ_MORE;
+}
 
 /* Takes the lines in @bytes, from @at on. What precedes @at is the check. */
 static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
@@ -251,13 +276,17 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
     for (;;) {
         struct line line;
         size_t used = lines_cut(bytes + at, len - at, at_end, &line), back;
+        if (begins_line(bytes, at) &&
+            count_nuls(bytes + at, len - at) >= HOLE_MIN) {
+            return READ_HOLE;
+        }
         if (used == 0) {
             return at > first ? READ_MORE : READ_ALL;
         }
         if (!lines_room(t->lines, line.len)) {
             return READ_BLOCKED;
         }
-        line.split = line.split || (at > 0 && bytes[at - 1] != '\n');
+        line.split = line.split || !begins_line(bytes, at);
         at += used;
         t->at.offset += used;
         back = check_len(t->at.offset);
@@ -273,11 +302,12 @@ static enum progress read_some(struct tail *t)
     size_t back = check_len(t->at.offset);
     char *bytes = mem_alloc(back + READ_BYTES);
     enum progress progress = READ_BLOCKED;
-    struct candidate now = {.fd = -1};
+    struct log_file now = {.fd = -1};
     /* The time comes first, so that it is never that of a later truncation. */
-    ssize_t n = describe(t->fd, &now) ? pread(t->fd, bytes, back + READ_BYTES,
-                                              (off_t)(t->at.offset - back))
-                                      : -1;
+    ssize_t n = log_file_describe(t->fd, &now)
+                    ? pread(t->fd, bytes, back + READ_BYTES,
+                            (off_t)(t->at.offset - back))
+                    : -1;
 
     if (n < 0) {
         note_error(t, errno);
@@ -290,6 +320,10 @@ static enum progress read_some(struct tail *t)
         progress = take_lines(t, bytes, back, (size_t)n,
                               t->leaving && (size_t)n < back + READ_BYTES);
     }
+    if (progress == READ_HOLE) {
+        progress = pass_hole(t, bytes);
+        n = READ_BYTES + (ssize_t)back;
+    }
     mem_wipe(bytes, n > 0 ? (size_t)n : 0);
     free(bytes);
     return progress;
@@ -300,7 +334,7 @@ static enum progress read_some(struct tail *t)
 static bool step(struct tail *t)
 {
     enum progress progress;
-    struct candidate next;
+    struct log_file next;
 
     if (t->fd < 0) {
         locate(t);
@@ -315,11 +349,14 @@ static bool step(struct tail *t)
     }
     next = find_next(t);
     if (next.fd >= 0 && t->leaving) {
+        lines_flush(t->lines);
+    }
+    if (next.fd >= 0 && t->leaving && lines_waiting(t->lines) == 0) {
         go_to(t, &next, true);
         return true;
     }
     t->leaving = next.fd >= 0;
-    drop(&next);
+    log_file_close(&next);
     return false;
 }
 
@@ -357,6 +394,9 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
     tail_place_load(data, name, spool_coming_id(intake_spool(o->intake)),
                     &t->stored);
     t->at = t->taken = t->stored;
+    if (!old_files_load(&t->old, data, name)) {
+        old_files_renew(&t->old, path, t->at.changed_ns);
+    }
     lines_on_store(lines, on_store, t);
     loop_timer_init(&t->timer, on_timer);
     loop_timer_set(t->loop, &t->timer, 0);
@@ -374,6 +414,7 @@ void tail_free(struct tail *t)
     if (t->fd >= 0) {
         close(t->fd);
     }
+    old_files_free(&t->old);
     free(t->data);
     free(t->name);
     free(t->path);

@@ -3,9 +3,8 @@
  *
  * The file is read from its beginning and never changed. When it is rotated, by
  * renaming or by copying and truncating, the old file is read to its end first.
- * Rotated files are found beside it, also after a restart: their names are the
- * file's, then '.' or '-', then only digits and ".-_". So compressed ones are
- * not read.
+ * Rotated files are found beside it, also after a restart (rotated.h).
+ * Compressed ones are not read.
  *
  * Threads: the agent's loop.
  */

@@ -91,7 +91,7 @@ void tail_places_settle(const char *data, uint64_t coming_id)
 
     for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
         struct tail_place place;
-        /* The names of sources have no dot; temporary files do. */
+        /* The names of sources have no dot; other files here do. */
         if (strchr(e->d_name, '.') == NULL &&
             read_place(data, e->d_name, coming_id, &place)) {
             tail_place_save(data, e->d_name, &place, 0, &place);

@@ -114,6 +114,56 @@ def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
     check()
 
 
+def rotate(log, pattern):
+    for number in range(5, -1, -1):
+        old = log.with_name(pattern.format(number)) if number else log
+        if old.exists():
+            old.rename(log.with_name(pattern.format(number + 1)))
+
+
+@pytest.mark.parametrize("pattern", ("app.log.{}", "app.{}.log"))
+def test_each_line_arrives_once_when_the_clock_goes_back(make_device, tmp_path, pattern):
+    log, wanted = tmp_path / "app.log", []
+
+    def write(word, second):
+        rotate(log, pattern)
+        append(tmp_path / "new", word + "\n")
+        os.utime(tmp_path / "new", (second, second))
+        os.rename(tmp_path / "new", log)
+        append(tmp_path / "app-2.log", "of another program\n")
+        wanted.append({"line": word})
+
+    write("one", 9000)
+    d = make_device("--tail", f"app={log}", "--lines-count", "1")
+    assert wait_for(d, "app", 1) == wanted
+    write("two", 9100)
+    assert wait_for(d, "app", 2) == wanted
+    d.kill()
+    for word, second in ("three", 9200), ("four", 1000), ("five", 1100):
+        write(word, second)
+    d.start()
+    assert wait_for(d, "app", 5) == wanted
+    write("six", 1200)
+    assert wait_for(d, "app", 6) == wanted
+
+
+def test_holes_are_not_sent(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    wanted = [{"line": "x" * 10000}] * 10
+    with open(log, "wb", buffering=0) as writer:  # as in "program > app.log"
+        writer.write((b"x" * 10000 + b"\n") * 10)
+        d = make_device("--tail", f"app={log}", "--lines-count", "1")
+        assert wait_for(d, "app", 10) == wanted
+        shutil.copy(log, f"{log}.1")
+        os.truncate(log, 0)
+        writer.write(b"one\n" + bytes(70000) + b"two\n")
+        writer.truncate(1 << 20)  # room that the writer fills later
+        wanted += [{"line": "one"}, {"line": "two"}]
+        assert wait_for(d, "app", 12) == wanted
+        writer.write(b"three\n")
+        assert wait_for(d, "app", 13) == wanted + [{"line": "three"}]
+
+
 def test_a_copy_that_is_older_than_the_last_line_is_found(make_device, tmp_path):
     """The log grew between logrotate's copying and its truncating."""
     log = tmp_path / "app.log"
