@@ -93,7 +93,8 @@ const struct config_row agent_table[] = {
      "part of its object key."},
     {"mqtt-client", CONFIG_STRING, AT(mqtt_client), "", 0, 0, "NAME",
      "MQTT client identifier, under which the broker keeps messages while the "
-     "agent is disconnected. Default: godwit-edge-HOST."},
+     "agent is disconnected. Default: godwit-edge-HOST-RANDOM, chosen "
+     "at the first start."},
     {"mqtt-login-file", CONFIG_STRING, AT(mqtt_login_file), NULL, 0, 0, "FILE",
      "File with the broker's user on its first line and the password on the "
      "second."},

@@ -25,6 +25,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/resolve.h"
 #include "edge-agent/link/uplink.h"
+#include "edge-agent/local/mqtt_session.h"
 #include "edge-agent/local/mqtt_wire.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/sync/sync_plan.h"
@@ -58,7 +59,7 @@ struct kept {
 struct mqtt {
     struct loop *loop;
     struct intake *intake;
-    const struct config_list *topics;
+    struct mqtt_session session;
     const char *bucket, *prefix;
     struct uplink_url url;
     struct mqtt_login login;
@@ -424,6 +425,10 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
     struct kept *k;
     int code;
 
+    if (mqtt_session_unwanted(&m->session, p->topic, p->topic_len)) {
+        acknowledge(m, p->id);
+        return;
+    }
     if (p->retained || (p->repeated && was_taken(m, mark))) {
         m->repeats += p->repeated;
         acknowledge(m, p->id);
@@ -453,8 +458,13 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
 
 static void subscribe(struct mqtt *m)
 {
+    const struct mqtt_session *s = &m->session;
+
     m->phase = SUBSCRIBE;
-    mqtt_put_subscribe(&m->out, 1, m->topics->items, m->topics->count);
+    for (size_t i = 0; i < s->removed_count; i++) {
+        mqtt_put_unsubscribe(&m->out, (uint16_t)(i + 2), s->removed[i]);
+    }
+    mqtt_put_subscribe(&m->out, 1, s->topics->items, s->topics->count);
     flush(m);
 }
 
@@ -477,7 +487,7 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
         loop_timer_set(m->loop, &m->timer, PING_MS);
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
         fail(m, "the broker refused the subscription to a --mqtt-topic");
-    } else if (p->type != MQTT_PINGRESP) {
+    } else if (p->type != MQTT_PINGRESP && p->type != MQTT_UNSUBACK) {
         fail(m, "the broker sent an unexpected packet");
     }
 }
@@ -740,12 +750,10 @@ int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
              struct mqtt **out, struct err *err)
 {
     struct mqtt *m = mem_alloc(sizeof *m);
-    char host[65] = "";
     int code;
 
     m->loop = loop;
     m->intake = in;
-    m->topics = o->topics;
     m->bucket = o->bucket;
     m->prefix = o->prefix;
     m->fd.fd = -1;
@@ -768,10 +776,10 @@ int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
         mqtt_free(m);
         return code;
     }
-    gethostname(host, sizeof host - 1);
+    mqtt_session_open(&m->session, o->data,
+                      spool_coming_id(intake_spool(in)) <= 1, o->topics);
     buf_printf(&m->client, "%s",
-               *o->client != '\0' ? o->client : "godwit-edge-");
-    buf_str(&m->client, *o->client != '\0' ? "" : host);
+               *o->client != '\0' ? o->client : m->session.client);
     m->login.client = (const char *)m->client.data;
     m->login.keep_alive_s = MQTT_KEEP_ALIVE_S;
     remember_held(m);
@@ -799,6 +807,7 @@ void mqtt_free(struct mqtt *m)
     edge_tls_trust_free(m->trust);
     buf_wipe(&m->login_text);
     buf_free(&m->client);
+    mqtt_session_close(&m->session);
     free(m);
 }
 

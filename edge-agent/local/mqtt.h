@@ -42,7 +42,8 @@ struct mqtt_options {
     const char *ca_file;              /* for mqtts: whom to believe, PEM */
     const char *cert_file, *key_file; /* ... and who we are; NULL: nobody */
     const struct config_list *topics; /* kept */
-    const char *client;               /* "": after the host's name */
+    const char *client;               /* "": the session's default */
+    const char *data;                 /* the agent's folder */
     const char *login_file;      /* user, password: a line each; NULL: none */
     bool insecure;               /* to another machine without TLS */
     const char *bucket, *prefix; /* kept */

@@ -103,7 +103,8 @@ static int read_small(const uint8_t *p, uint32_t len, struct mqtt_packet *out,
         }
         return 0;
     }
-    return out->type == MQTT_PINGRESP && len == 0
+    return (out->type == MQTT_PINGRESP && len == 0) ||
+                   (out->type == MQTT_UNSUBACK && len == 2)
                ? 0
                : bad(err, "a packet that a subscriber does not expect");
 }
@@ -225,6 +226,16 @@ void mqtt_put_subscribe(struct buf *out, uint16_t id, char *const *topics,
     buf_free(&b);
 }
 
+void mqtt_put_unsubscribe(struct buf *out, uint16_t id, const char *filter)
+{
+    struct buf b = {0};
+
+    put_number(&b, id);
+    put_string(&b, filter);
+    put_packet(out, 0xa2, &b);
+    buf_free(&b);
+}
+
 void mqtt_put_puback(struct buf *out, uint16_t id)
 {
     buf_append(out, "\x40\x02", 2);
@@ -257,4 +268,29 @@ bool mqtt_topic_valid(const char *filter)
         }
     }
     return true;
+}
+
+bool mqtt_topic_matches(const char *filter, const char *topic, size_t len)
+{
+    const char *end = topic + len;
+    const char *shared = text_starts(filter, "$share/")
+                             ? strchr(filter + strlen("$share/"), '/')
+                             : NULL;
+
+    filter = shared != NULL ? shared + 1 : filter;
+    if (len > 0 && *topic == '$' && *filter != '$') {
+        return false; /* section 4.7.2 */
+    }
+    for (; *filter != '\0' && *filter != '#'; filter++) {
+        if (*filter == '+') {
+            while (topic < end && *topic != '/') {
+                topic++;
+            }
+        } else if (topic == end) {
+            return strcmp(filter, "/#") == 0;
+        } else if (*topic++ != *filter) {
+            return false;
+        }
+    }
+    return *filter == '#' || topic == end;
 }

@@ -23,6 +23,7 @@ enum mqtt_type {
     MQTT_CONNACK = 2,
     MQTT_PUBLISH = 3,
     MQTT_SUBACK = 9,
+    MQTT_UNSUBACK = 11,
     MQTT_PINGRESP = 13,
 };
 
@@ -55,11 +56,15 @@ struct mqtt_login {
 void mqtt_put_connect(struct buf *out, const struct mqtt_login *l);
 void mqtt_put_subscribe(struct buf *out, uint16_t id, char *const *topics,
                         size_t count); /* with qos 1 */
+void mqtt_put_unsubscribe(struct buf *out, uint16_t id, const char *filter);
 void mqtt_put_puback(struct buf *out, uint16_t id);
 void mqtt_put_ping(struct buf *out);
 void mqtt_put_disconnect(struct buf *out);
 
 /* A filter with + and # where they may stand (section 4.7.1). */
 bool mqtt_topic_valid(const char *filter);
+/* Returns true if the valid @filter covers the @topic of @len bytes. A shared
+ * subscription, "$share/GROUP/FILTER", covers what FILTER does. */
+bool mqtt_topic_matches(const char *filter, const char *topic, size_t len);
 
 #endif

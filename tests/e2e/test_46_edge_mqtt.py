@@ -72,11 +72,11 @@ def broker(tmp_path):
 def make_agent(tmp_path):
     agents = []
 
-    def make(port, *flags, scheme="mqtt"):
+    def make(port, *flags, scheme="mqtt", folder=tmp_path):
         login = tmp_path / "login"
         login.write_bytes(b"\xef\xbb\xbfedge \r\nsecret\r\n")
         agents.append(test_18_edge.Agent(
-            tmp_path, "--mqtt", f"{scheme}://127.0.0.1:{port}", "--mqtt-topic",
+            folder, "--mqtt", f"{scheme}://127.0.0.1:{port}", "--mqtt-topic",
             "sensors/#", "--mqtt-login-file", str(login), "--local-read",
             *flags))
         util.eventually(lambda: agents[-1].status()["mqtt"] == "up")
@@ -103,6 +103,44 @@ def test_messages_become_objects(broker, make_agent):
         assert re.fullmatch(r"mqtt/sensors/7/temp/20\d{6}T\d{6}\.\d{3}Z-"
                             "[0-9a-f]{12}", key)
     assert a.status()["mqtt_refused"] == 0
+
+
+def test_a_removed_topic_is_no_longer_collected(broker, make_agent):
+    a = make_agent(broker.port, "--mqtt-topic", "+/private")
+    a.kill()
+    broker.publish("cabin/private", ["queued"])
+    broker.publish("sensors/private", ["one"])
+    a.flags[a.flags.index("+/private")] = "meters/#"
+    a.start()
+    util.eventually(lambda: a.status()["mqtt"] == "up")
+    broker.publish("cabin/private", ["later"])
+    broker.publish("meters/fuel", ["two"])
+    util.eventually(lambda: "two" in bodies(a))
+    assert bodies(a) == ["one", "two"]
+
+
+def test_two_agents_of_one_host_have_a_session_each(broker, make_agent, tmp_path):
+    first = make_agent(broker.port)
+    first.kill()
+    (tmp_path / "second").mkdir()
+    second = make_agent(broker.port, folder=tmp_path / "second")
+    broker.publish("sensors/a", ["one"])
+    util.eventually(lambda: bodies(second) == ["one"])
+    first.start()
+    util.eventually(lambda: bodies(first) == ["one"])
+
+
+def test_an_upgraded_agent_keeps_its_session(broker, make_agent, tmp_path):
+    a = make_agent(broker.port, "--mqtt-client", f"godwit-edge-{socket.gethostname()}")
+    broker.publish("sensors/a", ["one"])
+    util.eventually(lambda: bodies(a) == ["one"])
+    a.kill()
+    broker.publish("sensors/a", ["two"])
+    next(tmp_path.rglob("mqtt-session")).unlink()
+    at = a.flags.index("--mqtt-client")
+    del a.flags[at:at + 2]
+    a.start()
+    util.eventually(lambda: "two" in bodies(a))
 
 
 def test_none_is_lost_when_either_is_killed(broker, make_agent):

@@ -146,6 +146,26 @@ static void filters_have_their_wildcards_alone(void **state)
     }
 }
 
+static void filters_cover_what_the_standard_says(void **state)
+{
+    static const struct {
+        const char *filter, *topic;
+        bool covers;
+    } rows[] = {{"a/#", "a", true},       {"a/#", "a/b/c", true},
+                {"a/#", "ab", false},     {"a/+", "a", false},
+                {"a/+", "a/", true},      {"a/+", "a/b/c", false},
+                {"+/+", "/a", true},      {"a", "a/b", false},
+                {"#", "$SYS/a", false},   {"$SYS/#", "$SYS/a", true},
+                {"a/+/c", "a/b/c", true}, {"$share/g/a/+", "a/b", true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_int_equal(mqtt_topic_matches(rows[i].filter, rows[i].topic,
+                                            strlen(rows[i].topic)),
+                         rows[i].covers);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +174,7 @@ int main(void)
         cmocka_unit_test(what_a_broker_may_not_send_is_refused),
         cmocka_unit_test(what_we_send_is_as_the_standard_has_it),
         cmocka_unit_test(filters_have_their_wildcards_alone),
+        cmocka_unit_test(filters_cover_what_the_standard_says),
     };
 
     return cmocka_run_group_tests_name("mqtt_wire", tests, NULL, NULL);

@@ -209,6 +209,7 @@ static void a_broker_is_found_at_its_other_address(void **state)
     struct mqtt_options mo = {.url = "mqtt://two.example",
                               .topics = &topics,
                               .client = "c",
+                              .data = dir,
                               .insecure = true,
                               .bucket = "b",
                               .prefix = ""};

@@ -1,0 +1,110 @@
+#include "edge-agent/local/mqtt_session.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/config.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "edge-agent/local/mqtt_wire.h"
+
+#define FILE_MAX \
+    ((size_t)(1 + MQTT_TOPICS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
+
+static char *default_client(bool unique)
+{
+    char host[65] = "";
+
+    gethostname(host, sizeof host - 1);
+    return unique ? mem_printf("godwit-edge-%s-%08x", host, (unsigned)rng_u64())
+                  : mem_printf("godwit-edge-%s", host);
+}
+
+static bool is_configured(const struct config_list *topics, const char *filter)
+{
+    for (size_t i = 0; i < topics->count; i++) {
+        if (strcmp(topics->items[i], filter) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void decode(struct mqtt_session *s)
+{
+    const char *at = (const char *)s->file.data, *end = at + s->file.len;
+
+    s->client = mem_strdup(at);
+    while ((at += strlen(at) + 1) < end &&
+           s->removed_count < MQTT_REMOVED_MAX) {
+        if (mqtt_topic_valid(at) && !is_configured(s->topics, at)) {
+            s->removed[s->removed_count++] = at;
+        }
+    }
+}
+
+static void encode(const struct mqtt_session *s, struct buf *out)
+{
+    buf_append(out, s->client, strlen(s->client) + 1);
+    for (size_t i = 0; i < s->topics->count; i++) {
+        buf_append(out, s->topics->items[i], strlen(s->topics->items[i]) + 1);
+    }
+    for (size_t i = 0; i < s->removed_count; i++) {
+        buf_append(out, s->removed[i], strlen(s->removed[i]) + 1);
+    }
+}
+
+void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
+                       const struct config_list *topics)
+{
+    char *path = mem_printf("%s/mqtt-session", data);
+    struct buf now = {0};
+    struct err err = {{0}};
+    bool known;
+
+    *s = (struct mqtt_session){.topics = topics};
+    known = fs_read(path, FILE_MAX, &s->file, NULL) == 0 && s->file.len > 1 &&
+            s->file.data[s->file.len - 1] == '\0';
+    if (known) {
+        decode(s);
+    } else {
+        s->client = default_client(is_new);
+    }
+    encode(s, &now);
+    if ((now.len != s->file.len ||
+         memcmp(now.data, s->file.data, now.len) != 0) &&
+        fs_write(path, now.data, now.len, 0600, &err) != 0) {
+        log_line(LOG_WARN, "could not save the MQTT session", "err", err.text,
+                 NULL);
+        if (!known) { /* the next start must find the same session */
+            free(s->client);
+            s->client = default_client(false);
+        }
+    }
+    buf_free(&now);
+    free(path);
+}
+
+void mqtt_session_close(struct mqtt_session *s)
+{
+    free(s->client);
+    buf_free(&s->file);
+}
+
+bool mqtt_session_unwanted(const struct mqtt_session *s, const char *topic,
+                           size_t len)
+{
+    bool removed = false;
+
+    for (size_t i = 0; i < s->removed_count && !removed; i++) {
+        removed = mqtt_topic_matches(s->removed[i], topic, len);
+    }
+    for (size_t i = 0; i < s->topics->count && removed; i++) {
+        removed = !mqtt_topic_matches(s->topics->items[i], topic, len);
+    }
+    return removed;
+}

@@ -1,0 +1,41 @@
+/* mqtt_session.h: remembers what the broker's session for this agent holds.
+ *
+ * The broker keeps a session by its client identifier, with every subscription
+ * that was ever made. So DATA/mqtt-session has the identifier, and the filters
+ * that the agent has used (docs/DISK.md).
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_MQTT_SESSION_H
+#define GODWIT_EDGE_MQTT_SESSION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/buf.h"
+
+struct config_list;
+
+#define MQTT_REMOVED_MAX 64 /* the latest ones are remembered */
+
+struct mqtt_session {
+    const struct config_list *topics;
+    char *client; /* the default identifier */
+    /* Filters of earlier starts that are no longer among @topics. */
+    const char *removed[MQTT_REMOVED_MAX];
+    size_t removed_count;
+    struct buf file;
+};
+
+/* Loads the session from the folder @data, and saves it with @topics, which
+ * must outlive it. A folder that @is_new gets an identifier of its own. Any
+ * other may already have a session under the host's name. */
+void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
+                       const struct config_list *topics);
+void mqtt_session_close(struct mqtt_session *s);
+
+/* Returns true if a message comes only because of a filter that was removed. */
+bool mqtt_session_unwanted(const struct mqtt_session *s, const char *topic,
+                           size_t len);
+
+#endif
