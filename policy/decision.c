@@ -92,6 +92,7 @@ static struct iam_verdict ask(const struct question *q,
     text_lower(action);
     request = *q->context;
     request.action = action;
+    request.member = q->who->member;
     request.unbacked = q->who->member && q->identity.effect != IAM_ALLOW;
     return iam_explain(policy, &request);
 }

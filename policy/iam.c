@@ -55,7 +55,10 @@ static bool names_provider(const struct statement *s, const char *provider)
 
 static bool who_matches(const struct statement *s, const struct iam_request *q)
 {
-    bool of_account = !q->unbacked || s->deny || s->not_principal;
+    /* A Deny exempts only those members of an account that it names. */
+    bool of_account = s->deny && s->not_principal
+                          ? !q->member
+                          : !q->unbacked || s->deny || s->not_principal;
     bool hit = q->federated != NULL && names_provider(s, q->federated);
 
     if (q->federated != NULL && !s->deny) {

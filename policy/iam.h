@@ -80,6 +80,7 @@ struct iam_request {
      * names that provider as its principal. The field is NULL for all other
      * requests. */
     const char *federated;
+    bool member; /* the requester is a user or role within its account */
     /* True if the requester belongs to an account, but the requester's own
      * identity policies do not allow the request. An Allow statement whose
      * Principal is the whole account then does not apply to the requester. A

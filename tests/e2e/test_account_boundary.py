@@ -258,6 +258,15 @@ def test_sessions_do_not_return_with_a_key_or_role(store, root):
     assert code(session.identity) == "InvalidClientTokenId"
 
 
+def test_not_principal_exempts_only_the_users_that_it_names(store, root):
+    named, other = (made(store, "user", "add", name, "--account", "root", "--attach", "readonly")
+                    for name in ("exempt", "not-exempt"))
+    root.make_bucket("only-one", statement(
+        "Deny", "s3:GetObject", arn("only-one/*"),
+        NotPrincipal={"AWS": [named.identity()["Arn"], root.identity()["Account"]]}))
+    assert [who.reads("only-one") for who in (root, named, other)] == [True, True, False]
+
+
 def test_a_misspelt_role_is_refused_and_a_placeholder_is_not(store, root):
     tenant = made(store, "account", "add", "speller")
     for account in root, tenant:
